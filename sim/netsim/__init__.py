@@ -36,7 +36,7 @@ if TYPE_CHECKING:
     from netsim.core.extras import MissingExtraError as MissingExtraError
     from netsim.importers.stack.importer import import_stack as import_stack
     from netsim.network.model.problems import ModelError as ModelError
-    from netsim.network.path.routes import UnreachableError as UnreachableError
+    from netsim.network.path.reachability import UnreachableError as UnreachableError
     from netsim.scenario.overrides import Overrides as Overrides
     from netsim.scenario.problems import Problem as Problem
     from netsim.scenario.problems import ScenarioError as ScenarioError

@@ -21,13 +21,8 @@ from typing import Any
 from netsim.network.linux.tcp import load_tcp_constants
 from netsim.network.model.entities import OUTSIDE, Model, SwarmNode, Task
 from netsim.network.path.dns import lookup_cost, plan_lookup
-from netsim.network.path.routes import (
-    Reachability,
-    link_specs,
-    reply_path,
-    request_path,
-    resolve_target,
-)
+from netsim.network.path.reachability import Reachability, resolve_target
+from netsim.network.path.routes import link_specs, reply_path, request_path
 from netsim.network.path.stage import PacketPath, StageContext
 from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.root import Scenario
@@ -383,7 +378,7 @@ class Simulation:
             path = (
                 reply_path(self.model, found, *ends)
                 if message == ANSWER
-                else request_path(self.model, found, *ends, message == SYN)
+                else request_path(self.model, found, *ends, is_new=message == SYN)
             )
             self.ways[key] = self.walk(path, size)
         return self.ways[key]

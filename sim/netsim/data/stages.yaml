@@ -1,49 +1,109 @@
-# Every stage that has a cost in a profile, and what happens in it, in the order of the tables in docs/model.md. Network drivers
-# put them on their ways. after: a stage that packets meet behind these, whatever the network: on virtual machines that share a
-# card (guests: true), or on machines whose profile says that it costs anything.
-# optional: a profile without a base need not name it; stock's cost then holds.
-irq.moderation: {what: "the card holds its interrupt back, and the interrupt reaches a core"}
-core.wake: {what: "a sleeping core wakes up and schedules the thread"}
-tcp.send: {what: "system call, copy from the application, TCP segment"}
-tcp.recv: {what: "system call, copy to the application"}
-udp.send: {what: "system call, copy from the application, datagram and route", optional: true}
-udp.recv: {what: "system call, copy to the application, receive buffer freed", optional: true}
-ip.recv: {what: "IP and TCP or UDP receive, up to the socket"}
-tcp.ack: {what: "acknowledging what takes several packets, beside the way of the answer through the node", optional: true}
-tcp.socket: {what: "a connection's socket, made and closed again, at each end", optional: true}
-nic.xmit: {what: "IP output, queueing discipline, driver"}
-nic.rx: {what: "interrupt, NAPI, driver, GRO"}
-lro: {what: "the same on a card that has merged the packets itself (LRO)", optional: true}
-rps: {what: "another core is chosen by the flow, its backlog filled and an interrupt sent to it", optional: true}
-rps.backlog: {what: "that core begins (interrupt, softirq) and takes the skb from its backlog", optional: true}
-veth: {what: "crossing between two network namespaces"}
-bridge: {what: "forwarding on a bridge"}
-ip.forward: {what: "routing between two interfaces"}
-conntrack.hit: {what: "lookup of a known connection"}
-conntrack.new: {what: "entry of a new connection"}
-nat.dnat: {what: "rewriting the destination"}
-nat.snat: {what: "rewriting the source"}
-nat.redirect: {what: "rewriting the published to the target port"}
-ipvs.hit: {what: "IPVS sends a packet of a known connection"}
-ipvs.new: {what: "IPVS chooses a back end for a new connection"}
-vxlan.encap: {what: "VXLAN header, outer UDP and IP"}
-vxlan.decap: {what: "outer UDP and IP, VXLAN header off"}
-geneve.encap: {what: "Geneve header, outer UDP and IP"}
-geneve.decap: {what: "outer UDP and IP, Geneve header off"}
-gso.segment: {what: "cutting into wire packets before what cannot take larger ones, and the card's work for each"}
-ip.fragment: {what: "cutting a packet that is larger than the card's MTU into IP fragments, for each of them", optional: true}
-ip.reassemble: {what: "putting a packet together from its IP fragments, for each of them", optional: true}
-esp.encrypt: {what: "ESP header and trailer, AES-GCM over each packet"}
-esp.decrypt: {what: "AES-GCM over each packet, ESP header and trailer off"}
-macvlan: {what: "between a macvlan interface and its parent, by MAC address"}
-ipvlan: {what: "between an ipvlan interface and its parent, by IP address"}
-ipvlan.route: {what: "the routing lookup of ipvlan's l3 modes"}
-vlan.tag: {what: "802.1Q tag put on"}
-vlan.untag: {what: "802.1Q tag taken off"}
-proxy: {what: "the userland proxy: two sockets, two wake-ups and two copies"}
-dns.query: {what: "a client asks 127.0.0.11 for a name (A and AAAA) and takes the answer: socket, NAT to the engine's port"}
-dns.answer: {what: "the engine reads the query, looks the name up and answers; per packet: per record"}
-dns.tcp: {what: "the query once more over TCP, because the answer was cut: a connection over loopback"}
-tls.handshake: {what: "TLS handshake, one side's work"}
-tls.record: {what: "TLS encryption or decryption of a message"}
-vhost: {what: "a virtual machine's packet crosses to or from its hypervisor: kick, vhost thread, copy, virtual switch", optional: true, after: [nic.xmit, nic.rx], guests: true}
+# The packet stages that a host profile gives costs for, in the order of docs/model.md.
+#
+#   description  What happens in the stage.
+#   optional     A profile without a base may omit the stage. It then has the stock cost.
+#   after        Insert the stage after each of these stages, on any network and on every machine
+#                whose profile gives it a cost. Other stages are added by the network drivers.
+#   guests       With `after`: insert it only on virtual machines that share a NIC.
+irq.moderation:
+  description: "the NIC delays its interrupt, which then reaches a CPU"
+core.wake:
+  description: "an idle CPU wakes up and schedules the thread"
+tcp.send:
+  description: "send system call, copy from the application, TCP segment creation"
+tcp.recv:
+  description: "receive system call, copy to the application"
+udp.send:
+  description: "send system call, copy from the application, route lookup"
+  optional: true
+udp.recv:
+  description: "receive system call, copy to the application, buffer release"
+  optional: true
+ip.recv:
+  description: "IP and TCP or UDP receive processing, up to the socket"
+tcp.ack:
+  description: "ACK for a multi-packet message, including its path out of the node"
+  optional: true
+tcp.socket:
+  description: "creating and closing a connection's socket, at each end"
+  optional: true
+nic.xmit:
+  description: "IP output, qdisc and NIC driver"
+nic.rx:
+  description: "interrupt, NAPI polling, NIC driver and GRO"
+lro:
+  description: "receive processing when the NIC has already merged the packets (LRO)"
+  optional: true
+rps:
+  description: "RPS selects another CPU, queues the skb there and sends an interrupt"
+  optional: true
+rps.backlog:
+  description: "the selected CPU enters softirq and takes the skb from its backlog"
+  optional: true
+veth:
+  description: "crossing a veth pair between two network namespaces"
+bridge:
+  description: "forwarding on a Linux bridge"
+ip.forward:
+  description: "routing between two interfaces"
+conntrack.hit:
+  description: "conntrack lookup of a known connection"
+conntrack.new:
+  description: "creating the conntrack entry of a new connection"
+nat.dnat:
+  description: "rewriting the destination address (DNAT)"
+nat.snat:
+  description: "rewriting the source address (SNAT)"
+nat.redirect:
+  description: "rewriting the published port to the target port"
+ipvs.hit:
+  description: "IPVS forwards a packet of a known connection"
+ipvs.new:
+  description: "IPVS selects a backend for a new connection"
+vxlan.encap:
+  description: "adding the VXLAN header and the outer UDP and IP headers"
+vxlan.decap:
+  description: "removing the outer IP and UDP headers and the VXLAN header"
+geneve.encap:
+  description: "adding the Geneve header and the outer UDP and IP headers"
+geneve.decap:
+  description: "removing the outer IP and UDP headers and the Geneve header"
+gso.segment:
+  description: "software segmentation (GSO), and transmitting each resulting packet"
+ip.fragment:
+  description: "splitting a packet that exceeds the NIC's MTU, per IP fragment"
+  optional: true
+ip.reassemble:
+  description: "reassembling a fragmented packet, per IP fragment"
+  optional: true
+esp.encrypt:
+  description: "AES-GCM encryption and adding the ESP header and trailer"
+esp.decrypt:
+  description: "AES-GCM decryption and removing the ESP header and trailer"
+macvlan:
+  description: "switching between a macvlan interface and its parent by MAC address"
+ipvlan:
+  description: "switching between an ipvlan interface and its parent by IP address"
+ipvlan.route:
+  description: "the route lookup of ipvlan's L3 modes"
+vlan.tag:
+  description: "adding an 802.1Q tag"
+vlan.untag:
+  description: "removing an 802.1Q tag"
+proxy:
+  description: "docker-proxy relays the data: two sockets, two wakeups and two copies"
+dns.query:
+  description: "the client queries 127.0.0.11 (A and AAAA) and reads the response"
+dns.answer:
+  description: "dockerd resolves the name; the per-packet cost applies to each record"
+dns.tcp:
+  description: "repeating a truncated DNS query over a loopback TCP connection"
+tls.handshake:
+  description: "one side of a TLS handshake"
+tls.record:
+  description: "TLS encryption or decryption of a message"
+vhost:
+  description: "passing a packet between a VM and its hypervisor through vhost-net"
+  optional: true
+  after: [nic.xmit, nic.rx]
+  guests: true

@@ -1,4 +1,4 @@
-"""From a scenario to its model: machines, placement, attachments, addresses, published ports."""
+"""Builds the model of a scenario: nodes, task placement, addresses and published ports."""
 
 from __future__ import annotations
 
@@ -28,15 +28,23 @@ from netsim.scenario.schema.services import ServiceSpec
 
 __all__ = ["ModelError", "build_model", "with_runtime_tasks"]
 
-# swarmkit's manager/allocator/portallocator.go
+# The range from which the swarm assigns published ports (manager/allocator/portallocator.go).
 FIRST_DYNAMIC_PORT, LAST_DYNAMIC_PORT = 30000, 32767
-# Linux's net.ipv4.ip_local_port_range, from which the engine takes ports of containers
+# Containers get their ports from Linux's net.ipv4.ip_local_port_range, which starts here.
 FIRST_EPHEMERAL_PORT = 32768
 
 
 class RuntimeTask(NamedTuple):
-    """A task that begins while the clock runs: its service, its own name, its slot, the name of its node, the
-    service's form at that time, and its addresses by network."""
+    """A task that the control plane creates during the simulation.
+
+    Attributes:
+        service: The name of its service.
+        name: The name of the task.
+        slot: Its slot number.
+        node: The name of its node.
+        spec: The service's specification when the task was created.
+        addresses: Its IP address by network name.
+    """
 
     service: str
     name: str
@@ -46,11 +54,22 @@ class RuntimeTask(NamedTuple):
     addresses: dict[str, str]
 
 
-def build_model(scenario: Scenario, audit: bool = False) -> Model:
-    """Everything that is decided before the clock starts. Raises `ModelError` with all problems.
+def build_model(scenario: Scenario, *, audit: bool = False) -> Model:
+    """Create the nodes, place the tasks and assign their addresses and ports.
 
-    In a scenario that was told to `Scenario.tolerate`, tasks for which there is no address are left out, as a
-    swarm leaves them pending. ``audit``: so they are, and nothing that is a matter of limits is a problem.
+    If limits are ignored (`audit`, or a tolerant scenario), tasks that get no IP address are left
+    out of the model, as a swarm would leave them pending.
+
+    Args:
+        scenario: A validated scenario.
+        audit: Build the model even if a subnet is full or an MTU is too large, so that
+            `check_limits` can report these limits.
+
+    Returns:
+        The initial state of the swarm.
+
+    Raises:
+        ModelError: The scenario cannot be deployed. The exception lists the problems.
     """
     problems = ModelProblems(scenario)
     nodes = build_nodes(scenario, problems)
@@ -70,29 +89,34 @@ def build_model(scenario: Scenario, audit: bool = False) -> Model:
     tasks = {task.name: task for replicas in services.values() for task in replicas} | containers
     plans = plan_networks(scenario, problems)
     problems.raise_if_any()
-    ports, mesh = _publish_ports(scenario, problems), ingress_network_name(scenario)
-    meshed = {port.endpoint for port in ports if port.mode == "ingress"}
+    ports, ingress = _publish_ports(scenario, problems), ingress_network_name(scenario)
+    ingress_services = {port.endpoint for port in ports if port.mode == "ingress"}
     gateways: dict[tuple[str, ...], str | None] = {}
     for task in tasks.values():
         key = (
-            (*task.networks, mesh)
-            if task.endpoint in meshed
+            (*task.networks, ingress)
+            if task.endpoint in ingress_services
             else task.spec.networks or task.networks
         )
         if key not in gateways or task.service is None:
             gateways[key] = _gateway_network(key, scenario)
         task.gateway_network = gateways[key]
-    addresses = AddressAssigner(plans, nodes, meshed, mesh, scenario.cluster_store is None)
-    addresses.give(tasks.values())
+    assigner = AddressAssigner(
+        plans, nodes, ingress_services, ingress, is_swarm_mode=scenario.cluster_store is None
+    )
+    assigner.assign(tasks.values())
     if not scenario.tolerant and not audit:
-        addresses.tell(problems)
+        assigner.report_full_subnets(problems)
         problems.raise_if_any()
-    starved = tuple(name for name in tasks if name in addresses.starved)
-    if starved:
-        tasks = {name: task for name, task in tasks.items() if name not in addresses.starved}
+    unaddressed = tuple(name for name in tasks if name in assigner.tasks_without_address)
+    if unaddressed:
+        tasks = {
+            name: task for name, task in tasks.items() if name not in assigner.tasks_without_address
+        }
         containers = {name: task for name, task in containers.items() if name in tasks}
         services = {
-            name: [task for task in own if task.name in tasks] for name, own in services.items()
+            name: [task for task in replicas if task.name in tasks]
+            for name, replicas in services.items()
         }
     model = Model(
         scenario,
@@ -104,8 +128,8 @@ def build_model(scenario: Scenario, audit: bool = False) -> Model:
         containers,
         plans,
         ports,
-        mesh,
-        starved,
+        ingress,
+        unaddressed,
     )
     check_reachability(model, problems)
     check_datagram_sizes(model, problems)
@@ -115,30 +139,58 @@ def build_model(scenario: Scenario, audit: bool = False) -> Model:
     return model
 
 
-def with_runtime_tasks(model: Model, later: Sequence[RuntimeTask]) -> Model:
-    """A model with tasks besides those that the scenario places, each with addresses that others may have had before."""
+def with_runtime_tasks(model: Model, runtime_tasks: Sequence[RuntimeTask]) -> Model:
+    """Return a copy of a model that also has the tasks created during a simulation.
+
+    Args:
+        model: The initial model.
+        runtime_tasks: The additional tasks. They may reuse the addresses of earlier tasks.
+    """
     services = {name: list(tasks) for name, tasks in model.services.items()}
-    for new in later:
-        networks, egress = task_networks(model, new.service, new.spec)
-        held = {name: new.addresses[name] for name in networks}
-        node = model.nodes[new.node]
-        services[new.service].append(
-            Task(new.name, new.service, new.slot, node, new.spec, new.spec.networks, egress, held)
+    for task in runtime_tasks:
+        networks, egress = task_networks(model, task.service, task.spec)
+        addresses = {name: task.addresses[name] for name in networks}
+        node = model.nodes[task.node]
+        services[task.service].append(
+            Task(
+                task.name,
+                task.service,
+                task.slot,
+                node,
+                task.spec,
+                task.spec.networks,
+                egress,
+                addresses,
+            )
         )
-    tasks = {task.name: task for own in services.values() for task in own} | model.containers
+    tasks = {
+        task.name: task for replicas in services.values() for task in replicas
+    } | model.containers
     return replace(model, services=services, tasks=tasks)
 
 
 def task_networks(
     model: Model, service: str, spec: ServiceSpec
 ) -> tuple[tuple[str, ...], str | None]:
-    """All networks on which a task of a service in this form has an address: its own, the mesh's if it publishes there, and
-    that of its default route, which is named once more."""
-    meshed = any(port.mode == "ingress" and port.endpoint == service for port in model.ports)
+    """Find the networks that a new task of a service joins.
+
+    Args:
+        model: The model.
+        service: The name of the service.
+        spec: The service's current specification, which an update may have changed.
+
+    Returns:
+        The networks on which the task needs an address, including the ingress network and
+        docker_gwbridge where they apply, and the network of its default route (None if it has
+        none).
+    """
+    uses_ingress = any(port.mode == "ingress" and port.endpoint == service for port in model.ports)
     egress = _gateway_network(
-        (*spec.networks, model.ingress_network) if meshed else spec.networks, model.scenario
+        (*spec.networks, model.ingress_network) if uses_ingress else spec.networks, model.scenario
     )
-    attached = attached_networks(spec.networks, egress, model.ingress_network if meshed else None)
+    attached = attached_networks(
+        spec.networks, egress, model.ingress_network if uses_ingress else None
+    )
     return tuple(
         name for name, plan in model.networks.items() if plan.subnet and name in attached
     ), egress
@@ -148,17 +200,17 @@ def _place_tasks(
     scenario: Scenario, nodes: dict[str, SwarmNode], problems: ModelProblems
 ) -> dict[str, list[Task]]:
     placer = InitialPlacer(nodes.values(), problems)
-    tasks: dict[str, list[Task]] = {}
-    for name, spec in scenario.services.items():
-        tasks[name] = [
+    return {
+        name: [
             Task(f"{name}.{slot}", name, slot, node, spec, spec.networks)
-            for slot, node in enumerate(placer.place(name, spec), 1)
+            for slot, node in enumerate(placer.place_service(name, spec), 1)
         ]
-    return tasks
+        for name, spec in scenario.services.items()
+    }
 
 
 def _gateway_network(networks: tuple[str, ...], scenario: Scenario) -> str | None:
-    """The network of the default route. A task that names no network and is not in the mesh is on docker0."""
+    """Return the network of the default route. A task without networks uses docker0."""
     if not networks:
         return DEFAULT_BRIDGE
     known = {**PREDEFINED_NETWORKS, **scenario.networks}
@@ -166,7 +218,7 @@ def _gateway_network(networks: tuple[str, ...], scenario: Scenario) -> str | Non
 
 
 def _publish_ports(scenario: Scenario, problems: ModelProblems) -> tuple[PublishedPort, ...]:
-    """All published ports. Those of containers are published on their node, whatever the mode says."""
+    """Assign a number to every published port. Containers always publish in host mode."""
     taken = {p.published for s in scenario.services.values() for p in s.ports}
     free = (port for port in range(FIRST_DYNAMIC_PORT, LAST_DYNAMIC_PORT + 1) if port not in taken)
     ports = []
@@ -174,10 +226,12 @@ def _publish_ports(scenario: Scenario, problems: ModelProblems) -> tuple[Publish
         for i, port in enumerate(service.ports):
             published = next(free, None) if port.published is None else port.published
             if published is None:
-                room = LAST_DYNAMIC_PORT - FIRST_DYNAMIC_PORT + 1
-                expected = f"a free port from {FIRST_DYNAMIC_PORT} to {LAST_DYNAMIC_PORT}"
-                problems.add(
-                    ("services", name, "ports", i), "PORTS_FULL", expected, f"all {room} taken"
+                problems.report(
+                    ("services", name, "ports", i),
+                    "PORTS_FULL",
+                    f"cannot assign a published port: all ports from {FIRST_DYNAMIC_PORT} to "
+                    f"{LAST_DYNAMIC_PORT} are in use",
+                    'set "published" to a port outside this range',
                 )
                 continue
             ports.append(PublishedPort(published, port.target, port.protocol, port.mode, name))

@@ -22,7 +22,8 @@ from netsim.network.drivers import registry
 from netsim.network.drivers.base import Driver, Stages
 from netsim.network.linux.host_profile import COMPANION_STAGES, STAGE_DESCRIPTIONS
 from netsim.network.model.entities import Model
-from netsim.network.path.routes import UnreachableError, reply_path, request_path, resolve_target
+from netsim.network.path.reachability import UnreachableError, resolve_target
+from netsim.network.path.routes import reply_path, request_path
 from netsim.network.path.stage import PacketPath
 from netsim.scenario.schema.networks import NetworkSpec
 
@@ -331,7 +332,7 @@ def _scenario(driver: Driver, words: Mapping[str, Any]) -> str:
 def _both(model: Model, src: str, target: str) -> tuple[PacketPath, PacketPath]:
     reached = resolve_target(model, src, target)
     dst = reached.candidates[0]
-    return request_path(model, reached, src, dst, None, True), reply_path(
+    return request_path(model, reached, src, dst, None, is_new=True), reply_path(
         model, reached, src, dst, None
     )
 

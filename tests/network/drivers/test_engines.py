@@ -6,7 +6,8 @@ from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.network.drivers.base import Stages
 from netsim.network.drivers.overlay import OverlayDriver
-from netsim.network.path.routes import request_path, resolve_target
+from netsim.network.path.reachability import resolve_target
+from netsim.network.path.routes import request_path
 from netsim.network.path.stage import StageContext
 from netsim.scenario.schema.networks import NetworkSpec
 from netsim.simulation.dataplane.engine import simulate
@@ -41,7 +42,7 @@ def test_a_process_of_a_driver_wakes_up_without_using_a_core() -> None:
     with installed(Sleeve()):
         scenario = loads(SLEEVE)
         model = build_model(scenario)
-        path = request_path(model, resolve_target(model, "a", "b"), "a", "b", None, False)
+        path = request_path(model, resolve_target(model, "a", "b"), "a", "b", None)
         log = simulate(scenario, model, 3, 1, keep_requests=True).workloads["x"].log
     wakes = [stage for stage in path.stages if stage.stage == "core.wake"]
     assert [(stage.node, stage.context, stage.resource) for stage in wakes] == [

@@ -12,7 +12,8 @@ import numpy as np
 import pytest
 
 from netsim.network.build import build_model
-from netsim.network.path.routes import reply_path, request_path, resolve_target
+from netsim.network.path.reachability import resolve_target
+from netsim.network.path.routes import reply_path, request_path
 from netsim.network.path.stage import PacketPath as Way
 from netsim.network.path.stage import StageContext
 from netsim.results.records.run_record import RunRecord
@@ -55,7 +56,7 @@ def folder(tmp_path: Path) -> Path:
 
 def way(folder: Path, card: int, encrypted: bool = False, version: str = "5.4") -> Way:
     model = build_model(scenario_from(text(card, encrypted, version), folder))
-    return request_path(model, resolve_target(model, "a", "b"), "a", "b", None, False)
+    return request_path(model, resolve_target(model, "a", "b"), "a", "b", None)
 
 
 def wires(path: Way) -> set[tuple[int, int | None]]:
@@ -149,7 +150,7 @@ def test_a_card_that_takes_less_than_the_senders_still_drops_fragments(folder: P
     scenario.tolerate()
     model = build_model(scenario)
     found = resolve_target(model, "a", "b")
-    there = request_path(model, found, "a", "b", None, False)
+    there = request_path(model, found, "a", "b", None)
     back = reply_path(model, found, "a", "b", None)
     most = [
         [s.max_payload_bytes for s in path.stages if s.stage == "nic.rx"] for path in (there, back)

@@ -10,7 +10,8 @@ import pytest
 
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
-from netsim.network.path.routes import UnreachableError, reply_path, request_path, resolve_target
+from netsim.network.path.reachability import UnreachableError, resolve_target
+from netsim.network.path.routes import reply_path, request_path
 from netsim.network.path.stage import PacketPath, StageContext
 
 TEXT = """
@@ -294,7 +295,7 @@ def ways(src: str, target: str) -> tuple[PacketPath, PacketPath]:
     if found.kind == "vip":
         here = MODEL.nodes.get(src) or MODEL.tasks[src].node
         dst = next(c for c in found.candidates if MODEL.tasks[c].node is not here)
-    return request_path(MODEL, found, src, dst, via, False), reply_path(MODEL, found, src, dst, via)
+    return request_path(MODEL, found, src, dst, via), reply_path(MODEL, found, src, dst, via)
 
 
 @pytest.mark.parametrize(
@@ -328,7 +329,7 @@ def test_the_new_connections_way_differs_by_its_entries_only(
     found = resolve_target(MODEL, src, target)
     via = found.entry_nodes[0] if found.entry_nodes else None
     new, known = (
-        request_path(MODEL, found, src, found.candidates[0], via, n) for n in (True, False)
+        request_path(MODEL, found, src, found.candidates[0], via, is_new=n) for n in (True, False)
     )
     stages = [s for s in new.stages if s.stage != "tcp.socket"]
     assert (new.stages[1].stage == "tcp.socket") == (src != "outside")
@@ -378,7 +379,7 @@ def test_mtu_of_an_overlay_does_not_look_at_the_card(words: str, mtu: int) -> No
         )
     )
     assert (
-        request_path(model, resolve_target(model, "a", "b"), "a", "b", None, True).mss_bytes
+        request_path(model, resolve_target(model, "a", "b"), "a", "b", None, is_new=True).mss_bytes
         == mtu - 52
     )
 
@@ -405,11 +406,11 @@ containers:
 """
     model = build_model(loads(text), audit=True)
     found = resolve_target(model, "x", "y")
-    assert request_path(model, found, "x", "y", None, True).mss_bytes == there
+    assert request_path(model, found, "x", "y", None, is_new=True).mss_bytes == there
     assert reply_path(model, found, "x", "y", None).mss_bytes == back
     driver = model.networks["net"]
     inside = driver.driver.mtu(driver.spec, card_a) - 52  # on one node nothing is put around
     assert (
-        request_path(model, resolve_target(model, "x", "z"), "x", "z", None, True).mss_bytes
+        request_path(model, resolve_target(model, "x", "z"), "x", "z", None, is_new=True).mss_bytes
         == inside
     )

@@ -8,7 +8,8 @@ import netsim
 from netsim.network.build import build_model
 from netsim.network.linux.host_profile import load_profile
 from netsim.network.model.entities import Model
-from netsim.network.path.routes import link_specs, request_path, resolve_target
+from netsim.network.path.reachability import resolve_target
+from netsim.network.path.routes import link_specs, request_path
 from netsim.network.path.stage import StageContext
 from tests.helpers import scenario_from
 
@@ -36,7 +37,7 @@ def model(folder: Path) -> Model:
 
 def links(made: Model, dst: str) -> list[str]:
     """The transmitters from box on m-1 to a task."""
-    path = request_path(made, resolve_target(made, "box", "web"), "box", dst, None, False)
+    path = request_path(made, resolve_target(made, "box", "web"), "box", dst, None)
     return [str(stage.resource) for stage in path.stages if stage.context == StageContext.LINK]
 
 
@@ -65,7 +66,7 @@ def test_vhost_is_paid_once_on_each_side_of_a_guest(tmp_path: Path) -> None:
     made, cost = model(tmp_path), load_profile("stock").cost("vhost")
     for node, times in (("m-2", 2), ("m-3", 2), ("m-4", 1), ("m-1", 0)):
         path = request_path(
-            made, resolve_target(made, "box", "web"), "box", task_on(made, node), None, False
+            made, resolve_target(made, "box", "web"), "box", task_on(made, node), None, is_new=False
         )
         stages = [stage for stage in path.stages if stage.stage == "vhost"]
         assert len(stages) == times, node

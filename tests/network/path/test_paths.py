@@ -8,13 +8,8 @@ from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.network.linux.host_profile import load_profile
 from netsim.network.model.entities import Model
-from netsim.network.path.routes import (
-    UnreachableError,
-    link_specs,
-    reply_path,
-    request_path,
-    resolve_target,
-)
+from netsim.network.path.reachability import UnreachableError, resolve_target
+from netsim.network.path.routes import link_specs, reply_path, request_path
 from netsim.network.path.stage import PacketPath, PacketStage, StageContext
 from netsim.network.path.trace import trace
 from netsim.simulation.dataplane.setup.route import stage_cost_ps
@@ -60,7 +55,7 @@ def both(
     src: str, target: str, dst: str, via: str | None = None, new: bool = False
 ) -> tuple[PacketPath, PacketPath]:
     found = resolve_target(MODEL, src, target)
-    return request_path(MODEL, found, src, dst, via, new), reply_path(MODEL, found, src, dst, via)
+    return request_path(MODEL, found, src, dst, via, is_new=new), reply_path(MODEL, found, src, dst, via)
 
 
 def test_same_container() -> None:
@@ -98,7 +93,7 @@ containers: {a: {node: m-1, networks: [host]}, b: {node: m-2, networks: [%s]}}
     rx = {}
     for network in ("host", "bridge"):
         model = build_model(loads(text % network))
-        path = request_path(model, resolve_target(model, "m-1", "m-2"), "m-1", "m-2", None, False)
+        path = request_path(model, resolve_target(model, "m-1", "m-2"), "m-1", "m-2", None)
         rx[network] = softirq_ns(path.stages, 45 * path.mss_bytes, 45)["nic.rx"]
     assert rx["host"] < 5_000
     assert rx["bridge"] > 4 * rx["host"]
@@ -202,7 +197,7 @@ def test_the_way_to_the_choice_does_not_depend_on_what_is_chosen() -> None:
     for via in MODEL.nodes:
         before = set()
         for dst in found.candidates:
-            stages = request_path(MODEL, found, "outside", dst, via, True).stages
+            stages = request_path(MODEL, found, "outside", dst, via, is_new=True).stages
             chosen = next(i for i, s in enumerate(stages) if s.selects_backend)
             before.add(stages[: chosen + 1])
         assert len(before) == 1
@@ -324,7 +319,7 @@ def test_packets_are_handed_on_after_the_card_s_work() -> None:
         nic = f"cores: {cores}, nic: {{offloads: [rx-checksum, gro, {words}]}}"
         model = build_model(loads(TEXT.format(profile=f"stock, {nic}")))
         found = resolve_target(model, "outside", "web:8080")
-        path = request_path(model, found, "outside", "web.2", "m-1", False)
+        path = request_path(model, found, "outside", "web.2", "m-1")
         for node in ("m-1", "m-2"):
             at = [s for s in path.stages if s.node == node and s.context == StageContext.SOFTIRQ]
             assert (

@@ -8,7 +8,8 @@ import pytest
 
 from netsim.network.build import build_model
 from netsim.network.path.reachability import UnreachableError
-from netsim.network.path.routes import reply_path, request_path, resolve_target
+from netsim.network.path.reachability import resolve_target
+from netsim.network.path.routes import reply_path, request_path
 from netsim.scenario import ScenarioError
 from tests.helpers import run, scenario_from
 
@@ -51,7 +52,7 @@ def test_a_port_of_a_node_is_that_of_who_published_it(
     assert found.candidates == (answers,)
     via = found.entry_nodes[0] if found.entry_nodes else None
     met: dict[str, list[str]] = {}
-    for stage in request_path(model, found, src, answers, via, True).stages:
+    for stage in request_path(model, found, src, answers, via, is_new=True).stages:
         if stage.stage in SHOWN:
             met.setdefault(stage.node, []).append(stage.stage)
     assert {node: " ".join(stages) for node, stages in met.items()} == passed

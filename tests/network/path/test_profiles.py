@@ -13,7 +13,8 @@ from netsim.network.build import build_model
 from netsim.network.limits import check_limits
 from netsim.network.linux.host_profile import load_profile
 from netsim.network.linux.sysctl import parse_kernel_version
-from netsim.network.path.routes import request_path, resolve_target
+from netsim.network.path.reachability import resolve_target
+from netsim.network.path.routes import request_path
 from netsim.scenario import ScenarioError
 from tests.helpers import ROOT, scenario_from
 
@@ -137,7 +138,7 @@ def test_a_virtual_card_cuts_nothing_in_a_tunnel_unless_it_is_said_to(
     stages = {
         stage.stage
         for stage in request_path(
-            model, resolve_target(model, "a", "b"), "a", "b", None, False
+            model, resolve_target(model, "a", "b"), "a", "b", None, is_new=False
         ).stages
     }
     assert ("gso.segment" in stages) == cut

@@ -1,5 +1,5 @@
-# A server set up for latency: no interrupt moderation, no idle state deeper than C1, performance governor.
-# It differs from stock only in what an idle host adds; per-packet work is the same code on the same core.
+# A server tuned for latency: no interrupt moderation, no idle state deeper than C1, and the
+# performance governor. Only the idle delays differ from stock. The per-packet work is the same.
 name: tuned
 description: A server without interrupt moderation and without deep idle states
 base: stock

@@ -1,10 +1,11 @@
-"""Docker's network drivers, one module each: `bridge`, `gwbridge`, `overlay`, `ingress`, `host`, `macvlan` and `ipvlan` (both on `parent`), `none`.
+"""Docker's network drivers: which endpoints can talk, and which stages their packets pass.
 
-1. `registry` finds a network's driver by name, built in or of an installed package; `base.Driver` is what each has to answer.
-2. While a scenario is read, `check` tells what drivers refuse, with `publishing` for ports and `members` for containers that join and leave.
-3. While the model is built, `gateway` says by which network a container reaches the outside.
-4. For a packet, `netsim.network.path` asks for the names of the stages in order: ``local`` within a node, ``leave`` and ``enter`` between nodes,
-   ``balance`` to a virtual address, ``publish`` from outside, ``egress`` to there.
+1. `base` defines the `Driver` interface, and `registry` finds the driver of a network.
+2. The drivers are `bridge`, `gwbridge`, `overlay`, `ingress`, `host`, `none`, and `macvlan` and
+   `ipvlan`, which share `subinterface`.
+3. `gateway` picks a container's default route, and `ipam` allocates IP addresses.
+4. `validation` reports what Docker would reject, together with the `*_checks` modules.
 
-``data/stages.yaml`` has the meaning of the stages, and profiles what they cost.
+Drivers return only the names of stages. `data/stages.yaml` describes each stage, host profiles give
+its cost, and `netsim.network.path` joins the stages into paths.
 """

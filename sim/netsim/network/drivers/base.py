@@ -1,8 +1,9 @@
-"""The contract of a network driver: what Docker's own drivers and anybody else's answer.
+"""The interface that built-in and third-party network drivers implement.
 
-A driver is one object without state. It is asked about a network as the scenario describes it (`Network`) and
-answers with facts and with stages, the names of what a packet meets in order. ``new`` is true for the first
-packet of a connection, which conntrack does not know yet. ``netsim.testing`` holds every driver to this.
+A driver is a stateless object. Each method receives a network as the scenario describes it and
+returns a property of that network or a tuple of stage names, in the order in which a packet passes
+them. `is_new` is true for the first packet of a connection, which has no conntrack entry yet.
+`netsim.testing` has contract tests for drivers.
 """
 
 from __future__ import annotations
@@ -15,165 +16,181 @@ from netsim.scenario.schema.networks import NetworkSpec
 
 Stages = tuple[str, ...]
 
-#: What the engine takes where nothing is configured; it does not look at the card (daemon/config/config.go).
+#: Docker's default. It does not depend on the NIC's MTU (daemon/config/config.go).
 DEFAULT_MTU_BYTES = 1500
 
 
 class DriverProblem(NamedTuple):
-    """What a driver does not accept of a network; ``key`` is the way below the network's name."""
+    """A network setting that a driver rejects.
+
+    Attributes:
+        key: The key path of the setting, relative to the network.
+        code: A stable identifier, such as "BAD_VALUE".
+        message: What is wrong, in lower case and without a final period.
+        help: What to do about it.
+    """
 
     key: PathTuple
     code: str
-    expected: str
-    found: object
+    message: str
     help: str | None = None
 
 
 MTU_OPTION = "com.docker.network.driver.mtu"
 
 
-def is_option_enabled(network: NetworkSpec, key: str, default: bool = False) -> bool:
-    """An option that is true or false, however it is written; there without a value it is true."""
+def is_option_enabled(network: NetworkSpec, key: str, *, default: bool = False) -> bool:
+    """Return a boolean driver option. An option that is present without a value is true."""
     value = network.options.get(key, default)
     return str(value).lower() not in ("false", "0", "no")
 
 
 def mtu_option(network: NetworkSpec) -> int | None:
-    """The option ``com.docker.network.driver.mtu`` (bytes), if it is given and is a number."""
+    """Return the MTU option in bytes, or None if it is missing or not a number."""
     text = str(network.options.get(MTU_OPTION, ""))
     return int(text) if text.isascii() and text.isdigit() and len(text) < 6 else None
 
 
-def conntrack_stage(new: bool) -> str:
-    """The conntrack stage of a packet."""
-    return "conntrack.new" if new else "conntrack.hit"
+def conntrack_stage(*, is_new: bool) -> str:
+    """Return the conntrack stage that creates an entry (`is_new`) or looks one up."""
+    return "conntrack.new" if is_new else "conntrack.hit"
 
 
 @runtime_checkable
 class Driver(Protocol):
-    """A kind of network. Defaults are those of a driver that does nothing; built-in ones derive from it."""
+    """Base class of network drivers. The defaults describe a node-local network without stages."""
 
-    #: The word that a network's ``driver`` names it by.
+    #: The value of a network's `driver` key that selects this driver.
     name: str
-    #: ``swarm``: the engines extend one network over the nodes; ``node``: it is made on each node.
+    #: "swarm" if a network spans the nodes, or "node" if each node has its own instance.
     scope: str = "node"
-    #: Whether services may attach to it.
+    #: Whether services can attach, in addition to standalone containers.
     supports_services: bool = False
-    #: Whether each node gives out the subnet's addresses by itself (a bridge), or all share them.
+    #: Whether each node allocates addresses from its own copy of the subnet, as for a bridge.
     has_subnet_per_node: bool = True
-    #: Whether endpoints have addresses at all.
+    #: Whether endpoints get an IP address.
     has_addresses: bool = True
-    #: Whether services get a virtual address and nodes a load balancer.
+    #: Whether services get a VIP and each node gets a load-balancer sandbox.
     has_load_balancer: bool = False
-    #: Whether the embedded DNS server answers for the names of its endpoints.
+    #: Whether Docker's embedded DNS server resolves the names of endpoints.
     has_dns: bool = True
-    #: Whether endpoints stand in the underlay with addresses of its own, so that nothing needs publishing.
+    #: Whether endpoints use addresses of the physical network and so need no published port.
     is_on_underlay: bool = False
-    #: Whether it carries published ports of the node to its endpoints.
+    #: Whether published ports of the node can be forwarded to endpoints.
     publishes_ports: bool = False
-    #: Whether it stands on an interface of the node, its ``parent``.
+    #: Whether a network is bound to an interface of the node, its `parent`.
     has_parent: bool = False
-    #: Words of a network that it understands besides driver, subnet, mtu and internal.
+    #: The network keys that it supports in addition to driver, subnet, mtu and internal.
     scenario_keys: frozenset[str] = frozenset()
-    #: Keys of ``options`` that it understands.
+    #: The keys that it supports under `options`.
     options: frozenset[str] = frozenset()
-    #: What ``mode`` may say; the first is the default. Empty: it has no modes.
+    #: The valid values of `mode`, with the default first. Empty if the driver has no modes.
     modes: tuple[str, ...] = ()
-    #: Bytes that its stages add to (or take off) each packet.
+    #: Header bytes that each of its stages adds to a packet (negative: removes), by stage name.
     stage_bytes: Mapping[str, int] = {}
 
     def validate(self, network: NetworkSpec) -> Iterator[DriverProblem]:
-        """What it does not accept of a network, besides words, options and modes that it does not have."""
+        """Yield driver-specific problems, other than unsupported keys, options and modes."""
         return iter(())
 
     def provides_gateway(self, network: NetworkSpec) -> bool:
-        """Whether an endpoint gets its default route from this network."""
+        """Return whether an endpoint can get its default route from this network."""
         return False
 
     def needs_gwbridge(self, network: NetworkSpec) -> bool:
-        """Whether an endpoint without a default route is attached to docker_gwbridge because of this network."""
+        """Return whether endpoints without a default route are also attached to docker_gwbridge."""
         return False
 
-    def mtu(self, network: NetworkSpec, nic_mtu: int) -> int:
-        """Largest IP packet of an endpoint (bytes), on a node whose card takes ``nic_mtu``."""
+    def mtu(self, network: NetworkSpec, nic_mtu_bytes: int) -> int:
+        """Return the MTU inside a container, in bytes, given the MTU of the node's NIC."""
         return network.mtu or mtu_option(network) or DEFAULT_MTU_BYTES
 
     def reports_path_mtu(self, network: NetworkSpec) -> bool:
-        """Whether a sender's TCP learns that its own node's card takes less than ``underlay_mtu``."""
+        """Return whether TCP senders are notified when their own NIC's MTU is too small."""
         return False
 
-    def reported_mtu(self, network: NetworkSpec, nic_mtu: int) -> int:
-        """Where senders are told: the largest IP packet of an endpoint (bytes) on a node whose card takes ``nic_mtu``."""
-        return nic_mtu - (self.underlay_mtu(network, nic_mtu) - self.mtu(network, nic_mtu))
+    def reported_mtu(self, network: NetworkSpec, nic_mtu_bytes: int) -> int:
+        """Return the path MTU, in bytes, that senders learn if `reports_path_mtu` is true."""
+        return nic_mtu_bytes - (
+            self.underlay_mtu(network, nic_mtu_bytes) - self.mtu(network, nic_mtu_bytes)
+        )
 
     def can_fragment(self, network: NetworkSpec) -> bool:
-        """Whether a sender's kernel cuts into fragments what its own node's card does not take."""
+        """Return whether the sender's kernel fragments packets that exceed its NIC's MTU."""
         return False
 
-    def underlay_mtu(self, network: NetworkSpec, nic_mtu: int) -> int:
-        """Largest IP packet (bytes) that it sends on a card that takes ``nic_mtu``; 0 if it sends none."""
+    def underlay_mtu(self, network: NetworkSpec, nic_mtu_bytes: int) -> int:
+        """Return the largest IP packet on the wire in bytes, or 0 if no packet leaves the node."""
         return 0
 
     def hides_flows(self, network: NetworkSpec) -> bool:
-        """Whether cards and switches see of its packets between two nodes only which nodes these are."""
+        """Return whether all traffic between two nodes looks like one flow to NICs and switches."""
         return False
 
-    def isolation_reason(self, network: NetworkSpec, same_node: bool) -> str | None:
-        """Why two endpoints cannot reach each other; None if they can."""
-        return None if same_node else "is a network of one node"
+    def isolation_reason(self, network: NetworkSpec, *, same_node: bool) -> str | None:
+        """Explain why two endpoints of the network cannot reach each other.
+
+        Returns:
+            A phrase that continues "network NAME ...", or None if they can.
+        """
+        return None if same_node else "is local to each node"
 
     def vlan(self, network: NetworkSpec) -> int | None:
-        """The VLAN that it stands on, if it stands on one."""
+        """Return the network's VLAN ID, or None if its frames are untagged."""
         return None
 
     def needs_hairpin(self, network: NetworkSpec) -> bool:
-        """Whether endpoints on one node reach each other by way of the switch only."""
+        """Return whether traffic between endpoints on one node must go through the switch."""
         return False
 
     def host_isolation_reason(self, network: NetworkSpec) -> str | None:
-        """Why an endpoint cannot reach the node that it runs on; None if it can."""
+        """Explain why an endpoint cannot reach its own node.
+
+        Returns:
+            A phrase that continues "network NAME ...", or None if it can.
+        """
         return None
 
     def local_stages(self, network: NetworkSpec) -> Stages:
-        """From one endpoint to another on the same node."""
+        """Return the stages between two endpoints on the same node."""
         return ()
 
     def transmit_stages(self, network: NetworkSpec) -> Stages:
-        """From an endpoint to the node's card, towards an endpoint on another node."""
+        """Return the stages from an endpoint to the NIC, for a peer on another node."""
         return ()
 
     def receive_stages(self, network: NetworkSpec) -> Stages:
-        """From the node's card to an endpoint, from an endpoint on another node."""
+        """Return the stages from the NIC to an endpoint, for a peer on another node."""
         return ()
 
-    def vip_stages(self, network: NetworkSpec, new: bool) -> Stages:
-        """From an endpoint to the choice of a back end on its own node."""
+    def vip_stages(self, network: NetworkSpec, *, is_new: bool) -> Stages:
+        """Return the stages from a client to the selection of a backend on the client's node."""
         return ()
 
     def vip_reply_stages(self, network: NetworkSpec) -> Stages:
-        """From where the back end's answer has arrived to the endpoint that asked."""
+        """Return the stages that undo the load balancing of a reply on the client's node."""
         return ()
 
-    def egress_stages(self, network: NetworkSpec, new: bool) -> Stages:
-        """From an endpoint to the card, towards the world outside its networks."""
+    def egress_stages(self, network: NetworkSpec, *, is_new: bool) -> Stages:
+        """Return the stages from an endpoint to the NIC, for a destination outside the network."""
         return ()
 
     def egress_reply_stages(self, network: NetworkSpec) -> Stages:
-        """The answer, from the card to the endpoint."""
+        """Return the stages from the NIC to an endpoint, for a reply to egress traffic."""
         return ()
 
-    def published_port_stages(self, network: NetworkSpec, new: bool) -> Stages:
-        """From the card to an endpoint that publishes a port on this node, or is exposed."""
+    def published_port_stages(self, network: NetworkSpec, *, is_new: bool) -> Stages:
+        """Return the stages from the NIC to an endpoint, for a request from outside the network."""
         return ()
 
     def published_port_reply_stages(self, network: NetworkSpec) -> Stages:
-        """The endpoint's answer on the way to the card."""
+        """Return the stages from an endpoint to the NIC, for a reply to outside the network."""
         return ()
 
-    def to_host_stages(self, network: NetworkSpec, new: bool) -> Stages:
-        """From an endpoint to a process on its own node."""
+    def to_host_stages(self, network: NetworkSpec, *, is_new: bool) -> Stages:
+        """Return the stages from an endpoint to a process on its own node."""
         return ()
 
-    def from_host_stages(self, network: NetworkSpec, new: bool) -> Stages:
-        """From a process on the node to an endpoint there."""
+    def from_host_stages(self, network: NetworkSpec, *, is_new: bool) -> Stages:
+        """Return the stages from a process on a node to an endpoint on that node."""
         return ()

@@ -1,10 +1,12 @@
-"""Bridge networks: user-defined ones, and docker0, the network of containers that name none.
+"""The bridge driver, for user-defined bridges and the default bridge docker0.
 
-A bridge belongs to one node. Its containers reach each other through it unless ``icc`` is off, the world by
-masquerading unless it is internal, and are reached at the ports that they publish.
+A bridge is local to one node. Its containers can reach each other unless `icc` is off. They reach
+external hosts through masquerading unless the network is internal, and external hosts reach them
+through published ports.
 """
 
 from __future__ import annotations
+from typing_extensions import override
 
 from collections.abc import Iterator
 
@@ -17,8 +19,9 @@ from netsim.network.drivers.base import (
     is_option_enabled,
 )
 from netsim.scenario.schema.networks import NetworkSpec
+from netsim.scenario.problems import format_yaml_value
 
-#: A bridge numbers its ports with 10 bits and keeps 0 for itself (Linux: net/bridge/br_private.h).
+#: Linux numbers bridge ports with 10 bits and reserves port 0 (net/bridge/br_private.h).
 MAX_BRIDGE_PORTS = 1023
 ICC_OPTION = "com.docker.network.bridge.enable_icc"
 MASQUERADE_OPTION = "com.docker.network.bridge.enable_ip_masquerade"
@@ -27,7 +30,7 @@ GATEWAY_MODES = ("nat", "nat-unprotected", "routed", "isolated")
 
 
 class BridgeDriver(Driver):
-    """A user-defined bridge."""
+    """Driver of user-defined bridge networks."""
 
     name = "bridge"
     publishes_ports = True
@@ -42,87 +45,107 @@ class BridgeDriver(Driver):
         }
     )
 
+    @override
     def validate(self, network: NetworkSpec) -> Iterator[DriverProblem]:
         mode = gateway_mode(network)
         if mode not in GATEWAY_MODES:
             yield DriverProblem(
                 ("options", GATEWAY_MODE_OPTION),
                 "BAD_VALUE",
-                f"one of {', '.join(GATEWAY_MODES)}",
-                mode,
+                f'unknown gateway mode "{format_yaml_value(mode)}"',
+                f"use one of {', '.join(GATEWAY_MODES)}",
             )
         if mode == "isolated" and not network.internal:
             yield DriverProblem(
                 ("options", GATEWAY_MODE_OPTION),
                 "BAD_VALUE",
-                "internal: true with the mode isolated",
-                mode,
+                'gateway mode "isolated" is only valid for an internal network',
+                "set internal: true",
             )
 
+    @override
     def provides_gateway(self, network: NetworkSpec) -> bool:
         return not network.internal
 
-    def isolation_reason(self, network: NetworkSpec, same_node: bool) -> str | None:
+    @override
+    def isolation_reason(self, network: NetworkSpec, *, same_node: bool) -> str | None:
         if not same_node:
-            return "is a bridge of one node"
-        open_ = network.icc and is_option_enabled(network, ICC_OPTION, True)
-        return None if open_ else "has icc: false, which drops what its containers send each other"
+            return "is a bridge, which is local to each node"
+        if network.icc and is_option_enabled(network, ICC_OPTION, default=True):
+            return None
+        return "has icc: false, which blocks traffic between its containers"
 
+    @override
     def host_isolation_reason(self, network: NetworkSpec) -> str | None:
-        return "is isolated from its node" if gateway_mode(network) == "isolated" else None
+        return "is isolated from the node" if gateway_mode(network) == "isolated" else None
 
+    @override
     def local_stages(self, network: NetworkSpec) -> Stages:
         return ("veth", "bridge", "veth")
 
-    def egress_stages(self, network: NetworkSpec, new: bool) -> Stages:
+    @override
+    def egress_stages(self, network: NetworkSpec, *, is_new: bool) -> Stages:
         return (
             "veth",
             "bridge",
-            conntrack_stage(new),
-            *self._nat(network, "nat.snat"),
+            conntrack_stage(is_new=is_new),
+            *self._nat_stages(network, "nat.snat"),
             "ip.forward",
         )
 
+    @override
     def egress_reply_stages(self, network: NetworkSpec) -> Stages:
-        return ("conntrack.hit", *self._nat(network, "nat.snat"), "ip.forward", "bridge", "veth")
-
-    def published_port_stages(self, network: NetworkSpec, new: bool) -> Stages:
         return (
-            conntrack_stage(new),
-            *self._nat(network, "nat.dnat"),
+            "conntrack.hit",
+            *self._nat_stages(network, "nat.snat"),
             "ip.forward",
             "bridge",
             "veth",
         )
 
-    def published_port_reply_stages(self, network: NetworkSpec) -> Stages:
-        return ("veth", "bridge", "conntrack.hit", *self._nat(network, "nat.dnat"), "ip.forward")
-
-    def to_host_stages(self, network: NetworkSpec, new: bool) -> Stages:
-        return ("veth", "bridge", conntrack_stage(new))
-
-    def from_host_stages(self, network: NetworkSpec, new: bool) -> Stages:
-        return (conntrack_stage(new), "bridge", "veth")
-
-    def _nat(self, network: NetworkSpec, stage: str) -> Stages:
-        """The rewriting, unless addresses are routed as they are."""
-        if gateway_mode(network) == "routed":
-            return ()
+    @override
+    def published_port_stages(self, network: NetworkSpec, *, is_new: bool) -> Stages:
         return (
-            ()
-            if stage == "nat.snat" and not is_option_enabled(network, MASQUERADE_OPTION, True)
-            else (stage,)
+            conntrack_stage(is_new=is_new),
+            *self._nat_stages(network, "nat.dnat"),
+            "ip.forward",
+            "bridge",
+            "veth",
         )
+
+    @override
+    def published_port_reply_stages(self, network: NetworkSpec) -> Stages:
+        return (
+            "veth",
+            "bridge",
+            "conntrack.hit",
+            *self._nat_stages(network, "nat.dnat"),
+            "ip.forward",
+        )
+
+    @override
+    def to_host_stages(self, network: NetworkSpec, *, is_new: bool) -> Stages:
+        return ("veth", "bridge", conntrack_stage(is_new=is_new))
+
+    @override
+    def from_host_stages(self, network: NetworkSpec, *, is_new: bool) -> Stages:
+        return (conntrack_stage(is_new=is_new), "bridge", "veth")
+
+    def _nat_stages(self, network: NetworkSpec, stage: str) -> Stages:
+        """Return the given NAT stage, or no stage if the network's options disable it."""
+        has_nat = gateway_mode(network) != "routed" and (
+            stage != "nat.snat" or is_option_enabled(network, MASQUERADE_OPTION, default=True)
+        )
+        return (stage,) if has_nat else ()
 
 
 class DefaultBridgeDriver(BridgeDriver):
-    """docker0. Its containers have addresses but no names, except those that legacy links write down. A swarm lets services
-    attach to it, as it is on every node under one name."""
+    """Driver of docker0, which has no DNS. Services can attach, because every node has it."""
 
     supports_services = True
     has_dns = False
 
 
 def gateway_mode(network: NetworkSpec) -> str:
-    """How the bridge passes packets to and from the outside: nat, nat-unprotected, routed or isolated."""
+    """Return the bridge's IPv4 gateway mode: nat, nat-unprotected, routed or isolated."""
     return str(network.options.get(GATEWAY_MODE_OPTION, "nat"))

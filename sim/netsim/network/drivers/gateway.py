@@ -1,4 +1,4 @@
-"""By which network a container reaches the outside, and in which order it looks for names, as Docker orders its endpoints."""
+"""Docker's ordering of a container's networks, for the default route and for DNS lookups."""
 
 from __future__ import annotations
 
@@ -9,11 +9,17 @@ from netsim.scenario.schema.networks import NetworkSpec
 
 
 def gateway_network(attachments: Iterable[tuple[str, NetworkSpec, int]]) -> str | None:
-    """The network of the default route, from a container's networks (name, description, gateway priority).
+    """Choose the network that provides a container's default route.
 
-    The first that gives a gateway, by priority, then by name (``Endpoint.Less`` in daemon/libnetwork/sandbox.go;
-    internal networks give none). Without one, docker_gwbridge, if a network of it asks for a way out
-    (``needDefaultGW`` in default_gateway.go). None: there is no way out.
+    Docker takes the first network with a gateway, ordered by priority and then by name
+    (`Endpoint.Less` in daemon/libnetwork/sandbox.go). If there is none, it adds docker_gwbridge for
+    networks that need it (`needDefaultGW` in default_gateway.go).
+
+    Args:
+        attachments: The name, specification and gateway priority of each of its networks.
+
+    Returns:
+        The name of the network, or None if the container has no default route.
     """
     ranked = sorted(attachments, key=lambda item: (-item[2], item[0]))
     for name, network, _ in ranked:
@@ -24,15 +30,23 @@ def gateway_network(attachments: Iterable[tuple[str, NetworkSpec, int]]) -> str 
     return None
 
 
-def dns_search_order(attachments: Iterable[tuple[str, NetworkSpec, int]], swarm: bool) -> list[str]:
-    """The networks of a container (name, description, gateway priority) in the order in which its resolver asks them for
-    a name: that of ``Endpoint.Less`` in daemon/libnetwork/sandbox.go (priority, not internal, with a gateway, name).
-    ``swarm``: on a node of a swarm those that the swarm extends over the nodes come first (``ResolveName`` there)."""
+def dns_search_order(
+    attachments: Iterable[tuple[str, NetworkSpec, int]], *, is_swarm_mode: bool
+) -> list[str]:
+    """Sort a container's networks in the order in which the embedded DNS server searches them.
 
-    def place(item: tuple[str, NetworkSpec, int]) -> tuple[bool, int, bool, bool, str]:
+    The order is by priority, then non-internal first, then those with a gateway, then by name
+    (`Endpoint.Less` in daemon/libnetwork/sandbox.go).
+
+    Args:
+        attachments: The name, specification and gateway priority of each of its networks.
+        is_swarm_mode: Whether swarm-scoped networks come before all others (`ResolveName`).
+    """
+
+    def sort_key(item: tuple[str, NetworkSpec, int]) -> tuple[bool, int, bool, bool, str]:
         name, network, priority = item
         driver = driver_of(name, network)
-        local = swarm and driver.scope != "swarm"
+        local = is_swarm_mode and driver.scope != "swarm"
         return local, -priority, network.internal, not driver.provides_gateway(network), name
 
-    return [name for name, _, _ in sorted(attachments, key=place)]
+    return [name for name, _, _ in sorted(attachments, key=sort_key)]

@@ -1,6 +1,7 @@
-"""docker_gwbridge: the way to the outside for what has only overlay networks, and the way into the mesh.
+"""The docker_gwbridge network, a bridge that Docker creates on every node of a swarm.
 
-It is a bridge with icc off that the engine makes on every node of a swarm.
+It gives external access to tasks that have only overlay networks, and it connects the node's
+published ports to the ingress sandbox.
 """
 
 from __future__ import annotations
@@ -8,13 +9,12 @@ from __future__ import annotations
 from netsim.network.drivers.bridge import BridgeDriver
 from netsim.scenario.schema.networks import NetworkSpec
 
-SUBNET = "172.18.0.0/16"
-#: As the engine makes it (daemon/libnetwork/default_gateway_linux.go).
-GWBRIDGE_NETWORK = NetworkSpec(driver="bridge", subnet=SUBNET, icc=False)
+#: Docker's settings for this network (daemon/libnetwork/default_gateway_linux.go).
+GWBRIDGE_NETWORK = NetworkSpec(driver="bridge", subnet="172.18.0.0/16", icc=False)
 
 
 class GatewayBridgeDriver(BridgeDriver):
-    """The bridge that Docker makes itself; nobody attaches to it by name."""
+    """Driver of docker_gwbridge. Only Docker itself attaches containers to it."""
 
     name = "docker_gwbridge"
     has_dns = False

@@ -1,13 +1,14 @@
-"""The host network: the container uses the node's own stack. No veth, no bridge, no NAT, no address of its own."""
+"""The host driver: a container uses its node's network stack, without veth, bridge or NAT."""
 
 from __future__ import annotations
+from typing_extensions import override
 
 from netsim.network.drivers.base import Driver
 from netsim.scenario.schema.networks import NetworkSpec
 
 
 class HostDriver(Driver):
-    """Processes of the node, whether in a container or not."""
+    """Driver of the host network. It also serves processes that run directly on a node."""
 
     name = "host"
     supports_services = True
@@ -15,14 +16,18 @@ class HostDriver(Driver):
     has_dns = False
     is_on_underlay = True
 
+    @override
     def provides_gateway(self, network: NetworkSpec) -> bool:
         return True
 
-    def mtu(self, network: NetworkSpec, nic_mtu: int) -> int:
-        return nic_mtu
+    @override
+    def mtu(self, network: NetworkSpec, nic_mtu_bytes: int) -> int:
+        return nic_mtu_bytes
 
-    def underlay_mtu(self, network: NetworkSpec, nic_mtu: int) -> int:
-        return nic_mtu
+    @override
+    def underlay_mtu(self, network: NetworkSpec, nic_mtu_bytes: int) -> int:
+        return nic_mtu_bytes
 
-    def isolation_reason(self, network: NetworkSpec, same_node: bool) -> str | None:
+    @override
+    def isolation_reason(self, network: NetworkSpec, *, same_node: bool) -> str | None:
         return None

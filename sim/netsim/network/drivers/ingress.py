@@ -1,7 +1,8 @@
-"""The routing mesh: from any node's published port, through the node's ingress sandbox, to a task anywhere.
+"""The routing mesh, which forwards a published port on any node to a task on any node.
 
-The sandbox has a leg on docker_gwbridge and one on the ingress overlay. The task's own namespace redirects
-the published to the target port. Answers come back through the same node.
+Each node has an ingress sandbox that is attached to docker_gwbridge and to the ingress overlay.
+IPVS in the sandbox selects the task, and the task's namespace redirects the published port to the
+target port. Replies return through the same node.
 """
 
 from __future__ import annotations
@@ -12,17 +13,17 @@ from netsim.scenario.schema.networks import NetworkSpec
 
 
 class IngressDriver(OverlayDriver):
-    """The overlay of the mesh: an overlay with a door on every node."""
+    """Driver of the ingress network: an overlay with an entry point on every node."""
 
     name = "ingress"
 
-    def sandbox_stages(self, network: NetworkSpec, new: bool) -> Stages:
-        """From the entry node's card to IPVS's choice and out of the sandbox again."""
-        to_sandbox = (conntrack_stage(new), "nat.dnat", "ip.forward", "bridge", "veth")
-        return (*to_sandbox, *self.ipvs_stages(network, new))
+    def sandbox_stages(self, network: NetworkSpec, *, is_new: bool) -> Stages:
+        """Return the stages from the entry node's NIC through IPVS in the ingress sandbox."""
+        to_sandbox = (conntrack_stage(is_new=is_new), "nat.dnat", "ip.forward", "bridge", "veth")
+        return (*to_sandbox, *self.ipvs_stages(network, is_new=is_new))
 
     def sandbox_reply_stages(self, network: NetworkSpec) -> Stages:
-        """From the ingress overlay through the sandbox to the entry node's IP stack, on the way back."""
+        """Return a reply's stages from the ingress overlay to the entry node's IP stack."""
         return (
             *self.ipvs_reply_stages(network),
             "veth",
@@ -32,10 +33,10 @@ class IngressDriver(OverlayDriver):
             "ip.forward",
         )
 
-    def redirect_stages(self, new: bool) -> Stages:
-        """In the task's namespace: published port to target port."""
-        return (conntrack_stage(new), "nat.redirect")
+    def redirect_stages(self, *, is_new: bool) -> Stages:
+        """Return the stages in the task's namespace that map the published to the target port."""
+        return (conntrack_stage(is_new=is_new), "nat.redirect")
 
     def redirect_reply_stages(self) -> Stages:
-        """In the task's namespace, on the way back."""
+        """Return the stages in the task's namespace that undo the port redirect for a reply."""
         return ("conntrack.hit", "nat.redirect")

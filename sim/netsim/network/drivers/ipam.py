@@ -1,4 +1,4 @@
-"""In which order the addresses of a network are given out, and given again (libnetwork's ipam and its bitmap)."""
+"""IP address allocation, in the same order as libnetwork's IPAM."""
 
 from __future__ import annotations
 
@@ -9,22 +9,24 @@ from socket import inet_aton, inet_ntoa
 
 
 @lru_cache(maxsize=1 << 16)
-def int_to_address(number: int) -> str:
-    """An address as text; ten times as fast as ipaddress, for 20,000 containers. Bridges of all nodes give the same ones."""
-    return inet_ntoa(number.to_bytes(4, "big"))
+def int_to_address(address: int) -> str:
+    """Format an integer as a dotted IPv4 address, ten times as fast as `ipaddress` does."""
+    return inet_ntoa(address.to_bytes(4, "big"))
 
 
 @lru_cache(maxsize=1 << 16)
 def address_to_int(address: str) -> int:
-    """What `int_to_address` is given."""
+    """Convert a dotted IPv4 address to an integer."""
     return int.from_bytes(inet_aton(address), "big")
 
 
 def usable_address_range(subnet: IPv4Network) -> tuple[int, int]:
-    """The first and the last address that somebody may have, as numbers: both of a /31 (RFC 3021), else all but the first and the last
-    one. The gateway's is the first."""
-    ends = 0 if subnet.prefixlen == 31 else 1
-    return int(subnet.network_address) + ends, int(subnet.broadcast_address) - ends
+    """Return a subnet's first and last host address as integers. The gateway gets the first.
+
+    The network and broadcast addresses are excluded, except in a /31 (RFC 3021).
+    """
+    reserved = 0 if subnet.prefixlen == 31 else 1
+    return int(subnet.network_address) + reserved, int(subnet.broadcast_address) - reserved
 
 
 @lru_cache(maxsize=256)
@@ -33,78 +35,89 @@ def _cached_address_range(subnet: str) -> tuple[int, int]:
 
 
 def usable_address_count(subnet: str) -> int:
-    """How many addresses somebody may have, with the gateway's."""
+    """Return the address of host addresses in a subnet, including the gateway's."""
     first, last = _cached_address_range(subnet)
     return max(0, last - first + 1)
 
 
 class AddressPool:
-    """The addresses of one subnet as numbers, without those of the network and of its broadcast.
+    """An allocator for the host addresses of one subnet, represented as integers.
 
-    Of a network of the swarm they are given serially: the first free one behind the last that was given, and from the
-    beginning again when the end is reached, so that what was given back comes again last (``AllocSerialPrefix``, which
-    swarmkit asks for, and ``getAvailableFromCurrent`` in libnetwork's bitmap). On a node (``serial`` False) the lowest
-    free one is given. Both are what a real Docker 20.10.24 did (``tests/data/swarm/addresses.jsonl``).
+    Swarm networks allocate serially: the search starts after the last allocated address and wraps
+    around, so a released address is reused last (`AllocSerialPrefix` and `getAvailableFromCurrent`
+    in libnetwork). Node-local networks allocate the lowest free address. Both match recordings of
+    Docker 20.10.24 (`tests/data/swarm/addresses.jsonl`).
+
+    Attributes:
+        first: The lowest host address.
+        last: The highest host address.
+        free_count: The address of addresses that are not allocated.
     """
 
-    __slots__ = ("first", "last", "free_count", "next", "serial", "taken")
+    __slots__ = ("first", "last", "free_count", "next_candidate", "serial", "taken")
 
-    def __init__(self, subnet: str, taken: Iterable[int] = (), serial: bool = True) -> None:
-        """``taken``: addresses that are kept free for somebody who asks for them."""
+    def __init__(self, subnet: str, taken: Iterable[int] = (), *, serial: bool = True) -> None:
+        """Create a pool.
+
+        Args:
+            subnet: The subnet in CIDR notation.
+            taken: Addresses that are reserved from the start.
+            serial: Allocate serially instead of taking the lowest free address.
+        """
         self.first, self.last = _cached_address_range(subnet)
-        self.next = self.first
+        self.next_candidate = self.first
         self.serial = serial
         self.taken = set(taken)
-        self.free_count = (
-            self.last
-            - self.first
-            + 1
-            - sum(self.first <= number <= self.last for number in self.taken)
-        )
+        reserved_count = sum(self.first <= address <= self.last for address in self.taken)
+        self.free_count = self.last - self.first + 1 - reserved_count
 
     def copy(self) -> AddressPool:
-        """One that goes on from here by itself."""
+        """Return an independent pool with the same state."""
         pool: AddressPool = object.__new__(AddressPool)
-        pool.first, pool.last, pool.next = self.first, self.last, self.next
+        pool.first, pool.last, pool.next_candidate = self.first, self.last, self.next_candidate
         pool.serial, pool.taken, pool.free_count = self.serial, set(self.taken), self.free_count
         return pool
 
     @property
     def is_full(self) -> bool:
-        """Whether no address is left."""
+        """Whether every address is allocated."""
         return not self.free_count
 
     def allocate(self) -> int | None:
-        """The next address; None while all are taken."""
+        """Allocate and return the next address, or return None if the pool is full."""
         if not self.free_count:
             return None
-        offset = self._free(self.next)
-        if offset > self.last:
-            offset = self._free(self.first)
-        self.taken.add(offset)
+        address = self._next_free(self.next_candidate)
+        if address > self.last:
+            address = self._next_free(self.first)
+        self.taken.add(address)
         self.free_count -= 1
-        self.next = offset + 1
-        return offset
+        self.next_candidate = address + 1
+        return address
 
     def allocate_many(self, count: int) -> list[int]:
-        """What `take` gives so many times; fewer if all are taken then."""
-        row = range(self.next, self.next + count)
-        if row.stop > self.last + 1 or not self.taken.isdisjoint(row):
-            return [number for _ in range(count) if (number := self.allocate()) is not None]
-        self.taken.update(row)
+        """Allocate `count` addresses in the order of `allocate`, or fewer if the pool runs out."""
+        block = range(self.next_candidate, self.next_candidate + count)
+        if block.stop > self.last + 1 or not self.taken.isdisjoint(block):
+            return [address for _ in range(count) if (address := self.allocate()) is not None]
+        self.taken.update(block)
         self.free_count -= count
-        self.next = row.stop
-        return list(row)
+        self.next_candidate = block.stop
+        return list(block)
 
-    def _free(self, number: int) -> int:
-        """The first free one from here on, perhaps behind the last one."""
-        while number in self.taken:
-            number += 1
-        return number
+    def _next_free(self, address: int) -> int:
+        """Return the first free address from `address` on. It can lie beyond the subnet."""
+        while address in self.taken:
+            address += 1
+        return address
 
-    def release(self, number: int) -> None:
-        """An address is given back. Raises ``KeyError`` if nobody has it."""
-        self.taken.remove(number)
+    def release(self, address: int) -> None:
+        """Return an address to the pool.
+
+        Raises:
+            KeyError: The address is not allocated.
+        """
+        self.taken.remove(address)
         self.free_count += 1
         if not self.serial:
-            self.next = min(self.next, number)
+            self.next_candidate = min(self.next_candidate, address)

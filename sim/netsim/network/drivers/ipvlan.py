@@ -1,33 +1,40 @@
-"""ipvlan: containers share the card's MAC address and are told apart by their IP addresses.
+"""The ipvlan driver: containers share the NIC's MAC address and each has its own IP address.
 
-``l2`` switches, ``l3`` routes (no broadcast, no multicast), ``l3s`` routes through the node's netfilter, so
-conntrack sees the packets. A flag after the mode, like ``l2-private``, says how containers of one node reach
-each other: ``bridge`` (the default), ``private`` (never) or ``vepa`` (by way of the switch).
+Mode `l2` switches, `l3` routes (without broadcast or multicast), and `l3s` routes through the
+node's netfilter hooks, so conntrack sees the packets. A suffix controls traffic between containers
+on one node: `-private` blocks it, and `-vepa` sends it through the switch.
 """
 
 from __future__ import annotations
+from typing_extensions import override
 
 from netsim.network.drivers.base import Stages, conntrack_stage
 from netsim.network.drivers.subinterface import SubinterfaceDriver
 from netsim.scenario.schema.networks import NetworkSpec
 
-_MODES = ("l2", "l3", "l3s")
+_BASE_MODES = ("l2", "l3", "l3s")
 
 
 class IpvlanDriver(SubinterfaceDriver):
-    """An IP address for each container."""
+    """Driver of ipvlan networks."""
 
     name = "ipvlan"
-    modes = (*_MODES, *(f"{mode}-{flag}" for mode in _MODES for flag in ("private", "vepa")))
+    modes = (
+        *_BASE_MODES,
+        *(f"{mode}-{flag}" for mode in _BASE_MODES for flag in ("private", "vepa")),
+    )
 
-    def isolation_reason(self, network: NetworkSpec, same_node: bool) -> str | None:
+    @override
+    def isolation_reason(self, network: NetworkSpec, *, same_node: bool) -> str | None:
         if same_node and (network.mode or "").endswith("-private"):
-            return "is private: its containers on one node never reach each other"
-        return super().isolation_reason(network, same_node)
+            return "is in private mode, which blocks traffic between containers on one node"
+        return super().isolation_reason(network, same_node=same_node)
 
+    @override
     def needs_hairpin(self, network: NetworkSpec) -> bool:
         return (network.mode or "").endswith("-vepa")
 
+    @override
     def device_stages(self, network: NetworkSpec) -> Stages:
         mode = (network.mode or "l2").partition("-")[0]
         if mode == "l2":
@@ -35,5 +42,5 @@ class IpvlanDriver(SubinterfaceDriver):
         return (
             ("ipvlan", "ipvlan.route")
             if mode == "l3"
-            else ("ipvlan", "ipvlan.route", conntrack_stage(False))
+            else ("ipvlan", "ipvlan.route", "conntrack.hit")
         )

@@ -1,28 +1,37 @@
-"""macvlan: every container has a MAC address of its own on the node's card.
+"""The macvlan driver: each container has its own MAC address on the node's NIC.
 
-``bridge``: containers of one node reach each other inside the card's driver; ``private``: never; ``vepa``: by way
-of the switch, if it sends frames back where they came from; ``passthru``: one container has the card to itself.
+The mode controls traffic between containers on one node. `bridge` switches it inside the kernel,
+`private` blocks it, and `vepa` sends it through a switch that supports reflective relay. In
+`passthru` mode, a single container has exclusive use of the NIC.
 """
 
 from __future__ import annotations
+from typing_extensions import override
 
 from netsim.network.drivers.subinterface import SubinterfaceDriver
 from netsim.scenario.schema.networks import NetworkSpec
 
 
 class MacvlanDriver(SubinterfaceDriver):
-    """A MAC address for each container."""
+    """Driver of macvlan networks."""
 
     name = "macvlan"
     modes = ("bridge", "private", "vepa", "passthru")
 
-    def isolation_reason(self, network: NetworkSpec, same_node: bool) -> str | None:
+    @override
+    def isolation_reason(self, network: NetworkSpec, *, same_node: bool) -> str | None:
         mode = network.mode or self.modes[0]
         if same_node and mode == "private":
-            return "is private: its containers on one node never reach each other"
+            return "is in private mode, which blocks traffic between containers on one node"
         if same_node and mode == "passthru":
-            return "is passthru: one container has the parent to itself"
-        return super().isolation_reason(network, same_node)
+            return "is in passthru mode, which allows only one container per node"
+        return super().isolation_reason(network, same_node=same_node)
 
+    @override
     def needs_hairpin(self, network: NetworkSpec) -> bool:
         return network.mode == "vepa"
+
+
+def is_passthru(network: NetworkSpec) -> bool:
+    """Return whether a network is a macvlan that gives one container exclusive use of the NIC."""
+    return network.driver == MacvlanDriver.name and network.mode == "passthru"

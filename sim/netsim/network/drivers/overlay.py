@@ -1,11 +1,13 @@
-"""Overlay networks: a bridge on every node, joined by VXLAN; a load-balancer sandbox on every node.
+"""The overlay driver: a bridge on each node, joined by VXLAN tunnels.
 
-A VIP is balanced where the client is: its packets go into the node's sandbox, IPVS picks a task and the
-source becomes the sandbox, so that the answer comes back through it. With the option ``dsr`` the source stays
-and the answer goes straight to the client. ``is_encrypted`` puts ESP around the VXLAN packets between nodes.
+Traffic to a VIP is load-balanced on the client's node. It enters the node's load-balancer sandbox,
+where IPVS selects a task and source NAT makes the reply return the same way. With the `dsr` option
+there is no source NAT, and the reply goes directly to the client. An encrypted overlay wraps the
+VXLAN packets between nodes in IPsec ESP.
 """
 
 from __future__ import annotations
+from typing_extensions import override
 
 from collections.abc import Iterator
 
@@ -20,10 +22,11 @@ from netsim.network.drivers.base import (
     mtu_option,
 )
 from netsim.scenario.schema.networks import NetworkSpec
+from netsim.scenario.problems import format_yaml_value
 
-#: Bytes that VXLAN adds to a packet: inner Ethernet 14, VXLAN 8, UDP 8, IPv4 20. Geneve without options: the same.
+#: VXLAN overhead: inner Ethernet 14, VXLAN 8, UDP 8, IPv4 20. Geneve without options is the same.
 ENCAP_BYTES = 50
-#: Bytes that ESP adds: SPI 4, sequence 4, IV 8, pad length 1, next header 1, check value 8; the sum is then padded.
+#: ESP overhead before padding: SPI 4, sequence 4, IV 8, pad length 1, next header 1, ICV 8.
 ESP_BYTES = 26
 ESP_ALIGNMENT_BYTES = 4
 ENCAPSULATION_OPTION = "encapsulation"
@@ -32,7 +35,7 @@ DSR_OPTION = "dsr"
 
 
 class OverlayDriver(Driver):
-    """A network over all nodes of the swarm that have an endpoint on it."""
+    """Driver of overlay networks, which span all nodes that have an endpoint on them."""
 
     name = "overlay"
     scope = "swarm"
@@ -50,37 +53,40 @@ class OverlayDriver(Driver):
         "esp.decrypt": -ESP_BYTES,
     }
 
+    @override
     def validate(self, network: NetworkSpec) -> Iterator[DriverProblem]:
         kind = encapsulation(network)
         if kind not in ENCAPSULATIONS:
             yield DriverProblem(
-                ("options", ENCAPSULATION_OPTION), "BAD_VALUE", " or ".join(ENCAPSULATIONS), kind
-            )
-        if network.ingress and network.internal:
-            yield DriverProblem(
-                ("internal",),
+                ("options", ENCAPSULATION_OPTION),
                 "BAD_VALUE",
-                "an ingress network with a way to the outside",
-                "internal: true",
+                f'unknown encapsulation "{format_yaml_value(kind)}"',
+                f"use {' or '.join(ENCAPSULATIONS)}",
             )
-        if network.ingress and network.attachable:
-            yield DriverProblem(
-                ("attachable",),
-                "BAD_VALUE",
-                "an ingress network that is not attachable",
-                "attachable: true",
-            )
-
+        for key in ("internal", "attachable"):
+            if network.ingress and getattr(network, key):
+                problem = f"an ingress network cannot be {key}"
+                yield DriverProblem((key,), "BAD_VALUE", problem, f'remove "{key}"')
         if network.ingress and is_option_enabled(network, DSR_OPTION):
-            expected = "an ingress network whose answers pass the node that was asked, which alone has the port"
-            yield DriverProblem(("options", DSR_OPTION), "BAD_VALUE", expected, "dsr")
+            yield DriverProblem(
+                ("options", DSR_OPTION),
+                "BAD_VALUE",
+                "an ingress network cannot use direct server return (dsr), because replies must "
+                "pass through the entry node",
+                'remove the "dsr" option',
+            )
 
+    @override
     def needs_gwbridge(self, network: NetworkSpec) -> bool:
         return not network.internal
 
-    def mtu(self, network: NetworkSpec, nic_mtu: int) -> int:
-        """The network's own if it is given. Otherwise that of the underlay, which is taken as 1500 unless the
-        option says something else, less what is put around (``maxMTU`` in drivers/overlay/encryption.go)."""
+    @override
+    def mtu(self, network: NetworkSpec, nic_mtu_bytes: int) -> int:
+        """Return the configured MTU, or else the underlay MTU minus the tunnel overhead.
+
+        Docker assumes an underlay MTU of 1500 unless the MTU option is set (`maxMTU` in
+        drivers/overlay/encryption.go).
+        """
         if network.mtu is not None:
             return network.mtu
         inner = (mtu_option(network) or DEFAULT_MTU_BYTES) - ENCAP_BYTES
@@ -89,50 +95,62 @@ class OverlayDriver(Driver):
         inner -= ESP_BYTES
         return inner - inner % ESP_ALIGNMENT_BYTES
 
+    @override
     def reports_path_mtu(self, network: NetworkSpec) -> bool:
-        """``skb_tunnel_check_pmtu`` (Linux from 5.9 on: net/ipv4/ip_tunnel_core.c), seen with VXLAN in docs/validation.md."""
+        # Since Linux 5.9: skb_tunnel_check_pmtu in net/ipv4/ip_tunnel_core.c.
         return True
 
-    def reported_mtu(self, network: NetworkSpec, nic_mtu: int) -> int:
-        """Of an encrypted overlay, too, VXLAN knows the card's MTU alone: its packets get the mark that leads them to ESP after
-        it has looked for their route (mangle's OUTPUT, ``programMangle`` in drivers/overlay/encryption.go)."""
-        return nic_mtu - ENCAP_BYTES
+    @override
+    def reported_mtu(self, network: NetworkSpec, nic_mtu_bytes: int) -> int:
+        # This ignores the ESP overhead, because VXLAN looks up its route before the packet is
+        # marked for encryption (programMangle in drivers/overlay/encryption.go).
+        return nic_mtu_bytes - ENCAP_BYTES
 
+    @override
     def can_fragment(self, network: NetworkSpec) -> bool:
-        """DF is not set on outer packets (``df unset`` is VXLAN's default), seen in docs/validation.md: older kernels cut what
-        they do not tell of, and ESP makes packets larger than what was told."""
+        # VXLAN does not set DF on outer packets by default. Fragmentation occurs on kernels that do
+        # not report the path MTU, and when ESP enlarges a packet (docs/validation.md).
         return True
 
-    def underlay_mtu(self, network: NetworkSpec, nic_mtu: int) -> int:
-        inner = self.mtu(network, nic_mtu)
+    @override
+    def underlay_mtu(self, network: NetworkSpec, nic_mtu_bytes: int) -> int:
+        inner = self.mtu(network, nic_mtu_bytes)
         if not is_encrypted(network):
             return inner + ENCAP_BYTES
-        # What ESP encrypts and pads is the inner frame with VXLAN and UDP headers and ESP's own two last bytes.
+        # ESP pads the inner frame, the VXLAN and UDP headers and its own 2-byte trailer, but not
+        # the 20-byte outer IP header.
         padded = -(-(inner + ENCAP_BYTES - 20 + 2) // ESP_ALIGNMENT_BYTES) * ESP_ALIGNMENT_BYTES
         return padded + ESP_BYTES - 2 + 20
 
+    @override
     def hides_flows(self, network: NetworkSpec) -> bool:
-        """ESP has no ports, so one receive queue, and its core, gets all that a node sends to another."""
+        # ESP has no ports, so all traffic from one node arrives in the same receive queue.
         return is_encrypted(network)
 
-    def isolation_reason(self, network: NetworkSpec, same_node: bool) -> str | None:
+    @override
+    def isolation_reason(self, network: NetworkSpec, *, same_node: bool) -> str | None:
         return None
 
+    @override
     def local_stages(self, network: NetworkSpec) -> Stages:
-        # Never encapsulated nor encrypted on the same node.
+        # Traffic within a node is neither encapsulated nor encrypted.
         return ("veth", "bridge", "veth")
 
+    @override
     def transmit_stages(self, network: NetworkSpec) -> Stages:
         esp = ("gso.segment", "esp.encrypt") if is_encrypted(network) else ()
         return ("veth", "bridge", f"{encapsulation(network)}.encap", *esp)
 
+    @override
     def receive_stages(self, network: NetworkSpec) -> Stages:
         esp = ("esp.decrypt",) if is_encrypted(network) else ()
         return (*esp, f"{encapsulation(network)}.decap", "bridge", "veth")
 
-    def vip_stages(self, network: NetworkSpec, new: bool) -> Stages:
-        return (*self.local_stages(network), *self.ipvs_stages(network, new))
+    @override
+    def vip_stages(self, network: NetworkSpec, *, is_new: bool) -> Stages:
+        return (*self.local_stages(network), *self.ipvs_stages(network, is_new=is_new))
 
+    @override
     def vip_reply_stages(self, network: NetworkSpec) -> Stages:
         return (
             ()
@@ -140,25 +158,25 @@ class OverlayDriver(Driver):
             else (*self.ipvs_reply_stages(network), *self.local_stages(network))
         )
 
-    def ipvs_stages(self, network: NetworkSpec, new: bool) -> Stages:
-        """In the sandbox: IPVS picks the task for a new connection, or knows it."""
-        ipvs = "ipvs.new" if new else "ipvs.hit"
+    def ipvs_stages(self, network: NetworkSpec, *, is_new: bool) -> Stages:
+        """Return the stages in the load-balancer sandbox that select or look up the backend."""
+        ipvs = "ipvs.new" if is_new else "ipvs.hit"
         return (
-            (conntrack_stage(new), ipvs)
+            (conntrack_stage(is_new=is_new), ipvs)
             if is_option_enabled(network, DSR_OPTION)
-            else (conntrack_stage(new), ipvs, "nat.snat")
+            else (conntrack_stage(is_new=is_new), ipvs, "nat.snat")
         )
 
     def ipvs_reply_stages(self, network: NetworkSpec) -> Stages:
-        """In the sandbox, on the way back: both rewritings undone."""
+        """Return the stages in the load-balancer sandbox that undo the NAT for a reply."""
         return ("conntrack.hit", "ipvs.hit", "nat.snat")
 
 
 def is_encrypted(network: NetworkSpec) -> bool:
-    """Whether packets between nodes are encrypted, by the word or by Docker's option."""
+    """Return whether the `encrypted` key or driver option enables IPsec between nodes."""
     return network.encrypted or is_option_enabled(network, "encrypted")
 
 
 def encapsulation(network: NetworkSpec) -> str:
-    """What is put around packets between nodes."""
+    """Return the overlay's tunnel protocol: "vxlan" (the default) or "geneve"."""
     return str(network.options.get(ENCAPSULATION_OPTION, "vxlan"))

@@ -1,11 +1,12 @@
-"""Every driver by name: the built-in ones, and those of installed packages.
+"""Finds network drivers by name, among the built-in drivers and installed plug-ins.
 
-A package adds a driver with an entry point of the group ``netsim.drivers`` that names an instance or a class:
+A package adds a driver, for example to model a Docker network plug-in, with an entry point that
+names a `netsim.network.plugins.Driver` class or instance:
 
     [project.entry-points."netsim.drivers"]
     weave = "my_package.weave:Weave"
 
-This is how Docker's network plugins are modelled. Its stages are of those that host profiles know.
+A plug-in can use only the stages in `data/stages.yaml`, because host profiles have costs for those.
 """
 
 from __future__ import annotations
@@ -24,13 +25,15 @@ from netsim.network.drivers.macvlan import MacvlanDriver
 from netsim.network.drivers.none import NullDriver
 from netsim.network.drivers.overlay import OverlayDriver
 from netsim.scenario.schema.networks import NetworkSpec
+from netsim.scenario.schema.root import Scenario
+from netsim.core.errors import NetsimError
 
 ENTRY_POINT_GROUP = "netsim.drivers"
 DEFAULT_BRIDGE = "bridge"
 GWBRIDGE = "docker_gwbridge"
 INGRESS = "ingress"
 
-#: By the word that a network's ``driver`` says.
+#: By the value of a network's `driver` key.
 BUILT_IN_DRIVERS: dict[str, Driver] = {
     d.name: d
     for d in (
@@ -42,7 +45,7 @@ BUILT_IN_DRIVERS: dict[str, Driver] = {
         NullDriver(),
     )
 }
-#: Networks that Docker makes itself, by their names.
+#: By network name.
 _PREDEFINED_NETWORK_DRIVERS: dict[str, Driver] = {
     DEFAULT_BRIDGE: DefaultBridgeDriver(),
     GWBRIDGE: GatewayBridgeDriver(),
@@ -50,7 +53,7 @@ _PREDEFINED_NETWORK_DRIVERS: dict[str, Driver] = {
     "none": BUILT_IN_DRIVERS["none"],
 }
 _INGRESS_DRIVER = IngressDriver()
-#: How Docker makes them, in the order in which they get their subnets.
+#: The networks that Docker creates itself, in the order in which they get their subnets.
 PREDEFINED_NETWORKS: dict[str, NetworkSpec] = {
     INGRESS: NetworkSpec(driver="overlay", ingress=True),
     DEFAULT_BRIDGE: NetworkSpec(driver="bridge", subnet="172.17.0.0/16"),
@@ -60,12 +63,12 @@ PREDEFINED_NETWORKS: dict[str, NetworkSpec] = {
 }
 
 
-#: Drivers that are there for a while, as in tests; see `netsim.testing.installed`.
+#: Drivers that `netsim.testing` registers for the duration of a test.
 TEMPORARY_DRIVERS: dict[str, Driver] = {}
 
 
-class DriverError(RuntimeError):
-    """An installed package's driver cannot be used; the text says which and why."""
+class DriverError(NetsimError, RuntimeError):
+    """An installed network driver plug-in cannot be loaded."""
 
 
 @cache
@@ -73,27 +76,33 @@ def _load_plugin_drivers() -> dict[str, Driver]:
     by_name: dict[str, Driver] = {}
     for point in entry_points(group=ENTRY_POINT_GROUP):
         try:
-            made = point.load()
-            driver = made() if isinstance(made, type) else made
-        except Exception as error:  # what somebody else's module raises is not for us to know
+            loaded = point.load()
+            driver = loaded() if isinstance(loaded, type) else loaded
+        except Exception as error:  # A plug-in can raise anything.
             raise DriverError(
-                f"the network driver {point.name} ({point.value}) cannot be loaded: {error}"
+                f'cannot load network driver "{point.name}" ({point.value}): {error}. '
+                "Fix or uninstall the package that provides it."
             ) from error
         if not isinstance(driver, Driver):
             raise DriverError(
-                f"{point.value} is no network driver: see netsim.network.drivers.base"
+                f'cannot load network driver "{point.name}": {point.value} must implement '
+                "netsim.network.plugins.Driver"
             )
         by_name[point.name] = driver
     return by_name
 
 
 def available_drivers() -> dict[str, Driver]:
-    """All drivers that a network may name. A built-in one cannot be replaced."""
+    """Return the drivers that a network can use, by name. Plug-ins cannot replace built-in ones."""
     return _load_plugin_drivers() | TEMPORARY_DRIVERS | BUILT_IN_DRIVERS
 
 
 def driver_of(name: str, network: NetworkSpec) -> Driver:
-    """The driver of a network. Raises ``KeyError`` for a driver that is not there."""
+    """Return the driver of a network.
+
+    Raises:
+        KeyError: The network names a driver that is not installed.
+    """
     if name in _PREDEFINED_NETWORK_DRIVERS:
         return _PREDEFINED_NETWORK_DRIVERS[name]
     if network.ingress:
@@ -101,8 +110,16 @@ def driver_of(name: str, network: NetworkSpec) -> Driver:
     return BUILT_IN_DRIVERS.get(network.driver) or available_drivers()[network.driver]
 
 
+def find_driver(scenario: Scenario, name: str) -> Driver | None:
+    """Return the driver of a named network, or None if the network or its driver is unknown."""
+    network = scenario.networks.get(name) or PREDEFINED_NETWORKS.get(name)
+    if network is None or network.driver not in available_drivers():
+        return None
+    return driver_of(name, network)
+
+
 def all_drivers() -> list[Driver]:
-    """All of them once, with those of the networks that Docker makes itself."""
+    """Return the available drivers and the special drivers of Docker's predefined networks."""
     return [
         *available_drivers().values(),
         _PREDEFINED_NETWORK_DRIVERS[DEFAULT_BRIDGE],
@@ -113,5 +130,5 @@ def all_drivers() -> list[Driver]:
 
 @cache
 def header_bytes_by_stage() -> dict[str, int]:
-    """Bytes per packet that the drivers' stages add (or take off)."""
+    """Return the bytes that each driver stage adds to a packet (negative: removes)."""
     return {stage: count for driver in all_drivers() for stage, count in driver.stage_bytes.items()}

@@ -1,24 +1,27 @@
-"""What macvlan and ipvlan have in common: interfaces of containers on an interface of the node, the parent.
+"""The common base of macvlan and ipvlan, which attach containers to a parent interface of the node.
 
-``parent: eth0.50`` is an 802.1Q sub-interface. Without a parent, which only an internal network may leave out,
-Docker takes a dummy interface: endpoints then reach only those on their own node. Packets go past the host's
-stack, so the host itself is out of reach, and none of its bridges, NAT rules or tables is on the way.
+`parent: eth0.50` is an 802.1Q subinterface. An internal network may omit the parent. Docker then
+uses a dummy interface, and endpoints can reach only those on their own node. Packets bypass the
+node's network stack, so they pass no bridge or NAT rule and cannot reach the node itself.
 """
 
 from __future__ import annotations
+from typing_extensions import override
 
 import re
 from collections.abc import Iterator
 
 from netsim.network.drivers.base import MTU_OPTION, Driver, DriverProblem, Stages, mtu_option
 from netsim.scenario.schema.networks import NetworkSpec
+from netsim.scenario.problems import format_yaml_value
 
 VLAN_TAG_BYTES = 4
+MAX_VLAN_ID = 4094
 _PARENT_PATTERN = re.compile(r"([A-Za-z][A-Za-z0-9_-]*)(?:\.([1-9][0-9]{0,3}))?")
 
 
 class SubinterfaceDriver(Driver):
-    """Containers with addresses of the underlay, on an interface of the node."""
+    """Base class of drivers that give containers addresses on the physical network."""
 
     supports_services = True
     has_subnet_per_node = False
@@ -28,78 +31,91 @@ class SubinterfaceDriver(Driver):
     options = frozenset({MTU_OPTION})
     scenario_keys = frozenset({"parent", "mode"})
 
+    @override
     def validate(self, network: NetworkSpec) -> Iterator[DriverProblem]:
-        parent = network.parent
-        if parent is None:
-            if not network.internal:
-                help = "Docker would make an isolated one on a dummy interface: write internal: true if that is meant"
-                yield DriverProblem(
-                    ("parent",),
-                    "MISSING",
-                    "a parent interface, like eth0 or eth0.50",
-                    "nothing",
-                    help,
-                )
-            return
-        match = _PARENT_PATTERN.fullmatch(parent)
-        if match is None or int(match[2] or 1) > 4094:
+        match = _PARENT_PATTERN.fullmatch(network.parent or "")
+        if network.parent is None and not network.internal:
             yield DriverProblem(
-                ("parent",), "BAD_VALUE", "an interface, like eth0, or eth0.50 for VLAN 50", parent
+                ("parent",),
+                "MISSING",
+                f"this {self.name} network needs a parent interface",
+                'set "parent", for example to eth0 or eth0.50, or set internal: true for a network '
+                "that is isolated on each node",
+            )
+        elif network.parent is not None and (match is None or int(match[2] or 1) > MAX_VLAN_ID):
+            yield DriverProblem(
+                ("parent",),
+                "BAD_VALUE",
+                f'invalid parent interface "{format_yaml_value(network.parent)}"',
+                f"use a name such as eth0, or eth0.50 for VLAN 50 (VLAN IDs are 1 to {MAX_VLAN_ID})",
             )
 
+    @override
     def provides_gateway(self, network: NetworkSpec) -> bool:
         return not is_isolated(network)
 
-    def mtu(self, network: NetworkSpec, nic_mtu: int) -> int:
-        return network.mtu or mtu_option(network) or nic_mtu
+    @override
+    def mtu(self, network: NetworkSpec, nic_mtu_bytes: int) -> int:
+        return network.mtu or mtu_option(network) or nic_mtu_bytes
 
-    def underlay_mtu(self, network: NetworkSpec, nic_mtu: int) -> int:
-        return 0 if is_isolated(network) else self.mtu(network, nic_mtu)
+    @override
+    def underlay_mtu(self, network: NetworkSpec, nic_mtu_bytes: int) -> int:
+        return 0 if is_isolated(network) else self.mtu(network, nic_mtu_bytes)
 
-    def isolation_reason(self, network: NetworkSpec, same_node: bool) -> str | None:
+    @override
+    def isolation_reason(self, network: NetworkSpec, *, same_node: bool) -> str | None:
         if not same_node and is_isolated(network):
-            return "stands on a dummy interface of each node"
+            return "is internal, so it is isolated on each node"
         return None
 
+    @override
     def host_isolation_reason(self, network: NetworkSpec) -> str | None:
-        return f"is a {self.name} network, whose containers cannot reach the node that they run on"
+        return f"uses {self.name}, which blocks traffic between a container and its own node"
 
+    @override
     def transmit_stages(self, network: NetworkSpec) -> Stages:
         return (*self.device_stages(network), *(("vlan.tag",) if self.vlan(network) else ()))
 
+    @override
     def receive_stages(self, network: NetworkSpec) -> Stages:
         return (*(("vlan.untag",) if self.vlan(network) else ()), *self.device_stages(network))
 
+    @override
     def vlan(self, network: NetworkSpec) -> int | None:
         match = _PARENT_PATTERN.fullmatch(network.parent or "")
         return int(match[2]) if match and match[2] and not network.internal else None
 
     def device_stages(self, network: NetworkSpec) -> Stages:
-        """Between a container and the parent."""
+        """Return the stages between a container and the parent interface, in either direction."""
         return (self.name,)
 
+    @override
     def local_stages(self, network: NetworkSpec) -> Stages:
         return self.device_stages(network)
 
-    def egress_stages(self, network: NetworkSpec, new: bool) -> Stages:
+    @override
+    def egress_stages(self, network: NetworkSpec, *, is_new: bool) -> Stages:
         return self.transmit_stages(network)
 
+    @override
     def egress_reply_stages(self, network: NetworkSpec) -> Stages:
         return self.receive_stages(network)
 
-    def published_port_stages(self, network: NetworkSpec, new: bool) -> Stages:
+    @override
+    def published_port_stages(self, network: NetworkSpec, *, is_new: bool) -> Stages:
         return self.receive_stages(network)
 
+    @override
     def published_port_reply_stages(self, network: NetworkSpec) -> Stages:
         return self.transmit_stages(network)
 
 
 def is_isolated(network: NetworkSpec) -> bool:
-    """Whether it stands on a dummy interface: internal, or without a parent."""
+    """Return whether a network uses a dummy interface, because it is internal or has no parent."""
     return network.internal or network.parent is None
 
 
 def parent_nic_name(network: NetworkSpec) -> str | None:
-    """The node's card below its parent."""
+    """Return the NIC of a network's parent interface ("eth0" for "eth0.50"), if it is valid."""
     match = _PARENT_PATTERN.fullmatch(network.parent or "")
     return match[1] if match else None

@@ -1,387 +1,205 @@
-"""What the drivers refuse, told as problems of the scenario, and what its other checks have to know of them."""
+"""Checks a scenario's networks for settings that Docker or their drivers would reject."""
 
 from __future__ import annotations
 
-import math
-from collections.abc import Iterator
-from ipaddress import IPv4Address, IPv4Network
+from ipaddress import IPv4Network
 from typing import Any
 
-from netsim.network.drivers.attach_checks import check_members
+from netsim.network.drivers.attach_checks import check_attachments
 from netsim.network.drivers.base import MTU_OPTION, Driver, mtu_option
 from netsim.network.drivers.bridge import ICC_OPTION, MASQUERADE_OPTION
-from netsim.network.drivers.ipam import usable_address_range
-from netsim.network.drivers.ipvlan import IpvlanDriver
-from netsim.network.drivers.macvlan import MacvlanDriver
 from netsim.network.drivers.overlay import DSR_OPTION
-from netsim.network.drivers.port_checks import check_publishing
+from netsim.network.drivers.port_checks import check_published_ports
 from netsim.network.drivers.registry import (
     DEFAULT_BRIDGE,
     GWBRIDGE,
     PREDEFINED_NETWORKS,
     available_drivers,
     driver_of,
+    find_driver,
 )
 from netsim.network.drivers.scheduler_checks import check_schedulers
 from netsim.network.drivers.subinterface import parent_nic_name
 from netsim.scenario.engine_versions import get_engine_value
-from netsim.scenario.problems import PathTuple, suggest
-from netsim.scenario.schema.attachments import get_static_address
+from netsim.scenario.problems import format_yaml_value, suggest
 from netsim.scenario.schema.networks import NetworkSpec
+from netsim.scenario.schema.root import Scenario
 from netsim.scenario.validation.collector import ProblemCollector
 
-#: Options that are true or false; those that Docker takes as true where they are there without a value.
-FLAGS = {ICC_OPTION, MASQUERADE_OPTION, DSR_OPTION, "encrypted"}
-BARE = {DSR_OPTION, "encrypted"}
-#: Docker's options that are words of a network here, by driver, and how they are written.
-AS_WORDS = {
+BOOLEAN_OPTIONS = {ICC_OPTION, MASQUERADE_OPTION, DSR_OPTION, "encrypted"}
+#: Boolean options that Docker treats as true if they have no value.
+VALUELESS_OPTIONS = {DSR_OPTION, "encrypted"}
+#: Docker's driver options that are network keys in a scenario, each with an example.
+OPTION_REPLACEMENTS = {
     "parent": "parent: eth0",
     "macvlan_mode": "mode: bridge",
     "ipvlan_mode": "mode: l2",
     "ipvlan_flag": "mode: l2-private",
 }
-#: Words of a network that are for some drivers only.
-_WORDS = ("encrypted", "attachable", "ingress", "parent", "icc")
+DRIVER_SPECIFIC_KEYS = ("encrypted", "attachable", "ingress", "parent", "icc")
 
 
 class DriverFacts:
-    """What the checks of a scenario ask about its networks; names that are not there answer no."""
+    """Gives scenario validation access to the network drivers (the `NetworkFacts` protocol)."""
 
-    def __init__(self, finder: ProblemCollector) -> None:
-        self.finder = finder
-        self.networks = {**PREDEFINED_NETWORKS, **finder.scenario.networks}
-        self.known = available_drivers()
-
-    def driver(self, name: str) -> Driver | None:
-        """The driver of a network."""
-        network = self.networks.get(name)
-        if network is None or network.driver not in self.known:
-            return None
-        return driver_of(name, network)
+    def __init__(self, collector: ProblemCollector) -> None:
+        """Check the collector's scenario and report problems to the collector."""
+        self.collector = collector
 
     def named(self, network: str) -> bool:
-        """Whether endpoints on it can be called: by name, or by the node's address."""
-        driver = self.driver(network)
+        """Return whether endpoints on a network can be called by name or by node address."""
+        driver = find_driver(self.collector.scenario, network)
         return driver is None or driver.has_dns or driver.is_on_underlay
 
     def exposed(self, network: str) -> bool:
-        """Whether the outside reaches endpoints on it without a published port."""
-        driver = self.driver(network)
+        """Return whether external clients reach endpoints on a network without a published port."""
+        driver = find_driver(self.collector.scenario, network)
         return driver is not None and driver.is_on_underlay
 
     def check(self) -> None:
-        """All problems of networks and of the attachments to them."""
-        for name, network in self.finder.scenario.networks.items():
-            self._network(name, network)
-        self._meshes()
-        self._parents()
-        for path, network_name in self._attachments():
-            self._attachment(path, network_name)
-        check_members(self)
-        check_publishing(self)
-        check_schedulers(self.finder)
+        """Report all problems of networks, attachments, published ports and IPVS schedulers."""
+        for name, network in self.collector.scenario.networks.items():
+            _check_network(self.collector, name, network)
+        _check_single_ingress(self.collector)
+        _check_parent_interfaces(self.collector)
+        check_attachments(self.collector)
+        check_published_ports(self.collector)
+        check_schedulers(self.collector)
 
-    def _least(self, word: str) -> Any:
-        """The least that the engines of the nodes allow."""
-        scenario = self.finder.scenario
-        return min(get_engine_value(word, scenario.release(group)) for group in scenario.nodes)
 
-    def _network(self, name: str, network: NetworkSpec) -> None:
-        path: PathTuple = ("networks", name)
-        add = self.finder.report_mismatch
-        if network.driver not in self.known:
-            names = list(self.known)
-            add(
-                (*path, "driver"),
-                "UNKNOWN_DRIVER",
-                "a network driver",
-                network.driver,
-                suggest(network.driver, names, "drivers"),
-            )
-            return
-        if network.driver in ("host", "none"):
-            help = f"attach to the network {network.driver}, which is always there"
-            add(
-                (*path, "driver"),
-                "RESERVED_NAME",
-                "a driver of which there may be more networks",
-                network.driver,
-                help,
-            )
-            return
-        driver = driver_of(name, network)
-        for word in _WORDS:
-            value = getattr(network, word)
-            if value != NetworkSpec.model_fields[word].default and word not in driver.scenario_keys:
-                able = " or ".join(
-                    other.name for other in self.known.values() if word in other.scenario_keys
-                )
-                found = f"{word} with the driver {network.driver}"
-                add(
-                    (*path, word),
-                    "NOT_FOR_DRIVER",
-                    f"{word} on a network of the driver {able}",
-                    found,
-                )
-        if network.mode is not None and network.mode not in driver.modes:
-            modes = ", ".join(driver.modes)
-            expected = f"one of {modes}" if modes else f"no mode with the driver {network.driver}"
-            add(
-                (*path, "mode"),
-                "BAD_VALUE",
-                expected,
-                network.mode,
-                suggest(network.mode, driver.modes),
-            )
-        for key in network.options:
-            if key not in driver.options:
-                expected = f"an option of the driver {network.driver}"
-                add(
-                    (*path, "options", key),
-                    "UNKNOWN_OPTION",
-                    expected,
-                    key,
-                    self._option_help(key, driver),
-                )
-        if MTU_OPTION in network.options and network.mtu is not None:
-            help = "mtu is what containers see; the option of an overlay is what its packets between nodes may have"
-            add(
-                (*path, "options", MTU_OPTION),
-                "BAD_VALUE",
-                "mtu or the option, not both",
-                "both",
-                help,
-            )
-        if MTU_OPTION in network.options and not 576 <= (mtu_option(network) or 0) <= 65_535:
-            value = network.options[MTU_OPTION]
-            add(
-                (*path, "options", MTU_OPTION), "BAD_VALUE", "an MTU from 576 to 65535 bytes", value
-            )
-        for key in sorted(FLAGS & set(network.options)):
-            bare = key in BARE and network.options[key] == ""
-            if not bare and str(network.options[key]).lower() not in ("true", "false", "1", "0"):
-                add((*path, "options", key), "BAD_VALUE", "true or false", network.options[key])
-        if network.ingress and network.driver != "overlay":
-            add(
-                (*path, "driver"),
-                "BAD_VALUE",
-                "overlay, as the ingress network spans the swarm",
-                network.driver,
-            )
-        if network.subnet is not None and IPv4Network(network.subnet).prefixlen > self._least(
-            "smallest_subnet"
-        ):
-            help = "Docker Engine takes a /31 from 23.0 on (swarm.engine)"
-            add((*path, "subnet"), "BAD_SUBNET", "a subnet of /30 or larger", network.subnet, help)
-        self._overlaps_own(name, network, driver)
-        for refusal in driver.validate(network):
-            add((*path, *refusal.key), refusal.code, refusal.expected, refusal.found, refusal.help)
+def _lowest_engine_value(scenario: Scenario, key: str) -> Any:
+    """Return the lowest value of a version-dependent setting among the nodes' Docker Engines."""
+    return min(get_engine_value(key, scenario.release(group)) for group in scenario.nodes)
 
-    def _option_help(self, key: str, driver: Driver) -> str | None:
-        """What to write instead: the word, the driver that has the option, or the nearest option."""
-        if key in AS_WORDS and driver.has_parent:
-            return f"write it as a word of the network, like {AS_WORDS[key]}"
-        others = [other.name for other in self.known.values() if key in other.options]
-        if others:
-            return f"it is an option of the driver {' or '.join(others)}"
-        return suggest(key, sorted(driver.options), "options")
 
-    def _overlaps_own(self, name: str, network: NetworkSpec, driver: Driver) -> None:
-        """Networks of a node share its address space with docker0, and in a swarm with docker_gwbridge."""
-        if driver.scope != "node" or network.subnet is None:
-            return
-        for own in (
-            DEFAULT_BRIDGE,
-            *((GWBRIDGE,) if self.finder.scenario.cluster_store is None else ()),
-        ):
-            theirs = PREDEFINED_NETWORKS[own].subnet
-            if theirs is not None and IPv4Network(theirs).overlaps(IPv4Network(network.subnet)):
-                expected = f"a subnet apart from {theirs}, which Docker gives to {own}"
-                self.finder.report_mismatch(
-                    ("networks", name, "subnet"), "SUBNET_OVERLAP", expected, network.subnet
-                )
-
-    def _meshes(self) -> None:
-        meshes = [
-            name for name, network in self.finder.scenario.networks.items() if network.ingress
-        ]
-        for name in meshes[1:]:
-            help = f"{meshes[0]} is the swarm's ingress network"
-            self.finder.report_mismatch(
-                ("networks", name, "ingress"), "INGRESS_TWICE", "one ingress network", name, help
-            )
-
-    def _parents(self) -> None:
-        """A parent is a card of some nodes, carries one kind of interface, and with ipvlan or passthru one network."""
-        scenario = self.finder.scenario
-        cards = {group.nic.name for group in scenario.nodes.values()}
-        users: dict[str, tuple[str, NetworkSpec]] = {}
-        for name, network in scenario.networks.items():
-            driver = self.driver(name)
-            if (
-                driver is None
-                or not driver.has_parent
-                or network.parent is None
-                or parent_nic_name(network) is None
-            ):
-                continue
-            path: PathTuple = ("networks", name, "parent")
-            if parent_nic_name(network) not in cards:
-                self.finder.report_mismatch(
-                    path,
-                    "UNKNOWN_INTERFACE",
-                    "a card of the nodes",
-                    network.parent,
-                    suggest(network.parent, sorted(cards), "cards"),
-                )
-            other = users.setdefault(network.parent, (name, network))
-            if other[0] == name:
-                continue
-            # ipvlan's driver refuses any second network (createNetwork in drivers/ipvlan/ipvlan_network.go), macvlan's did.
-            kinds = (
-                {IpvlanDriver.name}
-                if self._least("macvlan_shares")
-                else {IpvlanDriver.name, MacvlanDriver.name}
-            )
-            alone = "passthru" in (network.mode, other[1].mode) or (
-                network.driver == other[1].driver and network.driver in kinds
-            )
-            if other[1].driver != network.driver or alone:
-                what = (
-                    "a parent without another network"
-                    if alone
-                    else f"a parent without {other[1].driver}"
-                )
-                self.finder.report_mismatch(
-                    path, "PARENT_CLASH", what, network.parent, f"{other[0]} stands on it"
-                )
-
-    def _attachments(self) -> Iterator[tuple[PathTuple, str]]:
-        scenario = self.finder.scenario
-        for name, service in scenario.services.items():
-            for i, network in enumerate(service.networks):
-                yield ("services", name, "networks", i), network
-        for name, container in scenario.containers.items():
-            for i, network in enumerate(container.networks):
-                yield ("containers", name, "networks", i), network
-        for i, operation in enumerate(scenario.operations):
-            for name, networks in operation.new_networks():
-                for j, network in enumerate(networks):
-                    yield ("operations", i, "update", name, "networks", j), network
-        self._fixed()
-
-    def _attachment(self, path: PathTuple, name: str) -> None:
-        network, driver = self.networks.get(name), self.driver(name)
-        if network is None or driver is None:
-            return
-        add, party = self.finder.report_mismatch, path[1]
-        service = path[0] != "containers"
-        if name == GWBRIDGE:
-            help = "Docker itself attaches what needs a way out"
-            add(path, "NETWORK_SCOPE", "a network that is attached by its name", name, help)
-        elif network.ingress:
-            add(
-                path,
-                "NETWORK_SCOPE",
-                "a network that is not the swarm's ingress",
-                name,
-                "publish a port instead",
-            )
-        elif service and not driver.supports_services:
-            add(
-                path,
-                "NETWORK_SCOPE",
-                "a network that spans the swarm",
-                name,
-                "services attach to overlay networks",
-            )
-        elif (
-            not service
-            and driver.scope == "swarm"
-            and self.finder.scenario.cluster_store is None
-            and not network.attachable
-        ):
-            help = f"set networks.{name}.attachable: true"
-            add(path, "NOT_ATTACHABLE", "an attachable network", name, help)
-        scenario = self.finder.scenario
-        if path[0] == "operations":
-            mine = dict(scenario.operations[int(path[1])].new_networks())[str(path[3])]
-        else:
-            mine = (scenario.services if service else scenario.containers)[str(party)].networks
-        if not driver.has_addresses and len(mine) > 1:
-            add(path, "NETWORK_ALONE", f"{name} as the only network", f"{len(mine)} networks")
-        if service and get_static_address(name) is not None:
-            help = "the swarm gives tasks their addresses"
-            add(
-                (*path[:-1], str(name), "ipv4_address"),
-                "STATIC_ADDRESS",
-                "a fixed address of a container, not of a service",
-                get_static_address(name),
-                help,
-            )
-
-    def _fixed(self) -> None:
-        """Fixed addresses lie in the network's own subnet, and nobody has them at that time."""
-        taken: dict[tuple[str, str, str], list[tuple[float, float, str]]] = {}
-        scenario = self.finder.scenario
-        asked: list[tuple[PathTuple, str, str, float]] = [
-            (("containers", party, "networks", str(name)), party, name, -math.inf)
-            for party, container in scenario.containers.items()
-            for name in container.networks
-        ]
-        asked += [
-            (("operations", i, "connect", party, str(name)), party, name, operation.at)
-            for i, operation in enumerate(scenario.operations)
-            for party, name in (operation.connect or {}).items()
-            if party in scenario.containers
-        ]
-        for where_said, party, name, since in asked:
-            address, network = get_static_address(name), scenario.networks.get(name)
-            if address is not None:
-                container, path = scenario.containers[party], (*where_said, "ipv4_address")
-                expected = self._wrong_address(name, network, address)
-                if expected is not None:
-                    self.finder.report_mismatch(path, "STATIC_ADDRESS", expected, address)
-                    continue
-                driver = self.driver(name)
-                where = container.node if driver is not None and driver.has_subnet_per_node else ""
-                until, held = (
-                    self._leaves(party, name, since),
-                    taken.setdefault((name, where, address), []),
-                )
-                for begin, end, other in held:
-                    if other != party and begin < until and since < end:
-                        self.finder.report_mismatch(
-                            path,
-                            "STATIC_ADDRESS",
-                            "an address that is free",
-                            address,
-                            f"{other} has it",
-                        )
-                        break
-                held.append((since, until, party))
-
-    def _leaves(self, container: str, network: str, since: float) -> float:
-        """When a container that joined a network is taken off it."""
-        ends = (
-            operation.at
-            for operation in self.finder.scenario.operations
-            if (operation.disconnect or {}).get(container) == network and operation.at > since
+def _check_network(collector: ProblemCollector, name: str, network: NetworkSpec) -> None:
+    path, drivers = ("networks", name), available_drivers()
+    if not collector.check_reference((*path, "driver"), network.driver, drivers, "driver"):
+        return
+    if network.driver in ("host", "none"):
+        collector.report(
+            (*path, "driver"),
+            "RESERVED_NAME",
+            f'cannot create a network with driver "{network.driver}"',
+            f'remove this network and attach to the predefined network "{network.driver}"',
         )
-        return min(ends, default=math.inf)
+        return
+    driver = driver_of(name, network)
+    for key in DRIVER_SPECIFIC_KEYS:
+        is_set = getattr(network, key) != NetworkSpec.model_fields[key].default
+        if is_set and key not in driver.scenario_keys:
+            supporting = [other.name for other in drivers.values() if key in other.scenario_keys]
+            collector.report(
+                (*path, key),
+                "NOT_FOR_DRIVER",
+                f'the {network.driver} driver does not support "{key}"',
+                f"remove it, or use the {' or '.join(supporting)} driver",
+            )
+    if network.mode is not None and network.mode not in driver.modes:
+        collector.report(
+            (*path, "mode"),
+            "BAD_VALUE",
+            f'the {network.driver} driver has no mode "{format_yaml_value(network.mode)}"',
+            f"use one of {', '.join(driver.modes)}" if driver.modes else 'remove "mode"',
+        )
+    _check_options(collector, name, network, driver)
+    if network.ingress and network.driver != "overlay":
+        problem = f"an ingress network must span the swarm, which {network.driver} cannot do"
+        collector.report((*path, "driver"), "BAD_VALUE", problem, "set driver: overlay")
+    if network.subnet is not None:
+        _check_subnet(collector, name, IPv4Network(network.subnet), driver)
+    for rejected in driver.validate(network):
+        collector.report((*path, *rejected.key), rejected.code, rejected.message, rejected.help)
 
-    def _wrong_address(self, name: str, network: NetworkSpec | None, address: str) -> str | None:
-        if network is None or network.subnet is None:
-            return f"a network with a subnet of its own instead of {name}"
-        subnet, wanted = IPv4Network(network.subnet), IPv4Address(address)
-        if wanted not in subnet:
-            return f"an address in the subnet {subnet} of {name}"
-        gateway, last = (IPv4Address(number) for number in usable_address_range(subnet))
-        if not gateway < wanted <= last:
-            return f"an address from {gateway + 1} to {last}, since {gateway} is the gateway"
-        return None
+
+def _check_options(
+    collector: ProblemCollector, name: str, network: NetworkSpec, driver: Driver
+) -> None:
+    for key, value in network.options.items():
+        path = ("networks", name, "options", key)
+        if key not in driver.options:
+            problem = f'the {network.driver} driver has no option "{format_yaml_value(key)}"'
+            collector.report(path, "UNKNOWN_OPTION", problem, _suggest_option(key, driver))
+        if key == MTU_OPTION and network.mtu is not None:
+            collector.report(
+                path,
+                "BAD_VALUE",
+                'the network sets both "mtu" and the MTU option',
+                'remove one: "mtu" is the MTU inside containers, and on an overlay the option is '
+                "the MTU between nodes",
+            )
+        if key == MTU_OPTION and not 576 <= (mtu_option(network) or 0) <= 65_535:
+            collector.report_mismatch(path, "BAD_VALUE", "an MTU from 576 to 65535 bytes", value)
+        is_boolean = str(value).lower() in ("true", "false", "1", "0")
+        if key in BOOLEAN_OPTIONS and not (
+            is_boolean or (key in VALUELESS_OPTIONS and value == "")
+        ):
+            collector.report_mismatch(path, "BAD_VALUE", "true or false", value)
 
 
-def is_passthru(network: NetworkSpec) -> bool:
-    """Whether one endpoint has the parent to itself."""
-    return network.driver == MacvlanDriver.name and network.mode == "passthru"
+def _suggest_option(key: str, driver: Driver) -> str | None:
+    """Return a help line for an option that a driver does not have."""
+    if key in OPTION_REPLACEMENTS and driver.has_parent:
+        return f"set it directly on the network, for example {OPTION_REPLACEMENTS[key]}"
+    if others := [other.name for other in available_drivers().values() if key in other.options]:
+        return f"remove it, or use the {' or '.join(others)} driver"
+    return suggest(key, sorted(driver.options), "options")
+
+
+def _check_subnet(
+    collector: ProblemCollector, name: str, subnet: IPv4Network, driver: Driver
+) -> None:
+    """Check a subnet's size, and that a node-local one avoids docker0 and docker_gwbridge."""
+    path, scenario = ("networks", name, "subnet"), collector.scenario
+    if subnet.prefixlen > _lowest_engine_value(scenario, "smallest_subnet"):
+        help = "use a /30 or larger; a /31 needs Docker Engine 23.0 or later (swarm.engine)"
+        collector.report(path, "BAD_SUBNET", f"subnet {subnet} is too small", help)
+    for other in (DEFAULT_BRIDGE, GWBRIDGE) if scenario.cluster_store is None else [DEFAULT_BRIDGE]:
+        reserved = PREDEFINED_NETWORKS[other].subnet
+        if driver.scope == "node" and subnet.overlaps(IPv4Network(reserved)):
+            problem = f'subnet {subnet} overlaps {reserved}, which Docker uses for "{other}"'
+            collector.report(path, "SUBNET_OVERLAP", problem, "choose a different subnet")
+
+
+def _check_single_ingress(collector: ProblemCollector) -> None:
+    names = [name for name, network in collector.scenario.networks.items() if network.ingress]
+    for name in names[1:]:
+        collector.report(
+            ("networks", name, "ingress"),
+            "INGRESS_TWICE",
+            f'a swarm has only one ingress network, and that is already "{names[0]}"',
+            'remove "ingress" from one of them',
+        )
+
+
+def _check_parent_interfaces(collector: ProblemCollector) -> None:
+    """Check that each parent interface exists and that its networks can share it."""
+    scenario = collector.scenario
+    nics = sorted({group.nic.name for group in scenario.nodes.values()})
+    first_user: dict[str, str] = {}
+    for name, network in scenario.networks.items():
+        driver, nic = find_driver(scenario, name), parent_nic_name(network)
+        if driver is None or not driver.has_parent or network.parent is None or nic is None:
+            continue
+        path = ("networks", name, "parent")
+        if nic not in nics:
+            problem = f'no node has a NIC named "{nic}"'
+            collector.report(path, "UNKNOWN_INTERFACE", problem, suggest(nic, nics, "NICs"))
+        other_name = first_user.setdefault(network.parent, name)
+        other = scenario.networks[other_name]
+        # ipvlan rejects any second network (createNetwork in drivers/ipvlan/ipvlan_network.go),
+        # and so does macvlan in older versions.
+        if other_name != name and (
+            other.driver != network.driver
+            or "passthru" in (network.mode, other.mode)
+            or network.driver == "ipvlan"
+            or (
+                network.driver == "macvlan" and not _lowest_engine_value(scenario, "macvlan_shares")
+            )
+        ):
+            collector.report(
+                path,
+                "PARENT_CLASH",
+                f'cannot share {network.parent} with the {other.driver} network "{other_name}"',
+                f"use a different parent, such as a VLAN subinterface of {nic}",
+            )

@@ -1,27 +1,21 @@
-"""Host profiles: what each stage costs on a kind of machine, read from a data file.
+"""Host profiles: the CPU cost of each packet stage on one kind of machine.
 
-A profile names each value's unit, source and confidence. A profile of one's own may say ``base: stock``,
-``tuned`` or ``zero`` (nothing costs anything) and give only what differs from it.
+A profile is a YAML file that gives each value with its unit, source and confidence. A custom
+profile can set `base` to a built-in profile or to `zero`, and list only what differs.
 """
 
 from __future__ import annotations
 
 import math
 import os
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
+from typing import Any, TypeGuard
 from dataclasses import dataclass, field
 from functools import cache
 from importlib import resources
 
 from netsim.core.data_files import load_data_table
-from netsim.network.linux.sysctl import (
-    SETTING_RANGES,
-    VERSION_PATTERN,
-    KernelVersion,
-    change_kernel_version,
-    load_default_settings,
-    parse_kernel_version,
-)
+from netsim.network.linux.sysctl import RANGES, WRITTEN, Version, in_version, numbers, settings
 from netsim.scenario.problems import (
     Problem,
     ScenarioError,
@@ -37,16 +31,19 @@ DEFAULT_QUANTUM_PS = 3 * PS_PER_UNIT["ms"]
 
 BUILT_IN_PROFILES = ("stock", "tuned", "lab")
 BASE_PROFILES = (*BUILT_IN_PROFILES, "zero")
-#: Those that hold for the processors that ``data/generations.yaml`` calls 1; others were measured where they hold.
+#: Profiles that describe the reference CPU of `data/generations.yaml` and scale with `cpu_model`.
 CPU_SCALED_PROFILES = ("stock", "tuned")
 CONFIDENCE_LEVELS = ("high", "medium", "low")
 
 _STAGE_TABLE = load_data_table("stages.yaml")
-#: Every stage that has a cost in a profile, and what happens in it.
-STAGE_DESCRIPTIONS: dict[str, str] = {name: row["what"] for name, row in _STAGE_TABLE.items()}
-#: Stages that a profile without base need not name: stock's then hold.
+#: The stages that a profile gives costs for.
+STAGE_DESCRIPTIONS: dict[str, str] = {
+    name: row["description"] for name, row in _STAGE_TABLE.items()
+}
+#: Stages that a profile without `base` may omit. They then have the cost of the stock profile.
 OPTIONAL_STAGES = tuple(name for name, row in _STAGE_TABLE.items() if row.get("optional"))
-#: Stages that stand beside others, whatever the network: after which, and whether only on virtual machines that share a card.
+#: Stages that are inserted after other stages on any network. Each value holds the names of those
+#: stages, and whether this applies only to virtual machines that share a NIC.
 COMPANION_STAGES: dict[str, tuple[list[str], bool]] = {
     name: (row["after"], row.get("guests", False))
     for name, row in _STAGE_TABLE.items()
@@ -56,12 +53,24 @@ COMPANION_STAGES: dict[str, tuple[list[str], bool]] = {
 
 @dataclass(frozen=True, slots=True)
 class StageCost:
-    """``fixed_ps + per_packet_ps * packets + per_byte_fs * bytes / 1000`` (ps), and where that is from. In receive work it
-    grows by ``per_core_ppt`` thousandths for each other core at receive work, and by ``chain_ps`` times the node's entries
-    in a bucket of conntrack's table (`netsim.network.linux.contention`). ``cross_ppt``: by so many thousandths it grows where a flow's
-    packets are received on another core than they are read on; ``poll_ps``: an interrupt, when the card raises one, or what else takes longer where the core was at something else before (another softirq, code and
-    tables that are in no cache); ``held_ps``:
-    what a sender pays more for the end of a write that TCP cuts in two (`netsim.network.linux.segmentation`)."""
+    """The CPU time of one stage: a fixed part, a part per wire packet and a part per byte.
+
+    Attributes:
+        fixed_ps: Cost per skb.
+        per_packet_ps: Cost per wire packet in the skb.
+        per_byte_fs: Cost per payload byte, in femtoseconds.
+        source: Where the values come from.
+        confidence: "high", "medium" or "low".
+        per_core_ppt: Slowdown in parts per thousand for each other CPU that is processing
+            received packets (see `contention`).
+        conntrack_chain_ps: Extra cost per entry in a bucket of the node's conntrack table.
+        cross_core_ppt: Slowdown in parts per thousand if a flow's packets are received on one CPU
+            and read on another.
+        cold_start_ps: Extra cost if the CPU was doing something else before, for the interrupt and
+            for cache misses.
+        split_write_ps: Extra cost for the sender if TCP splits the end of a write (see
+            `segmentation`).
+    """
 
     fixed_ps: int = 0
     per_packet_ps: int = 0
@@ -76,50 +85,52 @@ class StageCost:
 
     @property
     def has_cost(self) -> bool:
-        """Whether it costs anything."""
+        """Whether the stage takes any CPU time."""
         return bool(self.fixed_ps or self.per_packet_ps or self.per_byte_fs)
 
 
 @dataclass(frozen=True)
 class HostProfile:
-    """What stages cost on one kind of machine. ``quantum_ps``: time slice of a thread. ``kernel``: its version and
-    what it is set to, by the names of ``data/sysctls.yaml``. ``speed``: of a core, beside those of the shipped profiles."""
+    """The stage costs and kernel settings of one kind of machine.
+
+    Attributes:
+        name: The name of the profile.
+        description: The kind of machine that it describes.
+        quantum_ps: The scheduler's time slice for a thread.
+        stages: The cost of each stage, by name.
+        kernel: The kernel version and sysctl values, with the keys of `data/sysctls.yaml`.
+        speed: The speed of one CPU relative to that of the built-in profiles.
+    """
 
     name: str
     description: str
     quantum_ps: int
     stages: Mapping[str, StageCost]
-    kernel: Mapping[str, float] = field(default_factory=load_default_settings)
+    kernel: Mapping[str, float] = field(default_factory=settings)
     speed: float = 1.0
 
     def cost(self, stage: str) -> StageCost:
-        """The cost of a stage; raises ``KeyError`` for one that no profile has."""
+        """Return the cost of a stage that is listed in `data/stages.yaml`."""
         return self.stages[stage]
 
 
 def load_profile(name: str, base_dir: str | os.PathLike[str] = ".") -> HostProfile:
-    """The profile that ships as ``name``, or the YAML file ``name`` relative to ``base_dir``.
+    """Load a built-in profile or a profile file.
 
-    Raises `ScenarioError` with every problem of the file.
+    Args:
+        name: "stock", "tuned", "lab", or the path of a YAML file.
+        base_dir: The directory that a relative path starts from.
+
+    Raises:
+        ScenarioError: The profile does not exist or is invalid. The exception lists the problems.
     """
     if name in BUILT_IN_PROFILES:
         return _load_built_in(name)
     path = os.path.join(os.fspath(base_dir), name)
     if not name.endswith((".yaml", ".yml")) and "/" not in name and not os.path.exists(path):
         help = suggest(name, BUILT_IN_PROFILES, "profiles")
-        raise ScenarioError(
-            [
-                Problem(
-                    path,
-                    0,
-                    0,
-                    "UNKNOWN_PROFILE",
-                    "",
-                    describe_mismatch("stock, tuned, lab or a YAML file", format_yaml_value(name)),
-                    help,
-                )
-            ]
-        )
+        problem = "it is not a built-in profile (stock, tuned or lab) or a YAML file"
+        raise ScenarioError([Problem(path, 0, 0, "UNKNOWN_PROFILE", "", problem, help)])
     return _parse_profile(read_text(path), path)
 
 
@@ -130,11 +141,11 @@ def _load_built_in(name: str) -> HostProfile:
 
 
 def zero_profile() -> HostProfile:
-    """Nothing costs anything: what is left is links, queues and application work."""
+    """Return a profile without CPU costs, which leaves only links, queues and application work."""
     nothing = StageCost(source="by definition", confidence="high")
     return HostProfile(
         "zero",
-        "Nothing costs anything",
+        "No CPU cost for packet processing",
         DEFAULT_QUANTUM_PS,
         dict.fromkeys(STAGE_DESCRIPTIONS, nothing),
     )
@@ -142,190 +153,169 @@ def zero_profile() -> HostProfile:
 
 def _parse_profile(text: str, file: str) -> HostProfile:
     problems: list[Problem] = []
-    reader = _ProfileParser(file, parse_yaml(text, file, problems), problems)
-    profile = reader.profile()
+    profile = _ProfileParser(file, parse_yaml(text, file, problems), problems).parse_profile()
     if problems:
         raise ScenarioError(problems)
     return profile
 
 
+@dataclass
 class _ProfileParser:
-    """Turns the tree of a profile file into a profile; what is wrong goes to ``problems``."""
+    """Converts the YAML tree of a profile file to a profile, and appends errors to `problems`."""
 
-    def __init__(self, file: str, tree: YamlNode, problems: list[Problem]) -> None:
-        self.file = file
-        self.tree = tree
-        self.problems = problems
+    file: str
+    tree: YamlNode
+    problems: list[Problem]
 
-    def wrong(
+    def report(
         self,
         path: tuple[str, ...],
         code: str,
-        expected: str,
-        found: object,
+        message: str,
         help: str | None = None,
+        *,
         of_key: bool = False,
     ) -> None:
-        file, line, col = self.tree.place(path, of_key=of_key)
-        self.problems.append(
-            Problem(
-                file,
-                line,
-                col,
-                code,
-                ".".join(path),
-                describe_mismatch(expected, format_yaml_value(found)),
-                help,
-            )
-        )
+        position = self.tree.place(path, of_key=of_key)
+        self.problems.append(Problem(*position, code, ".".join(path), message, help))
 
-    def known(self, path: tuple[str, ...], keys: object, valid: tuple[str, ...]) -> bool:
-        """Whether it is a mapping; unknown keys of it are problems."""
-        if not isinstance(keys, dict):
-            self.wrong(path, "WRONG_TYPE", "a mapping", keys)
+    def report_mismatch(
+        self, path: tuple[str, ...], code: str, expected: str, found: object
+    ) -> None:
+        self.report(path, code, describe_mismatch(expected, format_yaml_value(found)))
+
+    def check_mapping(
+        self, path: tuple[str, ...], value: object, valid_keys: Collection[str]
+    ) -> TypeGuard[dict[str, Any]]:
+        """Report unknown keys, and return whether the value is a mapping at all."""
+        if not isinstance(value, dict):
+            self.report_mismatch(path, "WRONG_TYPE", "a mapping", value)
             return False
-        for key in keys:
-            if key not in valid:
-                self.wrong(
-                    (*path, key),
-                    "UNKNOWN_KEY",
-                    "a known key",
-                    key,
-                    suggest(key, valid, "keys"),
-                    True,
-                )
+        for key in value:
+            if key not in valid_keys:
+                problem = f'unknown key "{format_yaml_value(key)}"'
+                help = suggest(key, valid_keys, "keys")
+                self.report((*path, key), "UNKNOWN_KEY", problem, help, of_key=True)
         return True
 
-    def profile(self) -> HostProfile:
+    def parse_profile(self) -> HostProfile:
         data = self.tree.plain()
         base = zero_profile()
-        if not self.known((), data, ("name", "description", "base", "quantum", "kernel", "stages")):
+        keys = ("name", "description", "base", "quantum", "kernel", "stages")
+        if not self.check_mapping((), data, keys):
             return base
-        assert isinstance(data, dict)
         base_name = data.get("base")
         if base_name in BUILT_IN_PROFILES:
             base = _load_built_in(str(base_name))
         elif base_name not in (None, "zero"):
-            help = suggest(base_name, BASE_PROFILES)
-            self.wrong(
-                ("base",), "BAD_VALUE", f"one of {', '.join(BASE_PROFILES)}", base_name, help
-            )
+            problem = f'unknown base profile "{format_yaml_value(base_name)}"'
+            self.report(("base",), "BAD_VALUE", problem, suggest(base_name, BASE_PROFILES))
         stages = dict(base.stages)
         given = data.get("stages", {})
-        if self.known(("stages",), given, tuple(STAGE_DESCRIPTIONS)):
+        if self.check_mapping(("stages",), given, STAGE_DESCRIPTIONS):
             for name, value in given.items():
                 if name in STAGE_DESCRIPTIONS:
-                    stages[name] = self.stage(name, value)
-            missing = (
-                [name for name in STAGE_DESCRIPTIONS if name not in given]
-                if "base" not in data
-                else []
-            )
+                    stages[name] = self.parse_stage(name, value)
+            missing = [name for name in stages if name not in given and "base" not in data]
             stages |= {
                 name: _load_built_in("stock").stages[name]
                 for name in missing
                 if name in OPTIONAL_STAGES
             }
-            needed = [name for name in missing if name not in OPTIONAL_STAGES]
-            if needed:
-                help = "or say which profile it is based on, like base: stock"
-                self.wrong(("stages",), "MISSING", f"the stage {needed[0]}", "nothing", help)
-        quantum = base.quantum_ps
-        if "quantum" in data:
-            quantum = self.quantum(data["quantum"])
-        default = os.path.splitext(os.path.basename(self.file))[0]
-        name, text = data.get("name", default), data.get("description", "")
-        kernel = self.kernel(base.kernel, data.get("kernel", {}))
+            if required := [name for name in missing if name not in OPTIONAL_STAGES]:
+                problem = f'the profile has no cost for stage "{required[0]}"'
+                help = "add the stage, or inherit the missing costs with base: stock"
+                self.report(("stages",), "MISSING", problem, help)
         return HostProfile(
-            format_yaml_value(name), " ".join(str(text or "").split()), quantum, stages, kernel
+            format_yaml_value(data.get("name", os.path.splitext(os.path.basename(self.file))[0])),
+            " ".join(str(data.get("description") or "").split()),
+            self.parse_quantum_ps(data["quantum"]) if "quantum" in data else base.quantum_ps,
+            stages,
+            self.parse_kernel(base.kernel, data.get("kernel", {})),
         )
 
-    def kernel(self, base: Mapping[str, float], given: object) -> Mapping[str, float]:
-        """Version and settings; those that are not given are the base's."""
+    def parse_kernel(self, base: Mapping[str, float], given: object) -> Mapping[str, float]:
+        """Apply the given kernel version, and then the given sysctls, to the base settings."""
         values = dict(base)
-        if self.known(("kernel",), given, tuple(SETTING_RANGES)):
-            assert isinstance(given, dict)
-            for name, value in sorted(given.items(), key=lambda one: one[0] != "version"):
+        if self.check_mapping(("kernel",), given, RANGES):
+            for name, value in sorted(given.items(), key=lambda item: item[0] != "version"):
                 if name == "version":
-                    values = change_kernel_version(values, self.version(value))
-                elif name in SETTING_RANGES:
-                    low, most = SETTING_RANGES[name]
-                    number = self.number(("kernel", name), value, most)
-                    if number < low:
-                        self.wrong(
-                            ("kernel", name),
-                            "OUT_OF_RANGE",
-                            f"a number from {low:g} to {most:g}",
-                            value,
-                        )
-                    values[name] = number
+                    values = in_version(values, self.parse_version(value))
+                elif name in RANGES:
+                    values[name] = self.parse_number(("kernel", name), value, *RANGES[name])
         return values
 
-    def version(self, value: object) -> KernelVersion:
-        """As the file has it: to YAML 5.10 is the number 5.1."""
+    def parse_version(self, value: object) -> Version:
+        """Read the kernel version from the source text, because YAML parses 5.10 as 5.1."""
         kernel = self.tree.child("kernel")
         node = None if kernel is None else kernel.child("version")
         text = str(value) if isinstance(value, str) or node is None or not node.text else node.text
-        path, (low, most) = ("kernel", "version"), SETTING_RANGES["version"]
-        if isinstance(value, bool) or not VERSION_PATTERN.fullmatch(text):
-            self.wrong(path, "BAD_VALUE", "a version like 6.1 or 6.1.46", value)
-            return KernelVersion(low)
-        if not low <= parse_kernel_version(KernelVersion(text))[0] <= most:
-            self.wrong(path, "OUT_OF_RANGE", f"a version from {low:g} to {most:g}", value)
-        return KernelVersion(text)
+        path, (low, high) = ("kernel", "version"), RANGES["version"]
+        if isinstance(value, bool) or not WRITTEN.fullmatch(text):
+            self.report_mismatch(path, "BAD_VALUE", "a version such as 6.1 or 6.1.46", value)
+            return Version(low)
+        if not low <= numbers(Version(text))[0] <= high:
+            self.report_mismatch(path, "OUT_OF_RANGE", f"a version from {low:g} to {high:g}", value)
+        return Version(text)
 
-    def quantum(self, value: object) -> int:
+    def parse_quantum_ps(self, value: object) -> int:
         path = ("quantum",)
-        if not self.known(path, value, ("value", "unit", "source", "confidence")):
+        if not self.check_mapping(path, value, ("value", "unit", "source", "confidence")):
             return DEFAULT_QUANTUM_PS
-        assert isinstance(value, dict)
-        unit = self.unit(path, value)
+        unit_ps = self.parse_unit_ps(path, value)
         if "value" not in value:
-            self.wrong(path, "MISSING", "the key value", None)
-        return max(
-            1, round(self.number((*path, "value"), value.get("value", 1), 1e18 / unit) * unit)
-        )
+            self.report(path, "MISSING", 'the key "value" is required', "add it, such as value: 3")
+        number = self.parse_number((*path, "value"), value.get("value", 1), 0, 1e18 / unit_ps)
+        return max(1, round(number * unit_ps))
 
-    def stage(self, name: str, value: object) -> StageCost:
+    def parse_stage(self, name: str, value: object) -> StageCost:
         path = ("stages", name)
-        times, shares = (
-            ("fixed", "per_packet", "per_byte", "chain", "poll", "held"),
-            ("per_core", "cross"),
-        )
-        keys = (*times, *shares, "unit", "source", "confidence")
-        if not self.known(path, value, keys):
+        time_keys = ("fixed", "per_packet", "per_byte", "chain", "poll", "held")
+        fraction_keys = ("per_core", "cross")
+        keys = (*time_keys, *fraction_keys, "unit", "source", "confidence")
+        if not self.check_mapping(path, value, keys):
             return StageCost()
-        assert isinstance(value, dict)
-        unit = self.unit(path, value)
+        unit_ps = self.parse_unit_ps(path, value)
         confidence = value.get("confidence", "low")
         if confidence not in CONFIDENCE_LEVELS:
             expected = f"one of {', '.join(CONFIDENCE_LEVELS)}"
-            self.wrong((*path, "confidence"), "BAD_VALUE", expected, confidence)
+            self.report_mismatch((*path, "confidence"), "BAD_VALUE", expected, confidence)
         fixed, packet, byte, chain, poll, held = (
-            self.number((*path, key), value.get(key, 0), 1e15 / unit) * unit for key in times
+            self.parse_number((*path, key), value.get(key, 0), 0, 1e15 / unit_ps) * unit_ps
+            for key in time_keys
         )
-        core, cross = (
-            round(self.number((*path, key), value.get(key, 0), 10) * 1000) for key in shares
+        per_core, cross = (
+            self.parse_number((*path, key), value.get(key, 0), 0, 10) for key in fraction_keys
         )
-        source = str(value.get("source", "user"))
-        costs = (round(fixed), round(packet), round(byte * FS_PER_PS))
         return StageCost(
-            *costs, source, str(confidence), core, round(chain), cross, round(poll), round(held)
+            fixed_ps=round(fixed),
+            per_packet_ps=round(packet),
+            per_byte_fs=round(byte * FS_PER_PS),
+            source=str(value.get("source", "user")),
+            confidence=str(confidence),
+            per_core_ppt=round(per_core * 1000),
+            conntrack_chain_ps=round(chain),
+            cross_core_ppt=round(cross * 1000),
+            cold_start_ps=round(poll),
+            split_write_ps=round(held),
         )
 
-    def unit(self, path: tuple[str, ...], value: dict[str, object]) -> int:
-        """Picoseconds of the unit that a value names; ns without one."""
+    def parse_unit_ps(self, path: tuple[str, ...], value: dict[str, object]) -> int:
+        """Return the length of an entry's `unit` in picoseconds. The default unit is ns."""
         unit = value.get("unit", "ns")
         if not isinstance(unit, str) or unit not in PS_PER_UNIT:
-            self.wrong((*path, "unit"), "UNIT", f"one of {', '.join(PS_PER_UNIT)}", unit)
+            self.report_mismatch((*path, "unit"), "UNIT", f"one of {', '.join(PS_PER_UNIT)}", unit)
             return PS_PER_UNIT["ns"]
         return PS_PER_UNIT[unit]
 
-    def number(self, path: tuple[str, ...], value: object, most: float) -> float:
+    def parse_number(
+        self, path: tuple[str, ...], value: object, minimum: float, maximum: float
+    ) -> float:
         if isinstance(value, bool) or not isinstance(value, (int, float)):
-            self.wrong(path, "WRONG_TYPE", "a number", value)
-            return 0.0
-        if not math.isfinite(value) or not 0 <= value <= most:
-            self.wrong(path, "OUT_OF_RANGE", f"a number from 0 to {most:g}", value)
-            return 0.0
-        return float(value)
+            self.report_mismatch(path, "WRONG_TYPE", "a number", value)
+        elif not minimum <= value <= maximum:
+            expected = f"a number from {minimum:g} to {maximum:g}"
+            self.report_mismatch(path, "OUT_OF_RANGE", expected, value)
+        else:
+            return float(value)
+        return 0.0

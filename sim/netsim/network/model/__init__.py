@@ -1,5 +1,8 @@
-"""What a scenario means before the clock starts: `entities.Model`, which every engine gets.
+"""The initial state of a swarm, which every simulation engine starts from.
 
-`build` asks `nodes` for the machines, `placement` (with `ranking`) where tasks run, and `addresses` (with `ipam`) what addresses they have; then
-`reachable`, `datagrams` and `oversize` see whether every call and every load finds a way.
+Read `entities` first: it defines `Model`. `netsim.network.build` fills it in using `nodes`,
+`placement` (with the scheduler rules in `ranking`) and `addresses`, and collects errors in
+`problems`. `fabric` describes the switches, and `mtu_checks` finds packets that are too large.
+`swarm_constants` and `gossip_load` hold the control plane's timings and idle traffic, and
+`resource_labels` gives resources readable names.
 """

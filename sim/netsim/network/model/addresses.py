@@ -1,11 +1,13 @@
-"""The address plan: subnets of all networks, VIPs, load balancers, tasks.
+"""Assigns subnets to networks and IP addresses to VIPs, load balancers and tasks.
 
-Swarm's pool is cut into subnets, ingress first, then the overlays in order; local networks take Docker's
-local pools, docker0 first, docker_gwbridge second. Addresses are given out upwards: gateway, virtual
-addresses, load balancers, tasks, containers.
+Swarm networks get their subnets from the default address pool, ingress first. Node-local networks
+get theirs from Docker's local pools. Within a subnet, addresses are assigned in ascending order:
+gateway, VIPs, load balancers, tasks, standalone containers.
 """
 
 from __future__ import annotations
+from dataclasses import dataclass, field
+from functools import cache
 
 from collections.abc import Collection, Iterable, Iterator
 from ipaddress import IPv4Network, collapse_addresses
@@ -24,7 +26,7 @@ from netsim.scenario.schema.attachments import get_static_address
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.services import ServiceSpec
 
-#: Docker's local pools behind docker0's and docker_gwbridge's: 172.19 to 172.31 as /16, 192.168 as /20.
+#: Docker's local pools after those of docker0 and docker_gwbridge.
 LOCAL_SUBNETS = (
     *(IPv4Network(f"172.{i}.0.0/16") for i in range(19, 32)),
     *IPv4Network("192.168.0.0/16").subnets(new_prefix=20),
@@ -32,13 +34,13 @@ LOCAL_SUBNETS = (
 
 
 def plan_networks(scenario: Scenario, problems: ModelProblems) -> dict[str, NetworkPlan]:
-    """All networks with their subnets and gateways; no other address is given out yet."""
-    mesh = ingress_network_name(scenario)
+    """Create all networks, by name, with a subnet and a gateway but no other addresses yet."""
+    ingress = ingress_network_name(scenario)
     known = {**PREDEFINED_NETWORKS, **scenario.networks}
     plans = {
         name: NetworkPlan(name, network, str(network.subnet) if network.subnet else "")
         for name, network in known.items()
-        if name != INGRESS or mesh == INGRESS
+        if name != INGRESS or ingress == INGRESS
     }
     taken = [IPv4Network(plan.subnet) for plan in plans.values() if plan.subnet]
     swarm = scenario.swarm
@@ -48,38 +50,40 @@ def plan_networks(scenario: Scenario, problems: ModelProblems) -> dict[str, Netw
         ),
         "node": _unused_subnets(iter(LOCAL_SUBNETS), taken),
     }
-    # Without swarm mode there is no network of the mesh, which would take the first subnet.
+    # Without swarm mode there is no ingress network, so it must not take the first subnet.
     last = INGRESS if scenario.cluster_store is not None else ""
-    for name, plan in sorted(plans.items(), key=lambda one: one[0] == last):
+    for name, plan in sorted(plans.items(), key=lambda item: item[0] == last):
         if not plan.driver.has_addresses:
             continue
         if not plan.subnet:
-            subnet_found = next(pools[plan.driver.scope], None)
-            if subnet_found is None:
+            subnet = next(pools[plan.driver.scope], None)
+            if subnet is None:
                 path = (
                     ("networks", name)
                     if name in scenario.networks
                     else ("swarm", "default_addr_pool")
                 )
-                help = "give it, or others, a subnet of its own" if path[0] == "networks" else None
-                problems.add(
-                    path, "POOL_EMPTY", f"a free subnet for {name}", "none left in the pool", help
+                problems.report(
+                    path,
+                    "POOL_EMPTY",
+                    f'the address pool has no free subnet for network "{name}"',
+                    'set "subnet" on the network, or enlarge swarm.default_addr_pool',
                 )
                 continue
-            plan.subnet = str(subnet_found)
+            plan.subnet = str(subnet)
         plan.gateway = int_to_address(usable_address_range(IPv4Network(plan.subnet))[0])
     return plans
 
 
 def ingress_network_name(scenario: Scenario) -> str:
-    """The network of the routing mesh: the scenario's own, or the one that Docker makes."""
+    """Return the name of the scenario's own ingress network, or else of Docker's default one."""
     return next((name for name, network in scenario.networks.items() if network.ingress), INGRESS)
 
 
-def _split_pools(pools: Iterable[str], mask: int) -> Iterator[IPv4Network]:
+def _split_pools(pools: Iterable[str], prefix_length: int) -> Iterator[IPv4Network]:
     for pool in collapse_addresses(IPv4Network(pool) for pool in pools):
-        if pool.prefixlen <= mask:
-            yield from pool.subnets(new_prefix=mask)
+        if pool.prefixlen <= prefix_length:
+            yield from pool.subnets(new_prefix=prefix_length)
 
 
 def _unused_subnets(
@@ -88,151 +92,153 @@ def _unused_subnets(
     return (subnet for subnet in subnets if not any(subnet.overlaps(other) for other in taken))
 
 
-def create_address_pool(plan: NetworkPlan, fixed: Iterable[str] = ()) -> AddressPool:
-    """A network's addresses, or those of its part on one node, without the gateway's and those in ``fixed``."""
-    taken = {address_to_int(plan.gateway), *map(address_to_int, fixed)}
+def create_address_pool(plan: NetworkPlan, static_addresses: Iterable[str] = ()) -> AddressPool:
+    """Create a pool for a network's subnet, with the gateway and static addresses reserved."""
+    taken = {address_to_int(plan.gateway), *map(address_to_int, static_addresses)}
     return AddressPool(plan.subnet, taken, serial=plan.driver.scope == "swarm")
 
 
-class SubnetAllocator:
-    """Gives out the addresses of one network, or of its part on one node, upwards; fixed ones are kept free."""
+class _SubnetAllocator:
+    """Allocates the addresses of one subnet and counts the requests in its `NetworkPlan`."""
 
     def __init__(self, plan: NetworkPlan, members: Iterable[Task], node: str = "") -> None:
         self.plan = plan
         self.node = node
-        #: By container, the address that it asks for.
-        self.fixed = {
+        self.static_addresses = {
             task.name: address
             for task in members
             if task.service is None and (address := _static_address(task, plan.name))
         }
-        self.pool = plan.pools[node] = create_address_pool(plan, self.fixed.values())
-        plan.requested_counts[node] = 1 + len(self.fixed)  # with the gateway's
+        self.pool = plan.pools[node] = create_address_pool(plan, self.static_addresses.values())
+        plan.requested_counts[node] = 1 + len(self.static_addresses)  # The gateway has one too.
 
-    def give(self, count: int) -> list[str | None]:
-        """The next addresses; None for each that is wanted when the subnet is used up."""
+    def allocate(self, count: int) -> list[str | None]:
+        """Return the next `count` addresses, padded with None if the subnet runs out."""
         self.plan.requested_counts[self.node] += count
-        numbers = self.pool.allocate_many(count)
-        return [*map(int_to_address, numbers), *[None] * (count - len(numbers))]
+        addresses = self.pool.allocate_many(count)
+        return [*map(int_to_address, addresses), *[None] * (count - len(addresses))]
 
 
+@dataclass
 class AddressAssigner:
-    """Who gets which address. ``starved``: tasks that get none, since their subnet is used up."""
+    """Assigns the initial IP addresses of all networks.
 
-    def __init__(
-        self,
-        plans: dict[str, NetworkPlan],
-        nodes: dict[str, SwarmNode],
-        meshed: set[str],
-        mesh: str,
-        balanced: bool = True,
-    ) -> None:
-        """``meshed``: services with a port in the routing mesh, which is the network ``mesh``. ``balanced``: whether there
-        are load balancers at all, which belong to swarm mode."""
-        self.plans, self.nodes, self.meshed, self.mesh = plans, nodes, meshed, mesh
-        self.balanced = balanced
-        self.starved: set[str] = set()
-        self.full: dict[str, str] = {}
+    Attributes:
+        plans: The networks by name. Their VIPs and load balancers are filled in.
+        nodes: All nodes by name.
+        ingress_services: The services that publish a port through the routing mesh.
+        ingress_network: The name of the ingress network.
+        is_swarm_mode: Whether VIPs and load balancers exist.
+        tasks_without_address: Names of the tasks for which a subnet had no address left.
+        full_subnets: The node whose subnet is full ("" for a shared one), by network name.
+    """
 
-    def give(self, tasks: Iterable[Task]) -> None:
-        """Fill in VIPs, balancers and the tasks' addresses."""
+    plans: dict[str, NetworkPlan]
+    nodes: dict[str, SwarmNode]
+    ingress_services: set[str]
+    ingress_network: str
+    is_swarm_mode: bool
+    tasks_without_address: set[str] = field(default_factory=set)
+    full_subnets: dict[str, str] = field(default_factory=dict)
+
+    def assign(self, tasks: Iterable[Task]) -> None:
+        """Assign addresses to the tasks and to the VIPs and load balancers that they need."""
         members: dict[str, list[Task]] = {name: [] for name in self.plans}
-        alike: dict[
-            tuple[Collection[str], str | None, bool], set[str]
-        ] = {}  # tasks of a service mostly are
+        # The tasks of a service usually have the same networks.
+        networks_of = cache(attached_networks)
         for task in tasks:
-            key = (task.networks, task.gateway_network, task.service in self.meshed)
-            if key not in alike:
-                alike[key] = attached_networks(
-                    task.networks, task.gateway_network, self.mesh if key[2] else None
-                )
-            for name in alike[key]:
+            ingress = self.ingress_network if task.service in self.ingress_services else None
+            for name in networks_of(task.networks, task.gateway_network, ingress):
                 members[name].append(task)
         for plan in self.plans.values():
             if plan.subnet and plan.driver.has_subnet_per_node:
-                self._by_node(plan, members[plan.name])
+                self._assign_per_node(plan, members[plan.name])
             elif plan.subnet:
-                self._shared(plan, members[plan.name])
+                self._assign_shared_subnet(plan, members[plan.name])
 
-    def tell(self, problems: ModelProblems) -> None:
-        """One problem for each subnet that is used up."""
-        for name, where in self.full.items():
-            own = name in problems.scenario.networks
-            path = ("networks", name) if own else ("swarm", "default_addr_pool_mask_length")
-            help = (
+    def report_full_subnets(self, problems: ModelProblems) -> None:
+        """Report each subnet that ran out of addresses."""
+        for name, node in self.full_subnets.items():
+            plan, is_declared = self.plans[name], name in problems.scenario.networks
+            problems.report(
+                ("networks", name) if is_declared else ("swarm", "default_addr_pool_mask_length"),
+                "SUBNET_FULL",
+                f'network "{name}"{node and f" on {node}"} needs {plan.requested_counts[node]} IP '
+                f"addresses, but its subnet {plan.subnet} has {usable_address_count(plan.subnet)}",
                 "give the network a larger subnet"
-                if own
-                else "set swarm.default_addr_pool_mask_length: 20"
+                if is_declared
+                else "set swarm.default_addr_pool_mask_length: 20",
             )
-            space = f"room for {usable_address_count(self.plans[name].subnet)}"
-            problems.add(path, "SUBNET_FULL", f"room for all addresses of {where}", space, help)
 
-    def _by_node(self, plan: NetworkPlan, members: list[Task]) -> None:
+    def _assign_per_node(self, plan: NetworkPlan, members: list[Task]) -> None:
         by_node: dict[str, list[Task]] = {}
         for task in members:
             by_node.setdefault(task.node.name, []).append(task)
-        for node, here in by_node.items():
-            giver = SubnetAllocator(plan, here, node)
+        for node, tasks in by_node.items():
+            allocator = _SubnetAllocator(plan, tasks, node)
             if plan.name == GWBRIDGE:
-                giver.give(1)  # the ingress sandbox takes the first address after the gateway
-            self._tasks(giver, here, f"{plan.name} on {node}")
+                allocator.allocate(1)  # The ingress sandbox has the address after the gateway's.
+            self._assign_to_tasks(allocator, tasks)
 
-    def _shared(self, plan: NetworkPlan, members: list[Task]) -> None:
-        giver = SubnetAllocator(plan, members)
-        without: set[str] = set()
-        wanting = list(self._infrastructure(plan, members))
-        for (into, key), address in zip(wanting, giver.give(len(wanting)), strict=True):
+    def _assign_shared_subnet(self, plan: NetworkPlan, members: list[Task]) -> None:
+        allocator = _SubnetAllocator(plan, members)
+        unserved: set[str] = set()
+        requests = list(self._vips_and_load_balancers(plan, members))
+        addresses = allocator.allocate(len(requests))
+        for (table, owner), address in zip(requests, addresses, strict=True):
             if address is None:
-                self.full[plan.name] = plan.name
-                without.add(key)
+                self.full_subnets[plan.name] = ""
+                unserved.add(owner)
             else:
-                into[key] = address
-        cut_off = {
-            task.name for task in members if task.service in without or task.node.name in without
+                table[owner] = address
+        # A task cannot start without its service's VIP and its node's load balancer.
+        blocked = {
+            task.name for task in members if task.service in unserved or task.node.name in unserved
         }
-        giver.give(len(cut_off - giver.fixed.keys()))  # they count as wanted; none is left
-        self.starved |= cut_off
-        self._tasks(giver, [task for task in members if task.name not in cut_off], plan.name)
+        allocator.allocate(len(blocked - allocator.static_addresses.keys()))  # Only counts them.
+        self.tasks_without_address |= blocked
+        self._assign_to_tasks(allocator, [task for task in members if task.name not in blocked])
 
-    def _infrastructure(
+    def _vips_and_load_balancers(
         self, plan: NetworkPlan, members: list[Task]
     ) -> Iterator[tuple[dict[str, str], str]]:
-        """Virtual addresses of services and load balancers of nodes: where to put them, and for whom."""
-        if not plan.driver.has_load_balancer or not self.balanced:
+        """Yield each service and node that needs an address, after the table that will hold it."""
+        if not plan.driver.has_load_balancer or not self.is_swarm_mode:
             return
         for service in dict.fromkeys(
             task.service for task in members if task.service and _has_vip(task)
         ):
             yield plan.vips, service
-        present = {task.node.name for task in members}
+        nodes_with_tasks = {task.node.name for task in members}
+        # Every node takes part in the routing mesh, even if it runs no task.
+        is_on_all_nodes = plan.name == self.ingress_network and self.ingress_services
         for node in self.nodes:
-            # Every node takes part in the mesh, with or without a task.
-            if node in present or (plan.name == self.mesh and self.meshed):
+            if node in nodes_with_tasks or is_on_all_nodes:
                 yield plan.load_balancer_ips, node
 
-    def _tasks(self, giver: SubnetAllocator, tasks: list[Task], where: str) -> None:
-        network, fixed = giver.plan.name, giver.fixed
-        given = iter(giver.give(sum(task.name not in fixed for task in tasks)))
+    def _assign_to_tasks(self, allocator: _SubnetAllocator, tasks: list[Task]) -> None:
+        static = allocator.static_addresses
+        dynamic = iter(allocator.allocate(sum(task.name not in static for task in tasks)))
         for task in tasks:
-            address = fixed.get(task.name) or next(given)
+            address = static.get(task.name) or next(dynamic)
             if address is None:
-                self.full[network] = where
-                self.starved.add(task.name)
+                self.full_subnets[allocator.plan.name] = allocator.node
+                self.tasks_without_address.add(task.name)
             else:
-                task.addresses[network] = address
+                task.addresses[allocator.plan.name] = address
 
 
-def attached_networks(networks: Iterable[str], egress: str | None, mesh: str | None) -> set[str]:
-    """All networks of a task: its own, the mesh's if it publishes there, and the one of its default route."""
-    return {*networks, *(name for name in (mesh, egress) if name is not None)}
+def attached_networks(
+    networks: tuple[str, ...], gateway_network: str | None, ingress_network: str | None
+) -> set[str]:
+    """Return a task's own networks together with its gateway and ingress networks, if any."""
+    return {*networks, *filter(None, (ingress_network, gateway_network))}
 
 
 def _static_address(container: Task, network: str) -> str | None:
-    """The address that a container asks for on a network, as tasks of services cannot."""
-    return next(
-        filter(None, (get_static_address(name) for name in container.networks if name == network)),
-        None,
-    )
+    """Return the `ipv4_address` that a standalone container requests on a network, if any."""
+    addresses = (get_static_address(name) for name in container.networks if name == network)
+    return next(filter(None, addresses), None)
 
 
 def _has_vip(task: Task) -> bool:

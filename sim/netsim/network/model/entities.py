@@ -1,4 +1,4 @@
-"""What a scenario means: nodes, tasks, networks with their addresses, published ports."""
+"""The entities of a model: nodes, tasks, networks with their addresses, and published ports."""
 
 from __future__ import annotations
 
@@ -33,24 +33,41 @@ OUTSIDE = "outside"
 CachedValue = TypeVar("CachedValue")
 
 
-def parallel_link_names(station: str, count: int) -> tuple[str, ...]:
-    """The names of so many transmitters side by side; of one, its own."""
-    return (station,) if count == 1 else tuple(f"{station}{k}" for k in range(1, count + 1))
+def parallel_link_names(base_name: str, count: int) -> tuple[str, ...]:
+    """Return the resource names of parallel links: numbered from 1, unless there is only one."""
+    return (base_name,) if count == 1 else tuple(f"{base_name}{k}" for k in range(1, count + 1))
 
 
 def nic_tx_resource(machine: str, nic: NicSpec) -> str:
-    """Name of a card's transmit queue."""
+    """Return the resource name of a NIC's transmit queue, such as `worker-1/eth0.tx`."""
     return f"{machine}/{nic.name}.tx"
 
 
 @dataclass(frozen=True, slots=True)
 class SwarmNode:
-    """One machine of the swarm. ``index`` counts over all nodes, ``group_index`` within the group, both from 0.
+    """One node of the swarm.
 
-    ``machine`` is whose cores it runs on, ``machine_cores`` of them: its own, or those of a hypervisor that it shares.
-    ``uplink``: the card of that hypervisor, behind a virtual switch; None: the node's own port stands for it. ``smt``: the
-    speed of each of two hardware threads on one core, where its cores are such threads. ``fabric_mtu``: bytes that the
-    switches carry; None: any. ``memory``: bytes; None: it never runs out. ``hostname``: what node.hostname asks for.
+    Attributes:
+        name: The group name and a number, such as "worker-1".
+        index: Its position among all nodes, from 0.
+        group: The name of its node group.
+        group_index: Its position within the group, from 0.
+        role: "manager" or "worker".
+        cores: The number of CPUs that it sees.
+        profile: The CPU cost of packet processing, and the kernel settings.
+        nic: Its network interface.
+        rx_queues: The number of receive queues of that NIC.
+        labels: Its node labels.
+        machine: The hypervisor that it runs on, or else its own name.
+        machine_cores: The number of CPUs of that machine.
+        hypervisor_nic: The physical NIC that it shares through a virtual switch, or None if its
+            own NIC connects to the fabric.
+        smt_speed: The relative speed of a hardware thread while its sibling is busy, or None
+            without SMT.
+        fabric_mtu_bytes: The largest IP packet that the switches forward, or None for no limit.
+        memory_bytes: Its memory, or None if memory never runs out.
+        hostname: The value that `node.hostname` constraints match. If empty, they match `name`.
+        engine_labels: The labels of its Docker Engine.
     """
 
     name: str
@@ -74,61 +91,64 @@ class SwarmNode:
 
     @property
     def is_guest(self) -> bool:
-        """Whether it runs on a hypervisor, beside other nodes."""
+        """Whether the node is a virtual machine on one of the scenario's hypervisors."""
         return self.machine != self.name
 
     @property
     def uses_rps(self) -> bool:
-        """Whether the cores of its receive queues hand skbs on to all cores; with rfs the card has brought them to the right one."""
+        """Whether Receive Packet Steering spreads packets over all CPUs. RFS takes precedence."""
         return "rps" in self.nic.offloads and "rfs" not in self.nic.offloads and self.cores > 1
 
     @property
     def tx_resource(self) -> str:
-        """Name of the card's transmit queue, like ``worker-1/eth0.tx``; of a bond, without the cable's number."""
+        """The resource name of the NIC's transmit queue, without a bond's link number."""
         return nic_tx_resource(self.name, self.nic)
 
     @property
     def effective_mtu_bytes(self) -> int:
-        """The largest IP packet that gets to it: its card's MTU, or the fabric's if that is less."""
-        return (
-            self.nic.mtu
-            if self.fabric_mtu_bytes is None
-            else min(self.nic.mtu, self.fabric_mtu_bytes)
-        )
+        """The largest IP packet that can reach the node: the lower of the NIC and fabric MTUs."""
+        return min(self.nic.mtu, self.fabric_mtu_bytes or self.nic.mtu)
 
     @property
     def link_count(self) -> int:
-        """Cables of its card (count)."""
+        """The number of physical links of the NIC, which is more than 1 for a bond."""
         return 1 if self.nic.bond is None else self.nic.bond.links
 
     @property
     def tx_resources(self) -> tuple[str, ...]:
-        """The transmit queues of all its cables."""
+        """The resource names of the transmit queues, one per link."""
         return parallel_link_names(self.tx_resource, self.link_count)
 
     @property
     def switch_resources(self) -> tuple[str, ...]:
-        """The switch ports towards all its cables."""
+        """The resource names of the switch ports that lead to the node, one per link."""
         return parallel_link_names(self.switch_resource, self.link_count)
 
     @property
     def cpu_resource(self) -> str:
-        """Name of the cores it runs on taken together, like ``worker-1/cpu``; with other nodes' on a hypervisor."""
+        """The resource name of the machine's CPUs. The guests of a hypervisor share it."""
         return f"{self.machine}/cpu"
 
     @property
     def switch_resource(self) -> str:
-        """Name of the switch port towards this node, like ``switch/worker-1``; of a bond, without the cable's number."""
+        """The resource name of the switch port to the node, without a bond's link number."""
         return f"switch/{self.name}" if self.nic.bond is None else f"switch/{self.name}/"
 
 
 @dataclass(slots=True)
 class Task:
-    """A task of a service, or a standalone container (``service`` None, ``slot`` 0).
+    """A task of a service, or a standalone container.
 
-    ``networks``: what it attaches to and can be named on. ``addresses``: IPv4 address by network; besides
-    those networks it may have one on ``ingress`` and one on ``docker_gwbridge``.
-    ``egress``: the bridge by which it reaches the outside, None if there is no way.
+    Attributes:
+        name: "SERVICE.SLOT", or the name of the container.
+        service: The name of its service, or None for a container.
+        slot: Its slot number from 1, or 0 for a container.
+        node: The node that it runs on.
+        spec: The specification of its service or container.
+        networks: The networks that it attaches to by name.
+        gateway_network: The network of its default route, or None if it has none.
+        addresses: Its IPv4 address by network. This can include the ingress network and
+            docker_gwbridge.
     """
 
     name: str
@@ -142,15 +162,15 @@ class Task:
 
     @property
     def endpoint(self) -> str:
-        """The service, or the container's own name: what calls and loads are written for."""
+        """The name by which calls and workloads refer to the task: its service's, or its own."""
         return self.service or self.name
 
 
 def count_endpoints(tasks: Iterable[Task]) -> dict[str, Counter[str]]:
-    """How many of some tasks have an address on each network, by node; networks and nodes in the order in which tasks name them."""
-    alike = Counter((task.node.name, *task.addresses) for task in tasks)
+    """Count the tasks that have an address, by network and node, in order of first appearance."""
+    combinations = Counter((task.node.name, *task.addresses) for task in tasks)
     counts: dict[str, Counter[str]] = defaultdict(Counter)
-    for (node, *networks), count in alike.items():
+    for (node, *networks), count in combinations.items():
         for name in networks:
             counts[name][node] = counts[name].get(node, 0) + count
     return dict(counts)
@@ -158,13 +178,19 @@ def count_endpoints(tasks: Iterable[Task]) -> dict[str, Counter[str]]:
 
 @dataclass(slots=True)
 class NetworkPlan:
-    """A network and its addresses.
+    """A network and the addresses that are assigned on it.
 
-    ``spec``: what the scenario says of it, or what Docker makes it with. ``subnet`` and ``gateway``: empty
-    where endpoints have no addresses (host, none). ``vips``: service -> virtual address. ``balancers``: node ->
-    address of the load-balancer sandbox. ``driver``: says what can be reached and how. ``wanted``: how many addresses are asked for, by
-    node there, otherwise under the empty name. ``pools``: what is left to give out, by node there, otherwise under the
-    empty name.
+    Attributes:
+        name: The name of the network.
+        spec: Its settings, from the scenario or from Docker's defaults.
+        subnet: Its subnet in CIDR notation. Empty for the host and none networks.
+        gateway: The gateway address. Empty if the subnet is.
+        vips: The virtual IP of each service.
+        load_balancer_ips: The address of each node's load-balancer sandbox.
+        requested_counts: The number of addresses requested, including any that did not fit. The
+            key is the node name if each node has its own subnet, and "" otherwise.
+        pools: The address allocators, with the same keys as `requested_counts`.
+        driver: The network's driver.
     """
 
     name: str
@@ -178,12 +204,21 @@ class NetworkPlan:
     driver: Driver = field(init=False)
 
     def __post_init__(self) -> None:
+        """Look up the driver."""
         self.driver = driver_of(self.name, self.spec)
 
 
 @dataclass(frozen=True, slots=True)
 class PublishedPort:
-    """A published port: ``mode`` ingress (every node answers) or host (the nodes with a task answer)."""
+    """A port that a service or container publishes.
+
+    Attributes:
+        published: The port number on the node.
+        target: The port number in the container.
+        protocol: "tcp" or "udp".
+        mode: "ingress" if every node accepts connections, or "host" if only nodes with a task do.
+        endpoint: The name of the service or container.
+    """
 
     published: int
     target: int
@@ -194,12 +229,22 @@ class PublishedPort:
 
 @dataclass(slots=True)
 class Model:
-    """The scenario with everything decided that is decided before the clock starts.
+    """The state of a scenario's swarm before the simulation starts.
 
-    ``tasks``: by name, tasks of services and standalone containers; ``services``: tasks by service, in slot
-    order; ``containers``: the standalone ones; ``addresses``: networks by name; ``ports``: all published;
-    ``mesh``: the network of the routing mesh. ``starved``: tasks that get no address and so never run; they are
-    in none of the other tables. ``derived``: see `cached_per_model`.
+    Attributes:
+        scenario: The scenario that it was built from.
+        fabric: The switches between the nodes.
+        outside: The external clients and their load balancer.
+        nodes: All nodes by name.
+        tasks: All service tasks and standalone containers by name.
+        services: The tasks of each service, in slot order.
+        containers: The standalone containers by name.
+        networks: All networks by name, including those that Docker creates.
+        ports: All published ports.
+        ingress_network: The name of the routing mesh's network.
+        tasks_without_address: Names of the tasks that never start because a subnet is full. They
+            appear in no other attribute.
+        cache: Storage for `cached_per_model`.
     """
 
     scenario: Scenario
@@ -217,22 +262,24 @@ class Model:
 
     @property
     def endpoint_counts(self) -> dict[str, Counter[str]]:
-        """`count_endpoints` of the tasks that the scenario places."""
+        """The number of initial tasks that have an address, by network and node."""
         return _count_initial_endpoints(self)
 
     def tasks_of(self, name: str) -> list[Task]:
-        """The tasks of a service, or the one container of that name; empty for other names."""
+        """Return the tasks of a service or container, or an empty list for any other name."""
         if name in self.services:
             return self.services[name]
         return [self.containers[name]] if name in self.containers else []
 
-    def ports_of(self, party: str) -> list[PublishedPort]:
-        """What a service or container publishes."""
-        return [port for port in self.ports if port.endpoint == party]
+    def ports_of(self, endpoint: str) -> list[PublishedPort]:
+        """Return the ports that a service or container publishes."""
+        return [port for port in self.ports if port.endpoint == endpoint]
 
     def entry_nodes(self) -> tuple[str, ...]:
-        """The nodes by which outside traffic may enter, in order; with a virtual address in the order in which VRRP elects
-        its holder: by priority, then by the higher address (RFC 5798, 6.4.3)."""
+        """Return the nodes that can receive external traffic.
+
+        With VRRP they are in election order: by priority, then by address (RFC 5798, 6.4.3).
+        """
         chosen, vrrp = self.outside.load_balancer.nodes, self.outside.load_balancer.vrrp
         names = tuple(self.nodes) if isinstance(chosen, str) else chosen
         if vrrp is None:
@@ -242,18 +289,18 @@ class Model:
         )
 
 
-def cached_per_model(derive: Callable[[Model], CachedValue]) -> Callable[[Model], CachedValue]:
-    """For what follows from a model alone and takes a walk over all its nodes or tasks. All who ask get the same object."""
-    name = f"{derive.__module__}.{derive.__qualname__}"
+def cached_per_model(compute: Callable[[Model], CachedValue]) -> Callable[[Model], CachedValue]:
+    """Decorate a function of a model so that it runs once per model. Callers share the result."""
+    key = f"{compute.__module__}.{compute.__qualname__}"
 
-    @wraps(derive)
-    def kept(model: Model) -> CachedValue:
-        if name not in model.cache:
-            model.cache[name] = derive(model)
-        derived: CachedValue = model.cache[name]
-        return derived
+    @wraps(compute)
+    def cached(model: Model) -> CachedValue:
+        if key not in model.cache:
+            model.cache[key] = compute(model)
+        value: CachedValue = model.cache[key]
+        return value
 
-    return kept
+    return cached
 
 
 @cached_per_model

@@ -1,7 +1,11 @@
-"""Switches between nodes: racks with a leaf switch each under spines, and sites over a WAN, both by labels of nodes.
+"""The switches between the nodes: leaf-spine racks and WAN sites, both defined by node labels.
 
-Ports towards nodes are ``switch/NODE``. A leaf has ``switch/RACK.upK`` to spine K, and the spine ``switch/RACK.downK``
-back; a site has ``switch/SITE.wan`` towards the others. One switch that blocks has ``switch/fabric`` between its ports.
+Switch ports are resources with these names:
+
+- `switch/NODE`: the port to a node.
+- `switch/RACK.upK` and `switch/RACK.downK`: from a rack's leaf switch to spine K, and back.
+- `switch/SITE.wan`: from a site to the other sites.
+- `switch/fabric`: the backplane of a switch that has a limited total rate.
 """
 
 from __future__ import annotations
@@ -11,32 +15,31 @@ from collections.abc import Iterator
 from netsim.network.model.entities import Model, SwarmNode
 from netsim.network.model.problems import ModelProblems
 from netsim.scenario.schema.root import Scenario
+from netsim.scenario.problems import format_yaml_value
 
 UP, DOWN, WAN = "up", "down", "wan"
-#: What all that passes a switch of limited capacity shares: its backplane.
 BACKPLANE = "switch/fabric"
-THOUSAND = 1000
 
 
-def fabric_port_name(place: str, kind: str) -> str:
-    """The station of a port of a rack or site; of several side by side, without the number at its end."""
-    return f"switch/{place}.{kind}"
+def fabric_port_name(rack_or_site: str, direction: str) -> str:
+    """Return the resource name of an `UP`, `DOWN` or `WAN` port, without the spine number."""
+    return f"switch/{rack_or_site}.{direction}"
 
 
 def rack_of(model: Model, node: SwarmNode) -> str:
-    """The rack that a node stands in; empty where one switch joins all."""
+    """Return a node's rack, or "" if the fabric has no racks."""
     spec = model.fabric.leaf_spine
     return node.labels[spec.label] if spec is not None else ""
 
 
 def site_of(model: Model, node: SwarmNode) -> str:
-    """The site that a node stands in; empty where there is one."""
+    """Return a node's site, or "" if the fabric has no WAN."""
     spec = model.fabric.wan
     return node.labels[spec.label] if spec is not None else ""
 
 
 def nodes_by_rack(model: Model) -> dict[str, list[SwarmNode]]:
-    """The nodes of each rack; empty where one switch joins all."""
+    """Return the nodes of each rack. The result is empty if the fabric has no racks."""
     by_rack: dict[str, list[SwarmNode]] = {}
     for node in model.nodes.values() if model.fabric.leaf_spine is not None else ():
         by_rack.setdefault(rack_of(model, node), []).append(node)
@@ -44,8 +47,15 @@ def nodes_by_rack(model: Model) -> dict[str, list[SwarmNode]]:
 
 
 def resolve_fault_target(model: Model, target: str) -> list[SwarmNode]:
-    """The nodes that a fault's target always means: all on a hypervisor or with a label (``rack=a``), or the one of that name.
-    Empty for what is found out only when it happens, like ``leader``."""
+    """Find the nodes that a fault's target refers to.
+
+    Args:
+        model: The model.
+        target: A node, a hypervisor, or a label selector such as "rack=a".
+
+    Returns:
+        The nodes. The list is empty for targets that are resolved at run time, such as "leader".
+    """
     if target in model.scenario.hypervisors:
         return [node for node in model.nodes.values() if node.is_guest and node.machine == target]
     key, equals, value = target.partition("=")
@@ -55,92 +65,119 @@ def resolve_fault_target(model: Model, target: str) -> list[SwarmNode]:
 
 
 def fabric_ports(model: Model) -> Iterator[tuple[str, int, int]]:
-    """Ports between switches, and the backplane of one that blocks: station, rate (bit/s), buffer (bytes)."""
-    leaves, wan = model.fabric.leaf_spine, model.fabric.wan
+    """Yield the name, rate (bit/s) and buffer (bytes) of each inter-switch port and backplane."""
+    leaf_spine, wan = model.fabric.leaf_spine, model.fabric.wan
     if model.fabric.rate is not None:
         yield BACKPLANE, model.fabric.rate, model.fabric.buffer
-    if leaves is not None:
+    if leaf_spine is not None:
         for rack in nodes_by_rack(model):
-            for kind in (UP, DOWN):
-                for spine in range(1, leaves.spines + 1):
-                    yield f"{fabric_port_name(rack, kind)}{spine}", leaves.uplink, leaves.buffer
+            for direction in (UP, DOWN):
+                for spine in range(1, leaf_spine.spines + 1):
+                    yield (
+                        f"{fabric_port_name(rack, direction)}{spine}",
+                        leaf_spine.uplink,
+                        leaf_spine.buffer,
+                    )
     if wan is not None:
         for site in dict.fromkeys(site_of(model, node) for node in model.nodes.values()):
             yield fabric_port_name(site, WAN), wan.rate, wan.buffer
 
 
 def shared_buffers(model: Model) -> dict[str, tuple[int, int, list[str]]]:
-    """Of each switch whose ports share one buffer: its bytes, alpha (thousandths), and the ports. None without alpha.
+    """Describe the switches whose ports share one packet buffer.
 
-    A leaf's memory is the fabric's, a spine's that of the ports between switches. Ports of the WAN stand apart. The card of a
-    hypervisor hangs on one switch, that of its first node, wherever its other nodes say that they stand.
+    Leaf switches have the fabric's buffer size, and spines have that of the leaf-spine links. WAN
+    ports do not share a buffer. A hypervisor's NIC connects to the switch of its first guest,
+    whatever the labels of its other guests say.
+
+    Args:
+        model: The model.
+
+    Returns:
+        The buffer size in bytes, the dynamic threshold factor alpha in thousandths, and the port
+        names, by switch. The result is empty if the scenario does not set `fabric.alpha`.
     """
-    fabric, leaves = model.fabric, model.fabric.leaf_spine
+    fabric, leaf_spine = model.fabric, model.fabric.leaf_spine
     if fabric.alpha is None:
         return {}
-    alpha = round(fabric.alpha * THOUSAND)
+    alpha = round(fabric.alpha * 1000)
     ports: dict[str, list[str]] = {}
     taken: set[str] = set()
     for node in model.nodes.values():
-        here = ports.setdefault(rack_of(model, node) or site_of(model, node), [])
-        here += [name for name in _switch_ports_of(node) if name not in taken]
-        taken.update(here)
-    buffers = {place: (fabric.buffer, alpha, names) for place, names in ports.items()}
-    if leaves is not None:
+        switch_ports = ports.setdefault(rack_of(model, node) or site_of(model, node), [])
+        switch_ports += [name for name in _switch_ports_of(node) if name not in taken]
+        taken.update(switch_ports)
+    buffers = {switch: (fabric.buffer, alpha, names) for switch, names in ports.items()}
+    if leaf_spine is not None:
         for rack, (_, _, names) in buffers.items():
             names += [
-                f"{fabric_port_name(rack, UP)}{spine}" for spine in range(1, leaves.spines + 1)
+                f"{fabric_port_name(rack, UP)}{spine}" for spine in range(1, leaf_spine.spines + 1)
             ]
-        for spine in range(1, leaves.spines + 1):
+        for spine in range(1, leaf_spine.spines + 1):
             down = [f"{fabric_port_name(rack, DOWN)}{spine}" for rack in ports]
-            buffers[f"spine{spine}"] = (leaves.buffer, alpha, down)
+            buffers[f"spine{spine}"] = (leaf_spine.buffer, alpha, down)
     return buffers
 
 
 def _switch_ports_of(node: SwarmNode) -> tuple[str, ...]:
-    """The ports of the fabric that a node stands behind: its own, or its hypervisor's."""
+    """Return the switch ports that lead to a node, or to its hypervisor if it shares a NIC."""
     return node.switch_resources if node.hypervisor_nic is None else (f"switch/{node.machine}",)
 
 
 def parallel_link_groups(model: Model) -> Iterator[tuple[str, int, bool]]:
-    """Transmitters side by side: their name without the number, how many, and whether connections are spread over all of
-    them (otherwise the first takes all)."""
+    """Find the bonds and the ECMP groups of spine links.
+
+    Yields:
+        The resource name without the link number, the number of links, and whether flows are
+        spread over all links (otherwise the first link is active and the others are backups).
+    """
     for node in model.nodes.values():
         if node.nic.bond is not None:
-            for station in (node.tx_resource, node.switch_resource):
-                yield station, node.link_count, node.nic.bond.mode == "balance"
+            for resource in (node.tx_resource, node.switch_resource):
+                yield resource, node.link_count, node.nic.bond.mode == "balance"
     if model.fabric.leaf_spine is not None and model.fabric.leaf_spine.spines > 1:
         for rack in nodes_by_rack(model):
-            for kind in (UP, DOWN):
-                yield fabric_port_name(rack, kind), model.fabric.leaf_spine.spines, True
+            for direction in (UP, DOWN):
+                yield fabric_port_name(rack, direction), model.fabric.leaf_spine.spines, True
 
 
 def check_fabric_labels(scenario: Scenario, problems: ModelProblems) -> None:
-    """Every node says where it stands, and no rack is on two sites."""
-    leaves, wan = scenario.fabric.leaf_spine, scenario.fabric.wan
-    for spec in (leaves, wan):
+    """Check that every node has its rack and site labels, and that no rack spans two sites."""
+    leaf_spine, wan = scenario.fabric.leaf_spine, scenario.fabric.wan
+    for spec in (leaf_spine, wan):
         for group, nodes in scenario.nodes.items():
             if spec is not None and any(
                 nodes.label(spec.label, i) is None for i in range(nodes.count)
             ):
-                expected = f"a label {spec.label} for each node, which the fabric goes by"
-                problems.add(("nodes", group, "labels"), "MISSING", expected, "none")
+                problems.report(
+                    ("nodes", group, "labels"),
+                    "MISSING",
+                    f'the fabric places nodes by the label "{spec.label}", but some nodes of '
+                    f'group "{group}" do not have it',
+                    f'add "{spec.label}" to the labels of this group',
+                )
     if wan is not None:
         known = scenario.label_values(wan.label)
         for pair in wan.between:
             names = pair.split("/")
             if len(names) != 2 or names[0] == names[1] or not set(names) <= set(known):
-                expected = f"two different ones of {', '.join(known)}, like east/west"
-                problems.add(("fabric", "wan", "between", pair), "BAD_VALUE", expected, pair)
-    if leaves is None or wan is None or problems.found:
+                problems.report(
+                    ("fabric", "wan", "between", pair),
+                    "BAD_VALUE",
+                    f'"{format_yaml_value(pair)}" is not a pair of two different sites',
+                    f"write it as SITE/SITE; the sites are {', '.join(known)}",
+                )
+    if leaf_spine is None or wan is None or problems.problems:
         return
     sites: dict[str, str] = {}
     for group, nodes in scenario.nodes.items():
         for i in range(nodes.count):
-            rack, site = nodes.label(leaves.label, i) or "", nodes.label(wan.label, i) or ""
+            rack, site = nodes.label(leaf_spine.label, i) or "", nodes.label(wan.label, i) or ""
             if sites.setdefault(rack, site) != site:
-                expected = f"{leaves.label} {rack} on one {wan.label}"
-                problems.add(
-                    ("nodes", group, "labels"), "BAD_VALUE", expected, f"{sites[rack]} and {site}"
+                problems.report(
+                    ("nodes", group, "labels"),
+                    "BAD_VALUE",
+                    f'{leaf_spine.label} "{rack}" is in both {wan.label} "{sites[rack]}" and "{site}"',
+                    f"use different {leaf_spine.label} names in each {wan.label}",
                 )
                 return

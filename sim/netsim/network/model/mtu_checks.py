@@ -1,8 +1,9 @@
-"""Packets between nodes that are larger than a card takes.
+"""Finds packets between nodes that exceed the MTU of a NIC or the fabric.
 
-Docker does not look at the cards when it sets a network's MTU. What is then put around a full packet makes it
-too large. If it is so for the sender's own card, a tunnel may tell the sender, whose TCP then sends less, or the kernel
-cuts the packet into fragments. If only the receiver's card takes less, nobody is told: full packets vanish there, while small ones pass.
+Docker ignores the NIC's MTU when it sets a network's MTU, so tunnel headers can make a full-size
+packet too large. If the sender's own NIC is the limit, the tunnel reports the path MTU to TCP or
+the kernel fragments the packet. If only the receiver's MTU is too small, full-size packets are
+dropped silently while small ones get through.
 """
 
 from __future__ import annotations
@@ -10,20 +11,19 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from netsim.network.linux.sysctl import (
-    PMTU_CHECKSUM_FIXED_IN,
-    has_pmtu_checksum_bug,
-    has_tunnel_pmtu_discovery,
-)
+from netsim.network.linux.sysctl import RIGHT_CHECKSUM, tells_in_vain, tunnels_tell
 from netsim.network.model.entities import Model, NetworkPlan, SwarmNode
 from netsim.network.model.problems import ModelProblems
 
 
 class LargestPacket(NamedTuple):
-    """The largest packet (bytes) that a network sends between nodes, and the node whose card takes least of it.
+    """The largest IP packet that a network sends between nodes.
 
-    Where senders are told or their kernel cuts, this is what the largest card of a sender lets pass, and where they are told in vain
-    what it does not."""
+    Attributes:
+        plan: The network.
+        node: The node whose MTU is smallest relative to the packet.
+        size_bytes: The size on the wire, including tunnel headers.
+    """
 
     plan: NetworkPlan
     node: SwarmNode
@@ -31,42 +31,43 @@ class LargestPacket(NamedTuple):
 
     @property
     def is_oversize(self) -> bool:
-        """Whether the card does not take it."""
+        """Whether the packet exceeds the MTU of the node or the fabric."""
         return self.size_bytes > self.node.effective_mtu_bytes
 
 
 def pmtu_black_hole_bytes(plan: NetworkPlan, node: SwarmNode) -> int | None:
-    """Where a node's kernel tells TCP of too large packets in vain: the largest packet (bytes) that its tunnel takes. More vanishes there."""
+    """Return the inner packet size above which a node's tunnel silently drops TCP packets.
+
+    This happens on kernels that send the tunnel's ICMP errors with a bad checksum, so that TCP
+    ignores them. The result is None if the kernel is not affected or all packets fit.
+    """
     driver, network = plan.driver, plan.spec
-    told = driver.reports_path_mtu(network) and driver.can_fragment(network)
-    if not told or not has_pmtu_checksum_bug(node.profile.kernel["version"]):
+    relies_on_icmp = driver.reports_path_mtu(network) and driver.can_fragment(network)
+    if not relies_on_icmp or not tells_in_vain(node.profile.kernel["version"]):
         return None
-    most = driver.reported_mtu(network, node.nic.mtu)
-    return most if driver.mtu(network, node.nic.mtu) > most else None
+    max_bytes = driver.reported_mtu(network, node.nic.mtu)
+    return max_bytes if driver.mtu(network, node.nic.mtu) > max_bytes else None
 
 
 def fragmented_packets(model: Model) -> Iterator[LargestPacket]:
-    """Full packets (bytes) that a sender's kernel cuts into fragments for its own card: of each network, the worst node."""
+    """Yield the worst case of each network whose full-size packets the sender has to fragment."""
     for plan, nodes in _sending_nodes(model):
-        driver, network, cuts = plan.driver, plan.spec, []
+        driver, network, packets = plan.driver, plan.spec, []
         if not driver.can_fragment(network):
             continue
         for node in nodes:
-            inner, card = driver.mtu(network, node.nic.mtu), node.nic.mtu
-            more = driver.underlay_mtu(network, card) - inner
-            if driver.reports_path_mtu(network) and has_tunnel_pmtu_discovery(
-                node.profile.kernel["version"]
-            ):
-                inner = min(inner, driver.reported_mtu(network, card))
-            if inner + more > card:
-                cuts.append(LargestPacket(plan, node, inner + more))
-        if cuts:
-            yield max(cuts, key=lambda sent: sent.size_bytes - sent.node.nic.mtu)
+            inner, nic_mtu = driver.mtu(network, node.nic.mtu), node.nic.mtu
+            overhead = driver.underlay_mtu(network, nic_mtu) - inner
+            if driver.reports_path_mtu(network) and tunnels_tell(node.profile.kernel["version"]):
+                inner = min(inner, driver.reported_mtu(network, nic_mtu))
+            if inner + overhead > nic_mtu:
+                packets.append(LargestPacket(plan, node, inner + overhead))
+        if packets:
+            yield max(packets, key=lambda packet: packet.size_bytes - packet.node.nic.mtu)
 
 
 def _sending_nodes(model: Model) -> Iterator[tuple[NetworkPlan, list[SwarmNode]]]:
-    """Networks that have endpoints on more than one node, or whose endpoints stand in the underlay, with the first of their nodes of each
-    kind: the others have the same card."""
+    """Yield each network that uses the NICs, with one of its nodes for each distinct NIC setup."""
     for name, plan in model.networks.items():
         nodes = list(map(model.nodes.__getitem__, model.endpoint_counts.get(name, ())))
         if name == model.ingress_network and nodes:
@@ -79,56 +80,61 @@ def _sending_nodes(model: Model) -> Iterator[tuple[NetworkPlan, list[SwarmNode]]
 
 
 def largest_packets(model: Model) -> Iterator[LargestPacket]:
-    """Of every network that sends packets between nodes."""
+    """Yield the largest packet of each network that sends packets between nodes.
+
+    Path MTU discovery and fragmentation limit a packet to the MTU of its sender's NIC.
+    """
     for plan, nodes in _sending_nodes(model):
         sizes = [(plan.driver.underlay_mtu(plan.spec, node.nic.mtu), node) for node in nodes]
         if sizes and (
             plan.driver.reports_path_mtu(plan.spec) or plan.driver.can_fragment(plan.spec)
         ):
-            most = max(
+            max_bytes = max(
                 size if pmtu_black_hole_bytes(plan, node) else min(size, node.nic.mtu)
                 for size, node in sizes
             )
-            sizes = [(most, node) for _, node in sizes]
-        sent = [LargestPacket(plan, node, size) for size, node in sizes if size]
-        if sent:
-            yield max(sent, key=lambda one: one.size_bytes - one.node.effective_mtu_bytes)
+            sizes = [(max_bytes, node) for _, node in sizes]
+        packets = [LargestPacket(plan, node, size) for size, node in sizes if size]
+        if packets:
+            yield max(
+                packets, key=lambda packet: packet.size_bytes - packet.node.effective_mtu_bytes
+            )
 
 
 def check_packet_sizes(model: Model, problems: ModelProblems) -> None:
-    """One problem for each network whose full packets are too large for a card.
+    """Report oversize packets, unless the scenario tolerates them and simulates the drops."""
+    for packet in largest_packets(model):
+        if packet.is_oversize and not model.scenario.tolerant:
+            name, node = packet.plan.name, packet.node
+            device = node.name if node.effective_mtu_bytes == node.nic.mtu else "the fabric"
+            help = f"set networks.{name}.mtu: {largest_fitting_mtu(packet)}"
+            if pmtu_black_hole_bytes(packet.plan, node) is not None:
+                fixed = ", ".join(
+                    f"{major}.{minor}.{patch}" for (major, minor), patch in RIGHT_CHECKSUM.items()
+                )
+                help += (
+                    f", or upgrade from Linux {node.profile.kernel['version']}, where path MTU "
+                    f"discovery fails for tunnels (fixed in {fixed} and 6.5)"
+                )
+            problems.report(
+                ("networks", name)
+                if name in model.scenario.networks
+                else ("nodes", node.group, "nic", "mtu"),
+                "PACKET_TOO_LARGE",
+                f'network "{name}" sends packets of {packet.size_bytes} bytes between nodes, but '
+                f"the MTU of {device} is {node.effective_mtu_bytes}",
+                help,
+            )
 
-    A scenario that was told to `Scenario.tolerate` runs all the same: its packets are dropped at that card.
-    """
-    for sent in largest_packets(model):
-        if sent.is_oversize and not model.scenario.tolerant:
-            name = sent.plan.name
-            most = f"packets between nodes of at most {sent.node.effective_mtu_bytes} bytes, the MTU of {_whose(sent.node)}"
-            own = name in model.scenario.networks
-            path = ("networks", name) if own else ("nodes", sent.node.group, "nic", "mtu")
-            problems.add(path, "PACKET_TOO_LARGE", most, f"{sent.size_bytes} bytes", mtu_help(sent))
 
-
-def _whose(node: SwarmNode) -> str:
-    return node.name if node.effective_mtu_bytes == node.nic.mtu else "the fabric"
-
-
-def largest_fitting_mtu(sent: LargestPacket) -> int:
-    """The MTU of the network with which its packets fit (bytes)."""
-    driver, network, most = sent.plan.driver, sent.plan.spec, sent.node.effective_mtu_bytes
-    fits = driver.mtu(network, most) - (sent.size_bytes - most)
-    while driver.underlay_mtu(network.model_copy(update={"mtu": fits}), most) > most:
-        fits -= 1
-    return fits
-
-
-def mtu_help(sent: LargestPacket) -> str:
-    """What to write so that its packets fit."""
-    help = f"set networks.{sent.plan.name}.mtu: {largest_fitting_mtu(sent)}"
-    if pmtu_black_hole_bytes(sent.plan, sent.node) is None:
-        return help
-    mended = ", ".join(
-        f"{major}.{minor}.{release}" for (major, minor), release in PMTU_CHECKSUM_FIXED_IN.items()
+def largest_fitting_mtu(packet: LargestPacket) -> int:
+    """Return the largest MTU for the packet's network, in bytes, at which its packets fit."""
+    driver, network, max_bytes = (
+        packet.plan.driver,
+        packet.plan.spec,
+        packet.node.effective_mtu_bytes,
     )
-    version = sent.node.profile.kernel["version"]
-    return f"{help}; Linux {version} tells senders with a wrong checksum, {mended} and from 6.5 on rightly"
+    mtu = driver.mtu(network, max_bytes) - (packet.size_bytes - max_bytes)
+    while driver.underlay_mtu(network.model_copy(update={"mtu": mtu}), max_bytes) > max_bytes:
+        mtu -= 1
+    return mtu

@@ -1,4 +1,4 @@
-"""Machines from node groups, each with its labels and its host profile."""
+"""Expands the scenario's node groups into nodes, each with its labels and host profile."""
 
 from __future__ import annotations
 
@@ -19,11 +19,11 @@ TUNNEL_TSO = "udp-tunnel-tso"
 
 
 def build_nodes(scenario: Scenario, problems: ModelProblems) -> dict[str, SwarmNode]:
-    """All machines, by name, in the order of the file."""
+    """Create all nodes, by name, in the order of the scenario."""
     base_dir = os.path.dirname(scenario.source) if scenario.source else ""
     profiles: dict[str, HostProfile | None] = {}
     nodes: dict[str, SwarmNode] = {}
-    placed = scenario.hypervisor_of()
+    hypervisor_by_node = scenario.hypervisor_of()
     check_fabric_labels(scenario, problems)
     for group, spec in scenario.nodes.items():
         if spec.profile not in profiles:
@@ -44,7 +44,7 @@ def build_nodes(scenario: Scenario, problems: ModelProblems) -> dict[str, SwarmN
                 key: value for key in spec.labels if (value := spec.label(key, i)) is not None
             }
             name = f"{group}-{i + 1}"
-            machine = placed.get(name, name)
+            machine = hypervisor_by_node.get(name, name)
             node = SwarmNode(
                 name=name,
                 index=len(nodes),
@@ -53,50 +53,51 @@ def build_nodes(scenario: Scenario, problems: ModelProblems) -> dict[str, SwarmN
                 role=spec.role,
                 cores=spec.cores,
                 profile=scale_to_sockets(profile, spec.sockets),
-                nic=_as_virtual_nic(spec.nic) if name in placed else spec.nic,
+                nic=_as_virtual_nic(spec.nic) if name in hypervisor_by_node else spec.nic,
                 rx_queues=spec.rx_queues(),
                 labels=labels,
                 machine=machine,
-                machine_cores=scenario.hypervisors[machine].cores if name in placed else spec.cores,
+                machine_cores=scenario.hypervisors[machine].cores
+                if name in hypervisor_by_node
+                else spec.cores,
                 smt_speed=spec.smt,
                 fabric_mtu_bytes=scenario.fabric.mtu,
                 memory_bytes=spec.memory,
                 hostname=spec.hostname(group, i),
                 engine_labels=spec.engine_labels,
-                hypervisor_nic=scenario.hypervisors[machine].nic if name in placed else None,
+                hypervisor_nic=scenario.hypervisors[machine].nic
+                if name in hypervisor_by_node
+                else None,
             )
             nodes[node.name] = node
     return nodes
 
 
 def _as_virtual_nic(nic: NicSpec) -> NicSpec:
-    """The card of a virtual machine. One whose offloads nobody wrote cuts no units under a tunnel's header: virtio_net cannot before
-    Linux 6.17 and without its host (VIRTIO_NET_F_HOST_UDP_TUNNEL_GSO), and moby#37214 measured 3.25 of 19.3 Gbit/s over an overlay."""
+    """Turn off tunnel TSO on a virtual machine's NIC, unless the scenario sets the offloads.
+
+    virtio_net supports it only since Linux 6.17, and only if the host does too
+    (VIRTIO_NET_F_HOST_UDP_TUNNEL_GSO). moby#37214 measured 3.25 instead of 19.3 Gbit/s over an
+    overlay.
+    """
     if "offloads" in nic.model_fields_set:
         return nic
     return nic.model_copy(
-        update={"offloads": tuple(one for one in nic.offloads if one != TUNNEL_TSO)}
+        update={"offloads": tuple(name for name in nic.offloads if name != TUNNEL_TSO)}
     )
 
 
 def _load_group_profile(
     name: str, base_dir: str, group: str, problems: ModelProblems
 ) -> HostProfile | None:
-    """The group's profile; None, and problems, if it cannot be used.
-
-    What is wrong with the name is shown at the name, what is wrong inside the file at its own lines.
-    """
+    """Load a node group's host profile, or report its problems and return None."""
     try:
         return load_profile(name, base_dir)
     except ScenarioError as error:
         for problem in error.problems:
-            if problem.line:
-                problems.found.append(problem)
+            if problem.line:  # It has a position in the profile file.
+                problems.problems.append(problem)
             else:
-                line, col = problems.scenario.line_of(("nodes", group, "profile"))
-                file, path = problems.scenario.source or "<scenario>", f"nodes.{group}.profile"
                 text = f"cannot load profile {format_yaml_value(name)}: {problem.message}"
-                problems.found.append(
-                    Problem(file, line, col, problem.code, path, text, problem.help)
-                )
+                problems.report(("nodes", group, "profile"), problem.code, text, problem.help)
         return None

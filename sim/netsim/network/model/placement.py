@@ -1,4 +1,4 @@
-"""Where tasks run at the moment of deployment, by the rules of netsim.network.model.ranking."""
+"""Places the tasks of the initial deployment, using the scheduler rules in `ranking`."""
 
 from __future__ import annotations
 
@@ -12,51 +12,37 @@ from netsim.scenario.schema.services import ServiceSpec
 
 
 class InitialPlacer(NodeRanking):
-    """Places services one after the other; what is placed counts for the next."""
+    """A scheduler that places services one at a time and reports tasks that fit nowhere."""
 
     def __init__(self, nodes: Iterable[SwarmNode], problems: ModelProblems) -> None:
+        """Start with empty nodes."""
         super().__init__(nodes)
         self.problems = problems
 
-    def place(self, name: str, service: ServiceSpec) -> list[SwarmNode]:
-        """A node for each task of the service, by slot; shorter, and a problem, if some fit nowhere."""
-        allowed = self.eligible_nodes(service)
-        here: Counter[str] = Counter()
-        placed: list[SwarmNode] = []
+    def place_service(self, name: str, service: ServiceSpec) -> list[SwarmNode]:
+        """Return the node of each task in slot order, stopping at the first that does not fit."""
+        eligible = self.eligible_nodes(service)
+        tasks_by_node: Counter[str] = Counter()
+        rejecting_nodes = None
         if service.is_global:
-            for node in allowed:
-                if self.filter_reason(node, service, here) is None:
-                    self.add_tasks(node, service, here)
-                    placed.append(node)
-                else:
-                    self._tell(name, service, len(placed) + 1, [node], here)
-                    return placed
-            if not allowed:
-                self._tell(name, service, 1, allowed, here)
-            return placed
-        placed = self.place_tasks(service, here, service.at_once)
-        if len(placed) < service.at_once:
-            self._tell(name, service, len(placed) + 1, allowed, here)
+            placed: list[SwarmNode] = []
+            for node in eligible:
+                if self.filter_reason(node, service, tasks_by_node) is not None:
+                    rejecting_nodes = [node]
+                    break
+                self.add_tasks(node, service, tasks_by_node)
+                placed.append(node)
+        else:
+            placed = self.place_tasks(service, tasks_by_node, service.at_once)
+        if len(placed) < (max(1, len(eligible)) if service.is_global else service.at_once):
+            path: tuple[str, ...] = ("services", name)
+            help = "add nodes, or relax the service's reservations and placement rules"
+            if not eligible and service.placement.constraints:
+                path += ("placement",)
+                help = f"no node matches {' and '.join(service.placement.constraints)}"
+                if "node.labels." in help:
+                    help += '; add the label under "labels" of a node group'
+            reason = self.explain_no_suitable_node(service, tasks_by_node, rejecting_nodes)
+            problem = f"cannot schedule task {name}.{len(placed) + 1}: {reason}"
+            self.problems.report(path, "NO_SUITABLE_NODE", problem, help)
         return placed
-
-    def _tell(
-        self,
-        name: str,
-        service: ServiceSpec,
-        slot: int,
-        candidates: list[SwarmNode],
-        here: Counter[str],
-    ) -> None:
-        """One problem in the swarm's own words: how many nodes, and why not."""
-        told = self.explain_no_suitable_node(
-            service, here, candidates if service.is_global and candidates else None
-        )
-        path: tuple[str, ...] = ("services", name)
-        help = None
-        if not candidates and service.placement.constraints:
-            path += ("placement",)
-            wanted = " and ".join(service.placement.constraints)
-            help = f"no node has {wanted}"
-            if "node.labels." in wanted:
-                help += ": give a group of nodes the label (labels:), as docker node update --label-add does"
-        self.problems.add(path, "NO_SUITABLE_NODE", f"a node for {name}.{slot}", told, help)

@@ -1,4 +1,4 @@
-"""Problems that show only when the model is built: told like those of the scenario."""
+"""Problems of a valid scenario that appear only when its model is built."""
 
 from __future__ import annotations
 
@@ -13,35 +13,31 @@ from netsim.scenario.schema.root import Scenario
 
 
 class ModelError(ScenarioError):
-    """The scenario is well formed but cannot be set up: a task fits nowhere, a subnet is full, ..."""
+    """The scenario is valid but cannot be deployed, for example because a subnet is full."""
 
 
 class ModelProblems:
-    """Collects problems of a scenario, each with its place in the file."""
+    """Collects the problems found while building a model, with their positions in the file."""
 
     def __init__(self, scenario: Scenario) -> None:
+        """Start without problems."""
         self.scenario = scenario
-        self.found: list[Problem] = []
+        self.problems: list[Problem] = []
 
-    def add(
-        self, path: PathTuple, code: str, expected: str, found: str, help: str | None = None
-    ) -> None:
-        """One problem with the value at ``path``; ``found`` is told as it is."""
+    def report(self, path: PathTuple, code: str, message: str, help: str | None = None) -> None:
+        """Record a problem.
+
+        Args:
+            path: The key path of the offending value.
+            code: A stable identifier, such as `SUBNET_FULL`.
+            message: What is wrong, in lower case and without a final period.
+            help: What to do about it.
+        """
         line, col = self.scenario.line_of(path)
         file = self.scenario.source or "<scenario>"
-        self.found.append(
-            Problem(
-                file,
-                line,
-                col,
-                code,
-                format_key_path(path),
-                describe_mismatch(expected, found),
-                help,
-            )
-        )
+        self.problems.append(Problem(file, line, col, code, format_key_path(path), message, help))
 
     def raise_if_any(self) -> None:
-        """Raises `ModelError` with all of them, in the order of the file."""
-        if self.found:
-            raise ModelError(sorted(self.found, key=lambda problem: (problem.line, problem.col)))
+        """Raise a `ModelError` with the recorded problems in file order, if there are any."""
+        if self.problems:
+            raise ModelError(sorted(self.problems, key=lambda problem: (problem.line, problem.col)))

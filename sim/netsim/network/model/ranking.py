@@ -1,10 +1,12 @@
-"""Which node gets the next task: swarmkit's filters and ranking, for the first placement and for every later one.
+"""SwarmKit's scheduler rules, for the initial deployment and for tasks created later.
 
-Filters: reserved processors and memory, constraints, published host ports, most replicas per node. Ranking: nodes where the
-service failed often go last; the branch of each placement preference with the fewest tasks of the service; then
-the node with the fewest tasks of the service, then with the fewest tasks in total. Which of those that are alike swarmkit leaves
-to the order of a Go map, which is a matter of chance; at deployment the order of the nodes decides here.
-Limits do not count. (swarmkit's manager/scheduler: filter.go, nodeset.go, scheduler.go)
+A node must pass the filters: CPU and memory reservations (limits are ignored), constraints,
+host-mode ports, and the maximum number of replicas per node. For each placement preference, the
+scheduler then keeps the label value that has the fewest tasks of the service. It ranks the
+remaining nodes by recent failures, by tasks of the service, and by total tasks.
+
+SwarmKit breaks ties by the random order of a Go map. The initial deployment uses the order of the
+nodes instead. See filter.go, nodeset.go and scheduler.go in swarmkit's manager/scheduler.
 """
 
 from __future__ import annotations
@@ -18,15 +20,15 @@ from typing import NamedTuple, TypeVar
 from netsim.network.model.entities import SwarmNode
 from netsim.scenario.schema.services import ServiceSpec
 
-# The swarm adds reservations up in whole nano-CPUs.
+# SwarmKit adds up reservations as integer nano-CPUs.
 NANO_CPUS_PER_CPU = 10**9
-
-Item = TypeVar("Item")
 
 
 class FilterReason(StrEnum):
-    """Why a node cannot take a task, in the words of the swarm and the order in which it looks (swarmkit's
-    manager/scheduler/pipeline.go)."""
+    """The reason why a node cannot take a task.
+
+    The texts and their order are those of swarmkit's manager/scheduler/pipeline.go.
+    """
 
     READY = "not available for new tasks"
     RESOURCES = "insufficient resources"
@@ -34,85 +36,85 @@ class FilterReason(StrEnum):
     PORT = "host-mode port already in use"
     REPLICAS = "max replicas per node limit exceed"
 
-    def on(self, nodes: int) -> str:
-        """What is said of so many nodes."""
-        many = f"{nodes} node{'' if nodes == 1 else 's'}"
+    def format_for(self, node_count: int) -> str:
+        """Return SwarmKit's explanation for a number of nodes that fail this filter."""
+        nodes = f"{node_count} node{'' if node_count == 1 else 's'}"
         if self is FilterReason.READY:
-            return f"{many} {self}"
-        return str(self) if self is FilterReason.REPLICAS else f"{self} on {many}"
+            return f"{nodes} {self}"
+        return str(self) if self is FilterReason.REPLICAS else f"{self} on {nodes}"
 
 
 FILTER_ORDER = {reason: k for k, reason in enumerate(FilterReason)}
 
 
-def first(alike: Sequence[Item]) -> Item:
-    """The first one."""
-    return alike[0]
-
-
 class TaskRequirements(NamedTuple):
-    """What a task of a service takes of its node: processors (nano-CPUs), memory (bytes) and ports."""
+    """The CPU and memory that a task reserves, and its host-mode ports with their protocols."""
 
-    cpus: int
-    memory: int
-    ports: set[tuple[int, str]]
+    nano_cpus: int
+    memory_bytes: int
+    host_ports: set[tuple[int, str]]
 
 
 class NodeRanking:
-    """What is placed where, and where the next task fits best. ``total``: tasks by node."""
+    """Tracks the tasks and reservations on each node, and finds the best node for a new task.
+
+    Callers keep the number of a service's tasks by node name and pass it as `tasks_by_node`.
+    """
 
     def __init__(self, nodes: Iterable[SwarmNode]) -> None:
+        """Start with empty nodes."""
         self.nodes = list(nodes)
         self.task_counts: Counter[str] = Counter()
-        self.reserved_nano_cpus: Counter[str] = Counter()  # nano-CPUs
+        self.reserved_nano_cpus: Counter[str] = Counter()
         self.reserved_bytes: Counter[str] = Counter()
         self.host_ports: Counter[tuple[str, int, str]] = Counter()
-        self._wants: dict[
-            int, tuple[ServiceSpec, TaskRequirements]
-        ] = {}  # by the identity of a service's words
+        # Keyed by id() of the spec. Each entry holds on to its spec, so that the id is not reused.
+        self._requirements_cache: dict[int, tuple[ServiceSpec, TaskRequirements]] = {}
 
     def eligible_nodes(self, service: ServiceSpec) -> list[SwarmNode]:
-        """The nodes that meet the constraints of the service."""
+        """Return the nodes that meet a service's placement constraints."""
         return [node for node in self.nodes if meets_constraints(node, service)]
 
     def nodes_with_capacity(
-        self, nodes: list[SwarmNode], service: ServiceSpec, here: Mapping[str, int]
+        self, nodes: list[SwarmNode], service: ServiceSpec, tasks_by_node: Mapping[str, int]
     ) -> list[SwarmNode]:
-        """Which of some nodes that meet the constraints can take one more task of the service now."""
+        """Return those of the given eligible nodes that can take one more task of the service."""
         if self._fits_anywhere(service):
             return nodes
-        return [node for node in nodes if self.filter_reason(node, service, here) is None]
+        return [node for node in nodes if self.filter_reason(node, service, tasks_by_node) is None]
 
     def _fits_anywhere(self, service: ServiceSpec) -> bool:
-        """Whether no node that meets the constraints ever refuses a task of the service."""
-        return not any(self._wanted(service)) and not service.placement.max_replicas_per_node
+        """Return whether the service has no reservation, host-mode port or per-node maximum."""
+        return not any(self._requirements(service)) and not service.placement.max_replicas_per_node
 
     def filter_reason(
-        self, node: SwarmNode, service: ServiceSpec, here: Mapping[str, int]
+        self, node: SwarmNode, service: ServiceSpec, tasks_by_node: Mapping[str, int]
     ) -> FilterReason | None:
-        """Why a node that meets the constraints cannot take one more task of the service now; None if it can. ``here``: its
-        tasks by node."""
+        """Return why an eligible node cannot take one more task, or None if it can."""
         if self.missing_resource(node, service):
             return FilterReason.RESOURCES
-        if any(self.host_ports[(node.name, *port)] for port in self._wanted(service).ports):
+        if any(
+            self.host_ports[(node.name, *port)] for port in self._requirements(service).host_ports
+        ):
             return FilterReason.PORT
-        most = service.placement.max_replicas_per_node
-        return FilterReason.REPLICAS if most and here[node.name] >= most else None
+        max_replicas = service.placement.max_replicas_per_node
+        return (
+            FilterReason.REPLICAS
+            if max_replicas and tasks_by_node[node.name] >= max_replicas
+            else None
+        )
 
-    def _wanted(self, service: ServiceSpec) -> TaskRequirements:
-        wants = self._wants.get(id(service))
-        if wants is None:
-            memory = service.resources.reservations.memory or 0
-            wants = self._wants[id(service)] = (
-                service,
-                TaskRequirements(reservation(service), memory, host_mode_ports(service)),
-            )
-        return wants[1]
+    def _requirements(self, service: ServiceSpec) -> TaskRequirements:
+        if id(service) not in self._requirements_cache:
+            reserved = service.resources.reservations
+            nano_cpus = round((reserved.cpus or 0) * NANO_CPUS_PER_CPU)
+            needs = TaskRequirements(nano_cpus, reserved.memory or 0, host_mode_ports(service))
+            self._requirements_cache[id(service)] = service, needs
+        return self._requirements_cache[id(service)][1]
 
     def missing_resource(self, node: SwarmNode, service: ServiceSpec) -> str | None:
-        """Of what a node has less free than a task reserves, ``cpus`` or ``memory``; None if there is enough of both. A service
-        that reserves nothing fits everywhere."""
-        cpus, memory, _ = self._wanted(service)
+        """Return "cpus" or "memory" if a task's reservation does not fit on the node, else None."""
+        cpus, memory, _ = self._requirements(service)
         if cpus and self.reserved_nano_cpus[node.name] + cpus > node.cores * NANO_CPUS_PER_CPU:
             return "cpus"
         if (
@@ -126,79 +128,100 @@ class NodeRanking:
     def explain_no_suitable_node(
         self,
         service: ServiceSpec,
-        here: Mapping[str, int],
+        tasks_by_node: Mapping[str, int],
         nodes: Iterable[SwarmNode] | None = None,
         ready: Callable[[SwarmNode], bool] = lambda node: True,
     ) -> str:
-        """Why none of the nodes (all without ``nodes``) takes a task, as ``docker service ps`` says it: how many nodes fail at
-        which filter first, most first."""
-        refusals: Counter[FilterReason] = Counter()
+        """Explain why a task cannot be scheduled, in the words of `docker service ps`.
+
+        Args:
+            service: The task's service.
+            tasks_by_node: The number of its tasks on each node.
+            nodes: The nodes that were considered. Defaults to all nodes.
+            ready: Returns whether a node is available for new tasks.
+
+        Returns:
+            SwarmKit's error text, which counts the nodes by the first filter that they fail.
+        """
+        reasons: Counter[FilterReason] = Counter()
         for node in self.nodes if nodes is None else nodes:
             reason = (
-                FilterReason.READY if not ready(node) else self.filter_reason(node, service, here)
+                FilterReason.READY
+                if not ready(node)
+                else self.filter_reason(node, service, tasks_by_node)
             )
             if reason not in (FilterReason.READY, FilterReason.RESOURCES) and not meets_constraints(
                 node, service
             ):
                 reason = FilterReason.CONSTRAINTS
             if reason is not None:
-                refusals[reason] += 1
-        told = "; ".join(
-            reason.on(refusals[reason])
-            for reason in sorted(refusals, key=lambda r: (-refusals[r], FILTER_ORDER[r]))
+                reasons[reason] += 1
+        details = "; ".join(
+            reason.format_for(reasons[reason])
+            for reason in sorted(reasons, key=lambda r: (-reasons[r], FILTER_ORDER[r]))
         )
-        return f"no suitable node ({told})" if told else "no suitable node"
+        return f"no suitable node ({details})" if details else "no suitable node"
 
-    def place_tasks(self, service: ServiceSpec, here: Counter[str], count: int) -> list[SwarmNode]:
-        """Places so many more tasks of a service that is not global, one after the other: their nodes; fewer if some fit nowhere."""
-        allowed = self.eligible_nodes(service)
+    def place_tasks(
+        self, service: ServiceSpec, tasks_by_node: Counter[str], count: int
+    ) -> list[SwarmNode]:
+        """Place `count` more tasks of a replicated service and return the nodes that got one."""
+        eligible = self.eligible_nodes(service)
         placed: list[SwarmNode] = []
         if service.placement.preferences:
             while len(placed) < count:
-                fitting = self.nodes_with_capacity(allowed, service, here)
-                if not fitting:
+                candidates = self.nodes_with_capacity(eligible, service, tasks_by_node)
+                if not candidates:
                     break
-                placed.append(self.best_nodes(fitting, allowed, service, here)[0])
-                self.add_tasks(placed[-1], service, here)
+                placed.append(self.best_nodes(candidates, eligible, service, tasks_by_node)[0])
+                self.add_tasks(placed[-1], service, tasks_by_node)
             return placed
-        # Only the node just taken changes its rank, and one that refuses goes on refusing.
-        rank = [
-            (here[node.name], self.task_counts[node.name], node.index, node) for node in allowed
+        # A heap suffices: only the chosen node changes its rank, and a full node stays full.
+        heap = [
+            (tasks_by_node[node.name], self.task_counts[node.name], node.index, node)
+            for node in eligible
         ]
-        heapq.heapify(rank)
-        asks = not self._fits_anywhere(service)
+        heapq.heapify(heap)
+        needs_filter = not self._fits_anywhere(service)
         while len(placed) < count:
-            while asks and rank and self.filter_reason(rank[0][3], service, here) is not None:
-                heapq.heappop(rank)
-            if not rank:
+            while (
+                needs_filter
+                and heap
+                and self.filter_reason(heap[0][3], service, tasks_by_node) is not None
+            ):
+                heapq.heappop(heap)
+            if not heap:
                 break
-            mine, total, index, node = rank[0]
-            if asks:
-                self.add_tasks(node, service, here)
+            service_tasks, total, index, node = heap[0]
+            if needs_filter:
+                self.add_tasks(node, service, tasks_by_node)
             placed.append(node)
-            heapq.heapreplace(rank, (mine + 1, total + 1, index, node))
-        if not asks:  # nobody has looked at what nodes hold meanwhile: all of a node at once
-            more = Counter(node.name for node in placed)
-            for node in (node for node in allowed if node.name in more):
-                self.add_tasks(node, service, here, more[node.name])
+            heapq.heapreplace(heap, (service_tasks + 1, total + 1, index, node))
+        if not needs_filter:  # No filter reads the reservations, so update each node only once.
+            added = Counter(node.name for node in placed)
+            for node in (node for node in eligible if node.name in added):
+                self.add_tasks(node, service, tasks_by_node, added[node.name])
         return placed
 
     def add_tasks(
-        self, node: SwarmNode, service: ServiceSpec, here: Counter[str], count: int = 1
+        self, node: SwarmNode, service: ServiceSpec, tasks_by_node: Counter[str], count: int = 1
     ) -> None:
-        """So many more tasks of the service on the node."""
-        self.count_tasks(node, here, count)
+        """Count `count` more tasks of a service on a node and reserve their resources."""
+        self.count_tasks(node, tasks_by_node, count)
         self.reserve_resources(node, service, count)
 
-    def count_tasks(self, node: SwarmNode, here: Counter[str], count: int) -> None:
-        """So many more tasks that are wanted there; -1: one less."""
-        here[node.name] += count
+    def count_tasks(self, node: SwarmNode, tasks_by_node: Counter[str], count: int) -> None:
+        """Change the task counts that rank a node. A negative count removes tasks."""
+        tasks_by_node[node.name] += count
         self.task_counts[node.name] += count
 
     def reserve_resources(self, node: SwarmNode, service: ServiceSpec, count: int) -> None:
-        """So many more tasks of the service have their processors, memory and ports there, which they keep until they have ended
-        (addTask and removeTask in swarmkit's manager/scheduler/nodeinfo.go); -1: one less."""
-        cpus, memory, ports = self._wanted(service)
+        """Reserve CPU, memory and host-mode ports for `count` tasks, or release them if negative.
+
+        A task holds these until it has stopped (addTask and removeTask in swarmkit's
+        manager/scheduler/nodeinfo.go).
+        """
+        cpus, memory, ports = self._requirements(service)
         self.reserved_nano_cpus[node.name] += count * cpus
         self.reserved_bytes[node.name] += count * memory
         for port in ports:
@@ -206,40 +229,55 @@ class NodeRanking:
 
     def best_nodes(
         self,
-        fitting: list[SwarmNode],
-        allowed: list[SwarmNode],
+        candidates: list[SwarmNode],
+        eligible: list[SwarmNode],
         service: ServiceSpec,
-        here: Mapping[str, int],
+        tasks_by_node: Mapping[str, int],
         failures: Mapping[str, int] | None = None,
-        pick: Callable[[Sequence[int]], int] = first,
+        pick: Callable[[Sequence[int]], int] = min,
     ) -> list[SwarmNode]:
-        """Those among ``fitting`` that the ranking puts first. ``failures``: many recent ones, by node. ``pick``: which of the branches
-        that are alike."""
+        """Return the nodes that rank highest for the next task of a service.
+
+        Args:
+            candidates: The nodes that pass all filters. Must not be empty.
+            eligible: The nodes that meet the constraints. Their tasks count for the preferences.
+            service: The task's service.
+            tasks_by_node: The number of its tasks on each node.
+            failures: The number of recent failures, for nodes where the service keeps failing.
+            pick: Chooses an index among label values that tie. Defaults to the first.
+        """
         for depth, preference in enumerate(service.placement.preferences):
-            # A branch is a value of each label so far; nodes without the label are a branch of their own.
+            # The preferences form a tree of label values. Nodes without the label form their own
+            # branch.
             keys = service.placement.preferences[:depth]
-            chosen = {tuple(label_value(node, key) for key in keys) for node in fitting}
+            chosen = {tuple(label_value(node, key) for key in keys) for node in candidates}
             load: Counter[str] = Counter()
-            for node in allowed:
+            for node in eligible:
                 if tuple(label_value(node, key) for key in keys) in chosen:
-                    load[label_value(node, preference)] += here[node.name]
-            least = min(load[label_value(node, preference)] for node in fitting)
+                    load[label_value(node, preference)] += tasks_by_node[node.name]
+            fewest = min(load[label_value(node, preference)] for node in candidates)
             branches = [
                 value
-                for value in dict.fromkeys(label_value(n, preference) for n in fitting)
-                if load[value] == least
+                for value in dict.fromkeys(label_value(n, preference) for n in candidates)
+                if load[value] == fewest
             ]
             branch = branches[pick(range(len(branches)))]
-            fitting = [node for node in fitting if label_value(node, preference) == branch]
+            candidates = [node for node in candidates if label_value(node, preference) == branch]
         failed = failures or {}
-        ranks = [(failed.get(n.name, 0), here[n.name], self.task_counts[n.name]) for n in fitting]
+        ranks = [
+            (failed.get(n.name, 0), tasks_by_node[n.name], self.task_counts[n.name])
+            for n in candidates
+        ]
         best = min(ranks)
-        return [node for node, rank in zip(fitting, ranks, strict=True) if rank == best]
+        return [node for node, rank in zip(candidates, ranks, strict=True) if rank == best]
 
 
 def matches_constraint(node: SwarmNode, constraint: str) -> bool:
-    """Whether a node meets ``KEY == VALUE`` or ``KEY != VALUE``. Case does not count; a missing label is empty. All nodes run Linux on
-    x86_64, as Docker calls it (amd64 is another word, and no node has it)."""
+    """Return whether a node satisfies a `KEY == VALUE` or `KEY != VALUE` constraint.
+
+    Values are case-insensitive, and a missing label counts as empty. All nodes report Linux on
+    "x86_64", so "amd64" matches none of them, as in Docker.
+    """
     key, _, rest = constraint.partition(" ")
     operator, _, value = rest.partition(" ")
     hostname = node.hostname or node.name
@@ -249,31 +287,24 @@ def matches_constraint(node: SwarmNode, constraint: str) -> bool:
         "node.platform.os": "linux",
         "node.platform.arch": "x86_64",
     }
-    actual = known.get(key)
-    if actual is None:
-        actual = label_value(node, key)
+    actual = known[key] if key in known else label_value(node, key)
     return (actual.casefold() == value.casefold()) == (operator == "==")
 
 
 def meets_constraints(node: SwarmNode, service: ServiceSpec) -> bool:
-    """Whether a node meets all constraints of a service."""
+    """Return whether a node satisfies all placement constraints of a service."""
     return all(matches_constraint(node, constraint) for constraint in service.placement.constraints)
 
 
 def label_value(node: SwarmNode, key: str) -> str:
-    """The value of ``node.labels.NAME`` or ``engine.labels.NAME`` on a node; empty without it."""
+    """Return a node's value for `node.labels.NAME` or `engine.labels.NAME`, or "" if unset."""
     if key.startswith("engine.labels."):
         return node.engine_labels.get(key.removeprefix("engine.labels."), "")
     return node.labels.get(key.removeprefix("node.labels."), "")
 
 
-def reservation(service: ServiceSpec) -> int:
-    """Reserved processors of one task (nano-CPUs)."""
-    return round((service.resources.reservations.cpus or 0) * NANO_CPUS_PER_CPU)
-
-
 def host_mode_ports(service: ServiceSpec) -> set[tuple[int, str]]:
-    """Ports that a task takes on its node."""
+    """Return the number and protocol of each port that a task occupies on its node."""
     return {
         (port.published, port.protocol)
         for port in service.ports

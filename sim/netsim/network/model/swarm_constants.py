@@ -1,4 +1,4 @@
-"""The control plane's constants, from ``data/swarm.yaml``."""
+"""Timings and sizes of the control plane, loaded from `data/swarm.yaml`."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from netsim.scenario.engine_versions import get_engine_value
 
 @dataclass(frozen=True, slots=True)
 class SwarmTable:
-    """Times in ps, sizes in bytes, rates in bit/s. Sources stand in the data file."""
+    """Constants of SwarmKit, memberlist and dockerd. `data/swarm.yaml` documents each field."""
 
     heartbeat_epsilon_ps: int
     grace_multiplier: int
@@ -109,19 +109,27 @@ class SwarmTable:
     bulk_sync_ps: int
     reconnect_ps: int
 
-    def stands_still(self, stolen: float) -> bool:
-        """Whether a machine without this share of its processor time stands still. Rounded as the data planes have it, so that 99 %
-        leaves 1 %."""
-        return round(1 - stolen, 6) <= self.standstill_left
+    def stands_still(self, stolen_fraction: float) -> bool:
+        """Return whether a machine stalls completely if it loses this fraction of its CPU time.
+
+        The remainder is rounded as in the data plane, so that 99% leaves exactly 1%.
+        """
+        return round(1 - stolen_fraction, 6) <= self.standstill_left
 
 
 @dataclass(frozen=True, slots=True)
 class DockerdBehavior:
-    """What a release of Docker Engine does in its own way (`netsim.scenario.engine_versions`). ``start_work_ps``: processor time that starting
-    a container takes; ``network_work_ps``: what bringing an overlay network to a node takes; ``service_work_ps``: what the rules of a service with a virtual
-    address take on each network of a node; ``start_interval``: whether health checks come more often in the start period; ``remembers_failed``:
-    whether the rows of a node that comes back are there at once; ``cuts_at_stop``: whether a task's connections through the mesh end
-    as it begins to stop."""
+    """The behavior of dockerd that depends on the Docker Engine version.
+
+    Attributes:
+        start_work_ps: CPU time to start a container.
+        network_work_ps: CPU time to set up an overlay network on a node.
+        service_work_ps: CPU time to program one service's VIP on one network of a node.
+        supports_start_interval: Whether health checks run more often during the start period.
+        keeps_entries_of_failed_nodes: Whether a returning node's NetworkDB entries apply at once.
+        closes_connections_at_stop: Whether a task's routing mesh connections close as soon as it
+            starts to stop.
+    """
 
     start_work_ps: int
     network_work_ps: int
@@ -132,21 +140,19 @@ class DockerdBehavior:
 
 
 @cache
-def dockerd_behavior(release: str) -> DockerdBehavior:
-    """That of a release."""
+def dockerd_behavior(engine_version: str) -> DockerdBehavior:
+    """Return the behavior of a Docker Engine version, such as "27.3"."""
     work = [
-        round(get_engine_value(f"{name}_work_s", release) * PS_PER_S)
+        round(get_engine_value(f"{name}_work_s", engine_version) * PS_PER_S)
         for name in ("start", "network", "service")
     ]
-    rest = ("start_interval", "remembers_failed", "cuts_at_stop")
-    return DockerdBehavior(*work, *(bool(get_engine_value(name, release)) for name in rest))
+    flags = ("start_interval", "remembers_failed", "cuts_at_stop")
+    return DockerdBehavior(*work, *(bool(get_engine_value(name, engine_version)) for name in flags))
 
 
 @cache
 def swarm_table() -> SwarmTable:
-    """The shipped table."""
+    """Load the control plane's constants from `data/swarm.yaml`."""
     constants = extract_values(load_data_table("swarm.yaml"))
-    missing = {field.name for field in fields(SwarmTable)} ^ set(constants)
-    if missing:
-        raise ValueError(f"data/swarm.yaml and SwarmTable differ: {sorted(missing)}")
+
     return SwarmTable(**constants)

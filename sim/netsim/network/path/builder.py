@@ -1,4 +1,4 @@
-"""Builds a path stage by stage: what runs in a thread, in softirq, on a link, or just takes time."""
+"""Builds a packet path stage by stage, and tracks segmentation, offloads and fragmentation."""
 
 from __future__ import annotations
 
@@ -20,102 +20,104 @@ UDP_IP_HEADER_BYTES = 28
 #: Preamble 8, Ethernet header 14, FCS 4, inter-frame gap 12 (IEEE 802.3).
 ETHERNET_OVERHEAD_BYTES = 38
 IP_HEADER_BYTES = 20  # IPv4 header without options (RFC 791)
-FS_PER_NS = 10**6
-#: Wire packets that go on together where GRO does not merge them: TCP acknowledges every second one (RFC 9293, 3.8.6.3).
+#: TCP acknowledges every second segment (RFC 9293, 3.8.6.3), so without GRO a receiver processes
+#: packets in pairs.
 SEGMENTS_PER_ACK = 2
-#: What a card needs to cut a unit by itself: its checksums, and with a tunnel header around them its own kind of TSO.
+#: The offloads that a NIC needs to segment, and to merge, TCP packets.
 TSO_OFFLOADS, GRO_OFFLOADS = {"tso", "tx-checksum"}, {"gro", "rx-checksum"}
-WAKE_STAGE = "core.wake"  # time that passes while a core wakes up, which nothing works off
+WAKE_STAGE = "core.wake"  # A pure delay that uses no CPU time.
 ENCAP_STAGES = ("vxlan.encap", "geneve.encap")
-#: Devices that merge what they have taken out of its tunnel, whatever the card does (``gro_cells_receive`` in vxlan_rcv and geneve_rx).
+#: Tunnel devices apply GRO to the inner packets regardless of the NIC's offloads (gro_cells_receive
+#: in vxlan_rcv and geneve_rx).
 DECAP_STAGES = ("vxlan.decap", "geneve.decap")
-#: What receives packets for a node's own namespace.
-OWN = ("nic.rx", "ip.recv")
-#: What an acknowledgement costs who received the data, and what it passes on its way out instead of these.
+#: The receive stages of a packet for the node's own network namespace.
+HOST_RECEIVE_STAGES = ("nic.rx", "ip.recv")
 ACK_STAGE = "tcp.ack"
 SOCKET_STAGE = "tcp.socket"
-BACK = {"nic.rx": "nic.xmit"}
 SEND_HEADER_BYTES = {"tcp.send": TCP_IP_HEADER_BYTES, "udp.send": UDP_IP_HEADER_BYTES}
 
 
 class GuestDelivery(Enum):
-    """How what TCP sends as one unit comes to a card."""
+    """The form in which a virtual switch passes a GSO skb between two guests of a hypervisor."""
 
-    WHOLE = "whole"
-    CUT = "cut"
+    UNSEGMENTED = "unsegmented"
+    SEGMENTED = "segmented"
 
 
 class PathBuilder:
-    """One path in the making; every method adds stages and returns the walk. ``udp``: of a datagram, which is one packet
-    everywhere: nothing is cut or merged."""
+    """Accumulates the stages of one path. The public methods return the builder for chaining."""
 
     def __init__(
         self,
         model: Model,
         mtu_bytes: int = 0,
         plan: NetworkPlan | None = None,
+        *,
         udp: bool = False,
-        opens: bool = False,
+        is_new: bool = False,
     ) -> None:
-        """``mtu_bytes``: the largest packet; ``plan``: of the network, whose tunnel may put on a card what that does not take: it is cut into
-        IP fragments, which the other end of the tunnel puts together, or vanishes. ``opens``: of a SYN, whose sender makes a socket for it."""
+        """Start an empty path.
+
+        Args:
+            model: The swarm.
+            mtu_bytes: The largest IP packet that the sender creates.
+            plan: The network, if its tunnel may fragment or drop oversize packets.
+            udp: Whether the path is for a datagram, which is never segmented or merged.
+            is_new: Whether it is for a connection's first packet, which also creates a socket.
+        """
         self.model = model
         self.udp = udp
-        self.opens = opens and not udp
+        self.creates_socket = is_new and not udp
         self.header_bytes = UDP_IP_HEADER_BYTES if udp else TCP_IP_HEADER_BYTES
-        self.mss_bytes = mtu_bytes - self.header_bytes  # payload of a full packet
+        self.mss_bytes = mtu_bytes - self.header_bytes
         self.plan = plan
-        self.vanish = (
-            -1
-        )  # above which payload packets vanish in the tunnel that was passed last; none: -1
-        self.fits = -1  # up to which payload packets stay whole,
-        self.fragments = 1  # and into how many the others are cut
-        self.sent_mtu = 0  # of the card where they were cut
         self.stages: list[PacketStage] = []
-        self.lro = False  # the card has merged its packets
-        self.cut = False  # from here on every wire packet is an skb of its own
-        self.neighbour: GuestDelivery | None = (
-            None  # what a virtual switch hands on from a guest of the same machine
+        # The payload size above which the most recent tunnel drops packets, or -1.
+        self.black_hole_bytes = -1
+        # Payloads above `unfragmented_bytes` are split into `fragments` of `fragment_mtu_bytes`.
+        self.unfragmented_bytes = -1
+        self.fragments = 1
+        self.fragment_mtu_bytes = 0
+        self.uses_lro = False
+        self.is_segmented = False  # Whether each wire packet is currently a separate skb.
+        self.guest_delivery: GuestDelivery | None = None
+        self.packets_per_rx_batch = 0
+        self.tsq_limit_bytes = 0
+
+    def build(self) -> PacketPath:
+        """Return the finished path."""
+        return PacketPath(
+            tuple(self.stages), self.mss_bytes, self.packets_per_rx_batch, self.tsq_limit_bytes
         )
-        self.pieces = 0
-        self.queue_bytes = 0
 
-    def path(self, mss_bytes: int) -> PacketPath:
-        """What was walked."""
-        return PacketPath(tuple(self.stages), mss_bytes, self.pieces, self.queue_bytes)
-
-    def run(
-        self, node: SwarmNode, context: StageContext, *names: str, ends: bool = False
+    def add_cpu_stages(
+        self, node: SwarmNode, context: StageContext, *names: str, is_destination: bool = False
     ) -> PathBuilder:
-        """Stages on a node's cores, in a thread or in softirq. A new connection's IPVS stage chooses. Behind a virtual
-        switch, packets pass vhost next to the card. ``ends``: they are read on this node."""
-        last = "nic.rx" if node.hypervisor_nic is None else "vhost"
+        """Add stages that run on a node's CPUs, with the stages that they imply, such as GSO and
+        RPS.
+
+        Args:
+            node: The node that runs them.
+            context: Whether they run in a thread or in softirq.
+            *names: The stage names, in order.
+            is_destination: Whether an application on this node reads the packet.
+        """
+        last_receive_stage = "nic.rx" if node.hypervisor_nic is None else "vhost"
         for name in _with_companion_stages(node, names):
-            if name == WAKE_STAGE:  # a driver's process in between
-                self.pause(node, name)
+            if name == WAKE_STAGE:  # A plug-in driver can pass packets to a user-space process.
+                self.add_profile_delay(node, name)
                 continue
             if name == "nic.xmit":
-                self.neighbour = None
-                self._fragment(node, context)
-                self._cut_for(node, context)
+                self.guest_delivery = None
+                self._add_fragmentation(node, context)
+                self._segment_without_tso(node, context)
             if name == "nic.rx":
-                own = names == OWN and "lro" in node.nic.offloads
-                self.lro = own and not is_forwarding(self.model, node)
-            cost = self._cost(node, name, ends)
-            cost = self._switched(cost, node, name)
-            whole = self.fragments > 1 and node.effective_mtu_bytes >= self.sent_mtu
-            most = (
-                node.effective_mtu_bytes - self._headers()
-                if name == "nic.rx" and not whole
-                else None
+                is_for_host = names == HOST_RECEIVE_STAGES and "lro" in node.nic.offloads
+                self.uses_lro = is_for_host and not is_forwarding(self.model, node)
+            cost = self._adjust_for_virtual_switch(
+                self._stage_cost(node, name, is_destination=is_destination), node, name
             )
-            if name == "nic.rx" and self.vanish > 0:
-                most, self.vanish = min(self.vanish if most is None else most, self.vanish), -1
-            crowd = (
-                (cost.per_core_ppt, cost.conntrack_chain_ps)
-                if context == StageContext.SOFTIRQ
-                else (0, 0)
-            )
+            is_softirq = context == StageContext.SOFTIRQ
             self.stages.append(
                 PacketStage(
                     name,
@@ -126,37 +128,45 @@ class PathBuilder:
                     cost.per_packet_ps,
                     cost.per_byte_fs,
                     added_bytes(name),
-                    name == "ipvs.new" or (self.udp and name == "ipvs.hit"),
-                    most,
-                    1,
-                    *crowd,
-                    cost.cold_start_ps,
-                    cost.split_write_ps,
+                    selects_backend=name == "ipvs.new" or (self.udp and name == "ipvs.hit"),
+                    max_payload_bytes=self._take_receive_limit(node) if name == "nic.rx" else None,
+                    per_core_ppt=cost.per_core_ppt if is_softirq else 0,
+                    conntrack_chain_ps=cost.conntrack_chain_ps if is_softirq else 0,
+                    cold_start_ps=cost.cold_start_ps,
+                    split_write_ps=cost.split_write_ps,
                 )
             )
             if name == "nic.rx":
-                self.cut = not self.udp and (
+                self.is_segmented = not self.udp and (
                     not set(node.nic.offloads) >= GRO_OFFLOADS or self.fragments > 1
                 )
-                self.pieces = SEGMENTS_PER_ACK if self.cut else 0
-                self._reassemble(node, context)
+                self.packets_per_rx_batch = SEGMENTS_PER_ACK if self.is_segmented else 0
+                self._add_reassembly(node, context)
             if name in DECAP_STAGES:
-                self.cut, self.pieces = False, 0
-            if name == last and self._receives():
-                self._steer(node, context)
+                self.is_segmented, self.packets_per_rx_batch = False, 0
+            if name == last_receive_stage and self._is_receiving():
+                self._add_rps(node, context)
         return self
 
-    def _receives(self) -> bool:
-        """Whether the stage that was walked last ends a card's receive work."""
+    def _take_receive_limit(self, node: SwarmNode) -> int | None:
+        """Return the largest payload in bytes that arrives at a NIC, and clear any black hole."""
+        fragments_fit = self.fragments > 1 and node.effective_mtu_bytes >= self.fragment_mtu_bytes
+        limits = [] if fragments_fit else [node.effective_mtu_bytes - self._current_header_bytes()]
+        if self.black_hole_bytes > 0:
+            limits.append(self.black_hole_bytes)
+            self.black_hole_bytes = -1
+        return min(limits, default=None)
+
+    def _is_receiving(self) -> bool:
+        """Return false if the last stage was vhost on the transmit side, and true otherwise."""
         return self.stages[-1].stage != "vhost" or self.stages[-2].stage != "nic.xmit"
 
-    def _steer(self, node: SwarmNode, context: StageContext) -> None:
-        """RPS: the core of the receive queue hands skbs on by their flow, after GRO (``netif_receive_skb_list_internal`` in
-        net/core/dev.c)."""
+    def _add_rps(self, node: SwarmNode, context: StageContext) -> None:
+        """Add the RPS stages, which follow GRO (netif_receive_skb_list_internal in net/core/dev.c)."""
         if not node.uses_rps:
             return
         for name in ("rps", "rps.backlog"):
-            cost = self._cost(node, name, False)
+            cost = self._stage_cost(node, name, is_destination=False)
             self.stages.append(
                 PacketStage(
                     name,
@@ -167,41 +177,44 @@ class PathBuilder:
                     cost.per_packet_ps,
                     cost.per_byte_fs,
                     cold_start_ps=cost.cold_start_ps,
-                    rps_mode=1 + self.cut if name == "rps.backlog" else 0,
+                    rps_mode=1 + self.is_segmented if name == "rps.backlog" else 0,
                 )
             )
 
-    def _fragment(self, node: SwarmNode, context: StageContext) -> None:
-        """The kernel cuts what is put into a tunnel and then is larger than the card's MTU: a unit into packets first, since
-        no card cuts what has fragments (``ip_finish_output_gso`` in net/ipv4/ip_output.c), then each into fragments whose
-        payload is a multiple of 8 bytes (RFC 791)."""
+    def _add_fragmentation(self, node: SwarmNode, context: StageContext) -> None:
+        """Add IP fragmentation if an encapsulated packet exceeds the NIC's MTU.
+
+        The kernel segments a GSO skb first, because a NIC cannot segment fragments
+        (ip_finish_output_gso in net/ipv4/ip_output.c). Fragment payloads are multiples of 8 bytes
+        (RFC 791).
+        """
         plan = self.plan
-        if plan is None or not {stage.stage for stage in self._leg()} & set(ENCAP_STAGES):
+        if plan is None or not {stage.stage for stage in self._stages_on_this_node()} & set(ENCAP_STAGES):
             return
-        headers, most_bytes = self._headers() + ETHERNET_OVERHEAD_BYTES, self.mss_bytes
-        takes = None if self.udp else pmtu_black_hole_bytes(plan, node)
-        if takes is not None:
-            most_bytes = self.vanish = min(most_bytes, takes - self.header_bytes)
-        room = (node.nic.mtu - IP_HEADER_BYTES) // 8 * 8
+        headers, payload_bytes = self._current_header_bytes() + ETHERNET_OVERHEAD_BYTES, self.mss_bytes
+        black_hole_bytes = None if self.udp else pmtu_black_hole_bytes(plan, node)
+        if black_hole_bytes is not None:
+            payload_bytes = self.black_hole_bytes = min(payload_bytes, black_hole_bytes - self.header_bytes)
+        fragment_bytes = (node.nic.mtu - IP_HEADER_BYTES) // 8 * 8
         if (
             not plan.driver.can_fragment(plan.spec)
-            or most_bytes + headers <= node.nic.mtu
-            or room <= 0
+            or payload_bytes + headers <= node.nic.mtu
+            or fragment_bytes <= 0
         ):
             return
-        self._segment(node, context)
-        self.fits, self.sent_mtu = node.nic.mtu - headers, node.nic.mtu
-        self.fragments = -(-(most_bytes + headers - IP_HEADER_BYTES) // room)
-        self._of_fragments(node, context, "ip.fragment")
+        self._add_segmentation(node, context)
+        self.unfragmented_bytes, self.fragment_mtu_bytes = node.nic.mtu - headers, node.nic.mtu
+        self.fragments = -(-(payload_bytes + headers - IP_HEADER_BYTES) // fragment_bytes)
+        self._add_per_fragment_stage(node, context, "ip.fragment")
 
-    def _reassemble(self, node: SwarmNode, context: StageContext) -> None:
-        """Fragments are not merged as they are received (``inet_gro_receive``), and put together before the tunnel ends."""
+    def _add_reassembly(self, node: SwarmNode, context: StageContext) -> None:
+        """Add reassembly before the tunnel ends. GRO does not merge fragments (inet_gro_receive)."""
         if self.fragments > 1:
-            self._of_fragments(node, context, "ip.reassemble")
-            self.fits, self.fragments = -1, 1
+            self._add_per_fragment_stage(node, context, "ip.reassemble")
+            self.unfragmented_bytes, self.fragments = -1, 1
 
-    def _of_fragments(self, node: SwarmNode, context: StageContext, name: str) -> None:
-        """What each fragment of a packet costs, none for packets that stay whole."""
+    def _add_per_fragment_stage(self, node: SwarmNode, context: StageContext, name: str) -> None:
+        """Add a stage that costs CPU time per fragment, and nothing for unfragmented packets."""
         cost = node.profile.cost(name)
         self.stages.append(
             PacketStage(
@@ -212,64 +225,73 @@ class PathBuilder:
                 0,
                 cost.per_packet_ps * self.fragments,
                 cost.per_byte_fs,
-                free_up_to_bytes=self.fits,
+                free_up_to_bytes=self.unfragmented_bytes,
             )
         )
 
-    def _cost(self, node: SwarmNode, name: str, ends: bool) -> StageCost:
-        """What a stage costs here: for each wire packet where these are skbs of their own, and more where a flow's packets
-        are received on another core than they are read on."""
-        cost = node.profile.cost("lro" if self.lro and name == "nic.rx" else name)
-        if self.lro and name == "tcp.recv":
-            cost = replace(cost, per_packet_ps=0)  # whole pages, not a part of one for each packet
-        if self.cut and name not in ("nic.rx", "tcp.recv"):
+    def _stage_cost(self, node: SwarmNode, name: str, *, is_destination: bool) -> StageCost:
+        """Return a stage's cost, adjusted for LRO, segmentation and reading on another CPU."""
+        cost = node.profile.cost("lro" if self.uses_lro and name == "nic.rx" else name)
+        if self.uses_lro and name == "tcp.recv":
+            # LRO fills complete pages, so there is no page fragment to free per packet.
+            cost = replace(cost, per_packet_ps=0)
+        if self.is_segmented and name not in ("nic.rx", "tcp.recv"):
             cost = replace(cost, fixed_ps=0, per_packet_ps=cost.per_packet_ps + cost.fixed_ps)
-        if ends and cost.cross_core_ppt and node.cores > 1 and "rfs" not in node.nic.offloads:
-            share = 1000 + cost.cross_core_ppt
+        if (
+            is_destination
+            and cost.cross_core_ppt
+            and node.cores > 1
+            and "rfs" not in node.nic.offloads
+        ):
+            factor_ppt = 1000 + cost.cross_core_ppt
             cost = replace(
                 cost,
-                fixed_ps=cost.fixed_ps * share // 1000,
-                per_packet_ps=cost.per_packet_ps * share // 1000,
-                per_byte_fs=cost.per_byte_fs * share // 1000,
+                fixed_ps=cost.fixed_ps * factor_ppt // 1000,
+                per_packet_ps=cost.per_packet_ps * factor_ppt // 1000,
+                per_byte_fs=cost.per_byte_fs * factor_ppt // 1000,
             )
         return cost
 
-    def _switched(self, cost: StageCost, node: SwarmNode, name: str) -> StageCost:
-        """Between guests of one machine no wire cuts units: the other's card gets them whole (VIRTIO_NET_F_GUEST_TSO4), and vhost has each packet
-        by itself where the sender's kernel has cut them, since nothing merges before the guest does."""
+    def _adjust_for_virtual_switch(self, cost: StageCost, node: SwarmNode, name: str) -> StageCost:
+        """Adjust a cost for traffic between two guests of one hypervisor, which passes no wire.
+
+        The receiver gets a GSO skb in one piece (VIRTIO_NET_F_GUEST_TSO4). If the sender's kernel
+        has segmented it, vhost handles each packet separately, because only the guest merges
+        packets.
+        """
         if (
-            self.neighbour is GuestDelivery.WHOLE
+            self.guest_delivery is GuestDelivery.UNSEGMENTED
             and name == "nic.rx"
             and set(node.nic.offloads) >= GRO_OFFLOADS
         ):
             return replace(cost, fixed_ps=cost.fixed_ps + cost.per_packet_ps, per_packet_ps=0)
-        if self.neighbour is GuestDelivery.CUT and name == "vhost":
+        if self.guest_delivery is GuestDelivery.SEGMENTED and name == "vhost":
             return replace(cost, fixed_ps=0, per_packet_ps=cost.fixed_ps + cost.per_packet_ps)
         return cost
 
-    def _cut_for(self, node: SwarmNode, context: StageContext) -> None:
-        """The kernel cuts units before a card that cannot: TCP makes large ones whatever it can (Linux from 4.17 on)."""
-        names = {stage.stage for stage in self._leg()}
+    def _segment_without_tso(self, node: SwarmNode, context: StageContext) -> None:
+        """Add software segmentation if the NIC lacks TSO. Since Linux 4.17, TCP always uses GSO."""
+        names = {stage.stage for stage in self._stages_on_this_node()}
         needs = TSO_OFFLOADS | ({"udp-tunnel-tso"} if names & set(ENCAP_STAGES) else set())
-        if self.udp or self.cut or "gso.segment" in names or needs <= set(node.nic.offloads):
+        if self.udp or self.is_segmented or "gso.segment" in names or needs <= set(node.nic.offloads):
             return
-        self._segment(node, context)
+        self._add_segmentation(node, context)
 
-    def _leg(self) -> list[PacketStage]:
-        """What was walked on the present node, backwards."""
+    def _stages_on_this_node(self) -> list[PacketStage]:
+        """Return the stages since the last link, newest first."""
         return list(
             takewhile(lambda stage: stage.context != StageContext.LINK, reversed(self.stages))
         )
 
-    def _segment(self, node: SwarmNode, context: StageContext) -> None:
-        """Units are cut into wire packets, if they are not yet."""
+    def _add_segmentation(self, node: SwarmNode, context: StageContext) -> None:
+        """Add the stage that splits a GSO skb into wire packets, unless that has happened."""
         if self.udp:
             return
-        if self.cut or "gso.segment" in {stage.stage for stage in self._leg()}:
-            self.cut = True
+        if self.is_segmented or "gso.segment" in {stage.stage for stage in self._stages_on_this_node()}:
+            self.is_segmented = True
             return
         cost = node.profile.cost("gso.segment")
-        # Of n packets the first one is there already: it is the unit itself.
+        # The negative fixed cost exempts the first packet, which reuses the original skb.
         self.stages.append(
             PacketStage(
                 "gso.segment",
@@ -281,37 +303,40 @@ class PathBuilder:
                 cost.per_byte_fs,
             )
         )
-        self.cut = True
+        self.is_segmented = True
 
-    def _headers(self) -> int:
-        """Bytes of a packet that stand around TCP's payload here. A card's MTU does not count frames and VLAN tags."""
-        added = sum(
+    def _current_header_bytes(self) -> int:
+        """Return the header bytes that count against the MTU at this point of the path."""
+        header_bytes = sum(
             stage.bytes_added for stage in self.stages if not stage.stage.startswith("vlan.")
         )
-        return added - ETHERNET_OVERHEAD_BYTES
+        return header_bytes - ETHERNET_OVERHEAD_BYTES
 
     def send(self, node: SwarmNode, *names: str) -> PathBuilder:
-        """The sending thread: socket, then the stages that its system call goes through."""
-        socket = (SOCKET_STAGE,) if self.opens and node.profile.cost(SOCKET_STAGE).has_cost else ()
-        return self.run(
+        """Add the send system call, and the given stages, which run in the sender's thread."""
+        socket = (SOCKET_STAGE,) if self.creates_socket and node.profile.cost(SOCKET_STAGE).has_cost else ()
+        return self.add_cpu_stages(
             node, StageContext.THREAD, "udp.send" if self.udp else "tcp.send", *socket, *names
         )
 
     def receive(self, node: SwarmNode, *names: str) -> PathBuilder:
-        """Softirq up to the socket, and the acknowledgement that TCP sends from there."""
-        self.run(node, StageContext.SOFTIRQ, *names, "ip.recv", ends=True)
-        return self._acknowledge(node, names)
+        """Add the given softirq stages, delivery to the socket, and the TCP acknowledgment."""
+        self.add_cpu_stages(node, StageContext.SOFTIRQ, *names, "ip.recv", is_destination=True)
+        return self._add_ack(node, names)
 
-    def _acknowledge(self, node: SwarmNode, names: tuple[str, ...]) -> PathBuilder:
-        """TCP answers every second segment, and an skb of several at once (RFC 9293, 3.8.6.3; ``__tcp_ack_snd_check`` in
-        net/ipv4/tcp_input.c), on the core that received them. The answer passes what the data did on this node, the other way."""
+    def _add_ack(self, node: SwarmNode, names: tuple[str, ...]) -> PathBuilder:
+        """Add the cost of an ACK, which passes the receive stages in the opposite direction.
+
+        TCP acknowledges every second segment, or a merged skb immediately, on the CPU that received
+        it (RFC 9293, 3.8.6.3; __tcp_ack_snd_check in net/ipv4/tcp_input.c).
+        """
         cost = node.profile.cost(ACK_STAGE)
         if self.udp or not cost.has_cost:
             return self
-        passed = [node.profile.cost(BACK.get(name, name)) for name in names]
-        fixed = cost.fixed_ps + sum(each.fixed_ps + each.per_packet_ps for each in passed)
+        passed = [node.profile.cost("nic.xmit" if name == "nic.rx" else name) for name in names]
+        fixed = cost.fixed_ps + sum(step.fixed_ps + step.per_packet_ps for step in passed)
         packet = cost.per_packet_ps
-        if self.cut:
+        if self.is_segmented:
             fixed, packet = 0, packet + fixed // SEGMENTS_PER_ACK
         self.stages.append(
             PacketStage(
@@ -327,73 +352,75 @@ class PathBuilder:
         return self
 
     def deliver(self, node: SwarmNode) -> PathBuilder:
-        """The receiving thread wakes up and reads."""
-        self.pause(node, WAKE_STAGE)
-        return self.run(
-            node, StageContext.THREAD, "udp.recv" if self.udp else "tcp.recv", ends=True
+        """Add the wakeup of the receiving thread and its read system call."""
+        self.add_profile_delay(node, WAKE_STAGE)
+        return self.add_cpu_stages(
+            node, StageContext.THREAD, "udp.recv" if self.udp else "tcp.recv", is_destination=True
         )
 
-    def pause(self, node: SwarmNode, name: str) -> PathBuilder:
-        """Time that passes on a node without anything being used."""
-        return self.delay(node.name, name, node.profile.cost(name).fixed_ps)
+    def add_profile_delay(self, node: SwarmNode, name: str) -> PathBuilder:
+        """Add a delay whose length comes from the node's host profile."""
+        return self.add_delay(node.name, name, node.profile.cost(name).fixed_ps)
 
-    def delay(self, where: str, name: str, ps: int, added: int = 0) -> PathBuilder:
-        """Time that passes."""
+    def add_delay(self, location: str, name: str, delay_ps: int, header_bytes: int = 0) -> PathBuilder:
+        """Add a delay that uses no resource."""
         self.stages.append(
-            PacketStage(name, where, StageContext.DELAY, None, ps, bytes_added=added)
+            PacketStage(name, location, StageContext.DELAY, None, delay_ps, bytes_added=header_bytes)
         )
         return self
 
-    def link(
-        self, node: str, name: str, station: str, added: int = 0, lanes: int = 1
+    def add_link(
+        self, node: str, name: str, resource: str, header_bytes: int = 0, link_count: int = 1
     ) -> PathBuilder:
-        """A transmitter, or one of several side by side."""
-        most = self.fits if self.fragments > 1 else None
+        """Add transmission over a link, or over one of `link_count` parallel links."""
+        max_payload_bytes = self.unfragmented_bytes if self.fragments > 1 else None
         self.stages.append(
             PacketStage(
                 name,
                 node,
                 StageContext.LINK,
-                station,
-                bytes_added=added,
-                max_payload_bytes=most,
-                link_count=lanes,
+                resource,
+                bytes_added=header_bytes,
+                max_payload_bytes=max_payload_bytes,
+                link_count=link_count,
                 fragments=self.fragments,
             )
         )
         return self
 
-    def depart(self, node: SwarmNode) -> PathBuilder:
-        """Onto the wire at a node's card."""
-        self.pieces = 0  # who takes them off it decides anew
-        self._own_queue(node)
-        return self.link(
+    def leave_node(self, node: SwarmNode) -> PathBuilder:
+        """Add transmission by a node's NIC."""
+        self.packets_per_rx_batch = 0  # The receiver's offloads set this again.
+        self._apply_tsq(node)
+        return self.add_link(
             node.name, "nic.tx", node.tx_resource, ETHERNET_OVERHEAD_BYTES, node.link_count
         )
 
-    def _own_queue(self, node: SwarmNode) -> None:
-        """TCP counts what its socket has in the queues of the host that it sends from, as far as its card: through veths, bridges and
-        tunnels (since 4.19, "skbuff: preserve sock reference when scrubbing the skb", 9c4c325252c5), but not beyond IP's receive
-        work, where skbs forget their socket (``skb_orphan`` in ip_rcv_core, net/ipv4/ip_input.c)."""
-        sends = self.stages[0].stage == "tcp.send" and all(
+    def _apply_tsq(self, node: SwarmNode) -> None:
+        """Apply TCP Small Queues if the skb still belongs to its socket when it reaches the NIC.
+
+        It does across veths, bridges and tunnels (since Linux 4.19, commit 9c4c325252c5), but not
+        after IP receive processing (skb_orphan in ip_rcv_core, net/ipv4/ip_input.c).
+        """
+        is_in_send_call = self.stages[0].stage == "tcp.send" and all(
             stage.context == StageContext.THREAD for stage in self.stages
         )
-        if sends and not {stage.stage for stage in self.stages} & {"ip.forward", "ip.recv"}:
-            self.queue_bytes = int(node.profile.kernel["tcp_limit_output_bytes"])
+        if is_in_send_call and not {stage.stage for stage in self.stages} & {"ip.forward", "ip.recv"}:
+            self.tsq_limit_bytes = int(node.profile.kernel["tcp_limit_output_bytes"])
 
-    def arrive(self, node: SwarmNode) -> PathBuilder:
-        """Through the switch port of a node and its card's interrupt."""
-        self.link(node.name, "switch", node.switch_resource, lanes=node.link_count)
-        self.delay(node.name, "wire", self.model.fabric.latency)
-        self.pause(node, "irq.moderation")
+    def enter_node(self, node: SwarmNode) -> PathBuilder:
+        """Add the switch port to a node, the wire, and the NIC's interrupt moderation."""
+        self.add_link(node.name, "switch", node.switch_resource, link_count=node.link_count)
+        self.add_delay(node.name, "wire", self.model.fabric.latency)
+        self.add_profile_delay(node, "irq.moderation")
         return self
 
-    def hop(self, source: SwarmNode, target: SwarmNode) -> PathBuilder:
-        """From one node's card to another's."""
-        return self.depart(source).between(source, target).arrive(target)
+    def cross_network(self, source: SwarmNode, target: SwarmNode) -> PathBuilder:
+        """Add everything between the NICs of two nodes."""
+        return self.leave_node(source).cross_fabric(source, target).enter_node(target)
 
-    def between(self, source: SwarmNode | None, target: SwarmNode | None) -> PathBuilder:
-        """From the switch of one node to that of another, or from and to the edge, which stands at the spines."""
+    def cross_fabric(self, source: SwarmNode | None, target: SwarmNode | None) -> PathBuilder:
+        """Add the switches between two nodes. None stands for external hosts, at the spines."""
         model, fabric = self.model, self.model.fabric
         if (
             source is not None
@@ -401,59 +428,61 @@ class PathBuilder:
             and source.hypervisor_nic
             and source.machine == target.machine
         ):
-            self.neighbour = GuestDelivery.CUT if self.cut else GuestDelivery.WHOLE
-            return self  # the virtual switch joins them
-        self.neighbour = None
+            self.guest_delivery = GuestDelivery.SEGMENTED if self.is_segmented else GuestDelivery.UNSEGMENTED
+            return self  # The hypervisor's virtual switch connects them.
+        self.guest_delivery = None
         if source is not None and source.hypervisor_nic is not None:
-            self.link(
+            self.add_link(
                 source.machine, "nic.tx", nic_tx_resource(source.machine, source.hypervisor_nic)
             )
         if fabric.rate is not None:
-            self.link(BACKPLANE.rpartition("/")[2], "switch", BACKPLANE)
-        here, there = (None if node is None else rack_of(model, node) for node in (source, target))
-        climbs = fabric.leaf_spine is not None and here != there
-        if climbs and here is not None:
-            self._port(here, UP, fabric.leaf_spine.spines if fabric.leaf_spine else 1)
+            self.add_link(BACKPLANE.rpartition("/")[2], "switch", BACKPLANE)
+        source_rack, target_rack = (None if node is None else rack_of(model, node) for node in (source, target))
+        crosses_spine = fabric.leaf_spine is not None and source_rack != target_rack
+        if crosses_spine and source_rack is not None:
+            self._add_fabric_port(source_rack, UP, fabric.leaf_spine.spines if fabric.leaf_spine else 1)
         if fabric.wan is not None and source is not None and target is not None:
             site = site_of(model, source)
             if site != site_of(model, target):
-                self._port(site, WAN, 1).delay(
+                self._add_fabric_port(site, WAN, 1).add_delay(
                     site, "wire", fabric.wan.one_way(site, site_of(model, target))
                 )
-        if climbs and there is not None:
-            self._port(there, DOWN, fabric.leaf_spine.spines if fabric.leaf_spine else 1)
+        if crosses_spine and target_rack is not None:
+            self._add_fabric_port(target_rack, DOWN, fabric.leaf_spine.spines if fabric.leaf_spine else 1)
         if target is not None and target.hypervisor_nic is not None:
-            self.link(target.machine, "switch", f"switch/{target.machine}")
-            self.delay(target.machine, "wire", fabric.latency)
+            self.add_link(target.machine, "switch", f"switch/{target.machine}")
+            self.add_delay(target.machine, "wire", fabric.latency)
         return self
 
-    def _port(self, place: str, kind: str, lanes: int) -> PathBuilder:
-        only = "1" if kind != WAN and lanes == 1 else ""
-        self.link(
-            f"{place}.{kind}", "switch", f"{fabric_port_name(place, kind)}{only}", lanes=lanes
+    def _add_fabric_port(self, rack_or_site: str, direction: str, link_count: int) -> PathBuilder:
+        suffix = "1" if direction != WAN and link_count == 1 else ""
+        self.add_link(
+            f"{rack_or_site}.{direction}", "switch", f"{fabric_port_name(rack_or_site, direction)}{suffix}", link_count=link_count
         )
-        return self.delay(place, "wire", self.model.fabric.latency)
+        return self.add_delay(rack_or_site, "wire", self.model.fabric.latency)
 
     def from_outside(self, node: SwarmNode) -> PathBuilder:
-        """From an outside host to a node: half a round trip, then the switch."""
-        self.delay(
+        """Add the path from an external host to a node: half the RTT, then the fabric."""
+        self.add_delay(
             OUTSIDE,
             OUTSIDE,
             self.model.outside.rtt // 2,
             self.header_bytes + ETHERNET_OVERHEAD_BYTES,
         )
-        return self.between(None, node).arrive(node)
+        return self.cross_fabric(None, node).enter_node(node)
 
     def to_outside(self, node: SwarmNode) -> PathBuilder:
-        """From a node's card to an outside host."""
-        self.depart(node).between(node, None).link(OUTSIDE, "switch", f"switch/{OUTSIDE}")
-        self.delay(OUTSIDE, "wire", self.model.fabric.latency)
-        return self.delay(OUTSIDE, OUTSIDE, self.model.outside.rtt // 2)
+        """Add the path from a node's NIC to an external host."""
+        self.leave_node(node).cross_fabric(node, None).add_link(OUTSIDE, "switch", f"switch/{OUTSIDE}")
+        self.add_delay(OUTSIDE, "wire", self.model.fabric.latency)
+        return self.add_delay(OUTSIDE, OUTSIDE, self.model.outside.rtt // 2)
 
 
 def is_forwarding(model: Model, node: SwarmNode) -> bool:
-    """Whether a node's kernel forwards packets, and so has turned LRO off (``dev_disable_lro`` in net/core/dev.c): where the
-    mesh has a door, or something runs on another network than its node's own."""
+    """Return whether a node forwards packets, for the routing mesh or for its containers.
+
+    Forwarding turns off LRO (dev_disable_lro in net/core/dev.c).
+    """
     if any(port.mode == "ingress" for port in model.ports):
         return True
     return any(
@@ -462,8 +491,8 @@ def is_forwarding(model: Model, node: SwarmNode) -> bool:
 
 
 def _with_companion_stages(node: SwarmNode, names: tuple[str, ...]) -> list[str]:
-    """The stages, and behind each those that this node has beside it."""
-    there = {
+    """Return the stages, each followed by the companion stages that apply on this node."""
+    companions = {
         stage: after
         for stage, (after, guests) in COMPANION_STAGES.items()
         if (node.hypervisor_nic is not None if guests else node.profile.cost(stage).has_cost)
@@ -471,12 +500,12 @@ def _with_companion_stages(node: SwarmNode, names: tuple[str, ...]) -> list[str]
     return [
         step
         for name in names
-        for step in (name, *(stage for stage, after in there.items() if name in after))
+        for step in (name, *(stage for stage, after in companions.items() if name in after))
     ]
 
 
 def added_bytes(stage: str) -> int:
-    """Bytes per wire packet that a stage adds (or takes off)."""
+    """Return the header bytes that a stage adds to each wire packet (negative: removes)."""
     if stage in SEND_HEADER_BYTES:
         return SEND_HEADER_BYTES[stage]
     if stage == "nic.rx":

@@ -1,8 +1,9 @@
-"""What a name costs: the embedded DNS server of containers, 127.0.0.11, and the resolvers outside.
+"""The cost of DNS lookups through Docker's embedded server (127.0.0.11) and external resolvers.
 
-Every container on a network with names asks its engine, which knows the names of the container's networks and asks
-on for all others. Answers come in random order and with all records; one that is too long for a datagram is cut, and
-the client asks again over TCP (daemon/libnetwork/resolver.go). Processes on a node ask the resolver outside.
+A container on a user-defined network queries dockerd, which resolves the names on the container's
+networks and forwards all others. A response holds all records in random order. If it is truncated,
+the client repeats the query over TCP (daemon/libnetwork/resolver.go). Processes on a node query an
+external resolver directly.
 """
 
 from __future__ import annotations
@@ -17,14 +18,14 @@ from netsim.network.path.reachability import Reachability
 from netsim.scenario.engine_versions import get_engine_value
 from netsim.scenario.schema.work import NODE_SEPARATOR
 
-#: More records than any name has.
+#: A record limit that no name reaches.
 UNLIMITED_RECORDS = 1 << 62
-#: Ways to a target of which no name is asked.
+#: The values of `Reachability.kind` for which the client already has an address.
 KINDS_WITHOUT_LOOKUP = ("loopback", "host", "node", "own", "proxy")
 
 
 class DnsTable(NamedTuple):
-    """Constants of DNS, sizes in bytes; sources stand in ``data/dns.yaml``."""
+    """Timeouts and message sizes of DNS. `data/dns.yaml` documents each field."""
 
     ttl_ps: int
     retry_ps: int
@@ -37,28 +38,34 @@ class DnsTable(NamedTuple):
     patience_ps: int
 
     def max_udp_records(self, name: str) -> int:
-        """How many addresses of a name an answer over UDP holds."""
-        room = self.udp_bytes - self.header_bytes - self.question_bytes - len(name.encode())
-        return max(0, room // self.record_bytes)
+        """Return the number of A records for a name that fit in one UDP response."""
+        available_bytes = self.udp_bytes - self.header_bytes - self.question_bytes - len(name.encode())
+        return max(0, available_bytes // self.record_bytes)
 
 
-def is_resolved_by_name(reached: Reachability) -> bool:
-    """Whether the address that a client asks is found by a name on the network that it goes by."""
-    return reached.kind in ("vip", "direct")
+def is_resolved_by_name(reachability: Reachability) -> bool:
+    """Return whether the client finds the target through DNS on a network that they share."""
+    return reachability.kind in ("vip", "direct")
 
 
 @cache
 def dns_table() -> DnsTable:
-    """The shipped table."""
+    """Load the DNS constants from `data/dns.yaml`."""
     return DnsTable(**extract_values(load_data_table("dns.yaml")))
 
 
 @dataclass(frozen=True, slots=True)
 class DnsLookup:
-    """How a client looks up one name. ``node``: where it runs; ``engine``: whether the node's engine is asked;
-    ``upstream_ps``: time until the world outside has answered, 0 if it is not asked; ``_unknown_name_delay_ps``: the same of a name
-    that the engine does not have (at the moment), and so asks for outside; ``over_udp``: the most records that come
-    without a second query; ``records``: how many there are when the clock starts, of which the client takes one."""
+    """How one client resolves one name.
+
+    Attributes:
+        node: The node that the client runs on.
+        uses_embedded_dns: Whether the query goes to dockerd.
+        upstream_ps: The time until an external resolver responds, or 0 if none is queried.
+        max_udp_records: The number of records above which the query is repeated over TCP.
+        record_count: The number of records at the start of the simulation.
+        unknown_name_ps: The time until the client learns that the name has no records.
+    """
 
     node: str
     uses_embedded_dns: bool
@@ -67,17 +74,19 @@ class DnsLookup:
     record_count: int
     unknown_name_ps: int = 0
 
-    @property
-    def picks(self) -> bool:
-        """Whether there are several addresses to choose from."""
-        return self.record_count > 1
-
 
 class LookupCost(NamedTuple):
-    """Times in ps: the client's thread, of that the query over TCP, the engine's thread, cores that wake up, and the
-    world outside.
-    ``race_ppb``: how many of 10**9 tries lose one of their two queries, which both enter conntrack from one socket
-    (nf_conntrack_confirm drops the second of two equal entries); the client then waits and asks again."""
+    """The time that one DNS lookup takes.
+
+    Attributes:
+        query_ps: CPU time of the client.
+        tcp_ps: CPU time of the client for repeating a truncated query over TCP.
+        answer_ps: CPU time of dockerd.
+        wake_ps: Delay for waking up the threads involved.
+        upstream_ps: Delay for the external resolver.
+        race_ppb: Probability, in parts per billion, that the A and AAAA queries race to create the
+            same conntrack entry. One is dropped (nf_conntrack_confirm), and the client retries.
+    """
 
     query_ps: int
     tcp_ps: int
@@ -87,38 +96,50 @@ class LookupCost(NamedTuple):
     race_ppb: int = 0
 
 
-def plan_lookup(model: Model, reached: Reachability, src: str, target: str) -> DnsLookup | None:
-    """How ``src`` looks up ``target``; None if it needs no name: it asks an address or knows it from a file."""
+def plan_lookup(model: Model, reachability: Reachability, src: str, target: str) -> DnsLookup | None:
+    """Work out how a client resolves its target.
+
+    Args:
+        model: The swarm.
+        reachability: The result of `resolve_target` for this pair.
+        src: A task, a container, a node or "outside".
+        target: The target as written in the scenario.
+
+    Returns:
+        The lookup, or None if the client uses an address or a hosts file.
+    """
     name = target.partition(":")[0]
     if (
         src == OUTSIDE
         or name in model.nodes
         or NODE_SEPARATOR in target
-        or reached.kind in KINDS_WITHOUT_LOOKUP
+        or reachability.kind in KINDS_WITHOUT_LOOKUP
     ):
         return None
-    if (
-        reached.kind in ("nat", "routed") and name != OUTSIDE
-    ):  # a node's process, at an address of its node
-        return None
+    if reachability.kind in ("nat", "routed") and name != OUTSIDE:
+        return None  # A host-network process is called by its node's address.
     upstream = model.outside.rtt if name == OUTSIDE else 0
     if src not in model.tasks:
         return DnsLookup(src, False, upstream, 1, 1) if upstream else None
     source = model.tasks[src]
-    named = any(model.networks[network].driver.has_dns for network in source.networks)
+    has_dns = any(model.networks[network].driver.has_dns for network in source.networks)
     if name == OUTSIDE:
-        return DnsLookup(source.node.name, named, upstream, dns_table().max_udp_records(name), 1)
-    if not model.networks[reached.network].driver.has_dns:
+        return DnsLookup(source.node.name, has_dns, upstream, dns_table().max_udp_records(name), 1)
+    if not model.networks[reachability.network].driver.has_dns:
         return None
-    over_udp, records = dns_table().max_udp_records(name), records_of(reached)
+    over_udp, count = dns_table().max_udp_records(name), len(reachability.candidates)
+    records = count if reachability.balancer is None else min(1, count)  # A VIP is a single record.
     return DnsLookup(
         source.node.name, True, upstream, over_udp, records, _unknown_name_delay_ps(model, source)
     )
 
 
 def _unknown_name_delay_ps(model: Model, source: Task) -> int:
-    """How long a container waits to hear that nobody has a name. Its engine asks the resolvers outside, or has no way there:
-    then it says so at once, or nothing, and the client gives up after its last try."""
+    """Return how long a container waits to learn that a name does not exist.
+
+    dockerd forwards the query if it can. Otherwise, depending on its version, it fails the query at
+    once or stays silent until the client gives up.
+    """
     if source.gateway_network is not None:
         return model.outside.rtt
     silent = (
@@ -127,26 +148,27 @@ def _unknown_name_delay_ps(model: Model, source: Task) -> int:
     return dns_table().tries * dns_table().retry_ps if silent else 0
 
 
-def records_of(reached: Reachability) -> int:
-    """How many addresses a name has if all of its tasks are there."""
-    return len(reached.candidates) if reached.balancer is None else min(1, len(reached.candidates))
+def lookup_cost(model: Model, lookup: DnsLookup, records: int | None = None) -> LookupCost:
+    """Compute the time of a lookup.
 
-
-def lookup_cost(model: Model, asked: DnsLookup, records: int | None = None) -> LookupCost:
-    """What a query and its answer of so many records cost; without a number, of those that there are at first."""
-    records = asked.record_count if records is None else records
-    profile = model.nodes[asked.node].profile
+    Args:
+        model: The swarm.
+        lookup: The lookup, from `plan_lookup`.
+        records: The number of records in the response. Defaults to the initial number.
+    """
+    records = lookup.record_count if records is None else records
+    profile = model.nodes[lookup.node].profile
     query, tcp, answer = (profile.cost(name) for name in ("dns.query", "dns.tcp", "dns.answer"))
-    times = 2 if asked.uses_embedded_dns and records > asked.max_udp_records else 1
-    # Over the engine two processes sleep in turn, without it one.
-    wakes = (2 if asked.uses_embedded_dns else 1) * times
+    queries = 2 if lookup.uses_embedded_dns and records > lookup.max_udp_records else 1
+    # With the embedded server, both dockerd and the client have to wake up.
+    wakes = (2 if lookup.uses_embedded_dns else 1) * queries
     return LookupCost(
-        query.fixed_ps * times,
-        tcp.fixed_ps * (times - 1),
-        (answer.fixed_ps + answer.per_packet_ps * records) * times
-        if asked.uses_embedded_dns
+        query.fixed_ps * queries,
+        tcp.fixed_ps * (queries - 1),
+        (answer.fixed_ps + answer.per_packet_ps * records) * queries
+        if lookup.uses_embedded_dns
         else 0,
         profile.cost("core.wake").fixed_ps * wakes,
-        asked.upstream_ps or (0 if records else asked.unknown_name_ps),
-        round(1e9 * profile.kernel["insert_race"]) if asked.uses_embedded_dns else 0,
+        lookup.upstream_ps or (0 if records else lookup.unknown_name_ps),
+        round(1e9 * profile.kernel["insert_race"]) if lookup.uses_embedded_dns else 0,
     )

@@ -1,6 +1,7 @@
-"""Who can be reached from where, and how."""
+"""Decides whether a source can reach a target, and through which network and load balancer."""
 
 from __future__ import annotations
+from netsim.core.errors import NetsimError
 
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
@@ -19,24 +20,35 @@ from netsim.scenario.problems import find_closest_name
 from netsim.scenario.schema.attachments import get_gateway_priority
 from netsim.scenario.schema.work import LOCALHOST, NODE_SEPARATOR, TASKS_PREFIX
 
-#: The network of processes on the nodes themselves.
+#: The network of processes that run directly on a node.
 HOST = "host"
 
 
-class UnreachableError(ValueError):
-    """There is no way from there to there."""
+class UnreachableError(NetsimError, ValueError):
+    """A source cannot reach a target. The message says why."""
 
 
 @dataclass(frozen=True, slots=True)
 class Reachability:
-    """How a target is reached from a source.
+    """The way in which a source reaches a target.
 
-    ``kind``: ingress | host | vip | direct | nat | routed | node | own | proxy | loopback. ``balancer``: ipvs or None.
-    ``candidates``: who may answer, in IPVS's list order (newest first). ``vias``: the nodes to enter by, if the
-    mesh is used. ``network``: the network whose driver says what is on the way: the one in common (vip, direct),
-    the mesh's (ingress, and vip from a node), the one of the published port (host, own, proxy), of the bridge that is
-    asked from its node (node), or of the default route (nat, routed); ``host`` between nodes. ``by``: the network, if
-    one was asked for. ``leaves``: the network of the default route, by which a container goes to a port of a node.
+    Attributes:
+        kind: One of the following.
+            "ingress": through the routing mesh of another node.
+            "vip": through IPVS on the source's node.
+            "direct": at the target's own address.
+            "host": at a host-mode port of another node, or at an underlay address.
+            "own": at a host-mode port of the source's own node.
+            "proxy": from a node to its own localhost, through docker-proxy.
+            "node": from a node to the bridge address of a local container.
+            "nat", "routed": along the default route, with or without masquerading.
+            "loopback": within one network namespace.
+        balancer: "ipvs" if IPVS selects the backend, otherwise None.
+        candidates: The tasks or nodes that can respond. For IPVS, the newest comes first.
+        entry_nodes: The nodes through which the routing mesh can be entered.
+        network: The network whose driver supplies the stages. "host" between two nodes.
+        requested_network: The network that the caller of `resolve_target` required, or "".
+        egress_network: The network through which a container leaves to reach a node's port.
     """
 
     kind: str
@@ -49,145 +61,154 @@ class Reachability:
 
 
 def strip_tasks_prefix(model: Model, name: str) -> str:
-    """The service that ``tasks.NAME`` stands for; any other name itself."""
+    """Return the service that `tasks.NAME` refers to. Other names are returned unchanged."""
     short = name.removeprefix(TASKS_PREFIX)
     return short if name not in model.services and short in model.services else name
 
 
-def resolve_target(model: Model, src: str, target: str, by: str | None = None) -> Reachability:
-    """How ``target`` (``web:8080``, ``web:8080@node-2``, ``db``, ``db.1``, a container, a node, ``outside``) is reached from
-    ``src`` (``outside``, a task, a container or a node). ``by``: the network to use, where there are several
-    (`netsim.network.path.network_choices`): one in common, or that of a container's default route. Raises `UnreachableError`."""
-    reached = _resolve(model, src, target, by)
-    return reached if by is None else replace(reached, requested_network=by)
+def resolve_target(model: Model, src: str, target: str, requested_network: str | None = None) -> Reachability:
+    """Find out how a source reaches a target.
+
+    Args:
+        model: The swarm.
+        src: A task, a container, a node or "outside".
+        target: A service ("db"), task ("db.1"), container, node or "outside". It can include a port
+            ("web:8080") and the node to connect to ("web:8080@node-2").
+        requested_network: The network to use if several are possible (see `network_choices`).
+
+    Raises:
+        UnreachableError: There is no path, or a name is unknown.
+    """
+    reachability = _resolve(model, src, target, requested_network)
+    return reachability if requested_network is None else replace(reachability, requested_network=requested_network)
 
 
-def _resolve(model: Model, src: str, target: str, by: str | None) -> Reachability:
+def _resolve(model: Model, src: str, target: str, requested_network: str | None) -> Reachability:
     name, _, port = target.partition(":")
     port, _, node = port.partition(NODE_SEPARATOR)
     if port and name in model.nodes:
-        party = find_port_owner(model.scenario, target)
-        if party is None:
-            raise UnreachableError(f"nothing is published at port {port} of {name}")
-        return _to_node_port(model, src, party, port, name, by)
+        endpoint = find_port_owner(model.scenario, target)
+        if endpoint is None:
+            raise UnreachableError(f"port {port} is not published on {name}")
+        return _to_node_port(model, src, endpoint, port, name, requested_network)
     if node:
-        return _to_node_port(model, src, name, port, node, by)
+        return _to_node_port(model, src, name, port, node, requested_network)
     if src == OUTSIDE:
-        return _from_outside(model, name, port, by)
+        return _from_outside(model, name, port, requested_network)
     if src in model.nodes:
         return _from_node(model, src, name, port)
     if src not in model.tasks:
-        raise UnreachableError(_unknown(model, src))
+        raise _unknown_name_error(model, src)
     source = model.tasks[src]
     if name == OUTSIDE or name in model.nodes:
-        return _to_underlay(model, source, name, by)
-    party = strip_tasks_prefix(model, name)
-    _require_known_name(model, party)
+        return _to_underlay(model, source, name, requested_network)
+    endpoint = strip_tasks_prefix(model, name)
+    _require_known_name(model, endpoint)
     if name == src:
         return Reachability("loopback", None, (src,))
-    return _through_shared_network(model, source, party, party == name, by)
+    return _through_shared_network(model, source, endpoint, requested_network, use_vip=endpoint == name)
 
 
 def _to_node_port(
-    model: Model, src: str, name: str, port: str, node: str, by: str | None
+    model: Model, src: str, name: str, port: str, node: str, requested_network: str | None
 ) -> Reachability:
-    """A published port at the address of one node: the mesh's is entered there, and one in mode host has who runs there."""
+    """Resolve a published port at the address of a specific node."""
     published, tasks = _find_published_port(model, name, port), model.tasks_of(name)
-    here = [task for task in tasks if task.node.name == node]
-    if published is None or (published.mode == "host" and not here):
-        raise UnreachableError(f"nothing is published at port {port} of {node}")
-    way = _to_underlay(model, model.tasks[src], node, by) if src in model.tasks else None
-    leaves = HOST if way is None else way.network
-    own = node in (src, model.tasks[src].node.name if src in model.tasks else "")
+    local = [task for task in tasks if task.node.name == node]
+    if published is None or (published.mode == "host" and not local):
+        raise UnreachableError(f"port {port} is not published on {node}")
+    egress = _to_underlay(model, model.tasks[src], node, requested_network) if src in model.tasks else None
+    egress_network = HOST if egress is None else egress.network
+    is_own_node = node in (src, model.tasks[src].node.name if src in model.tasks else "")
     if published.mode == "ingress":
-        assert model.ingress_network is not None
-        kind, vias = ("vip", ()) if own else ("ingress", (node,))
+        kind, entry_nodes = ("vip", ()) if is_own_node else ("ingress", (node,))
         return Reachability(
-            kind, "ipvs", _newest_first(tasks), vias, model.ingress_network, egress_network=leaves
+            kind, "ipvs", _newest_first(tasks), entry_nodes, model.ingress_network, egress_network=egress_network
         )
     network, names = (
-        _publishing_network(model, here, by if src == OUTSIDE else None),
-        tuple(task.name for task in here),
+        _publishing_network(model, local, requested_network if src == OUTSIDE else None),
+        tuple(task.name for task in local),
     )
     if network is None:
-        raise UnreachableError(f"{name} has no network that carries published ports of its node")
-    if own and network == HOST:
-        return Reachability("loopback" if way is None else way.kind, None, names, (), leaves)
-    return Reachability("own" if own else "host", None, names, (), network, egress_network=leaves)
+        raise _no_publishing_network_error(name)
+    if is_own_node and network == HOST:
+        return Reachability("loopback" if egress is None else egress.kind, None, names, (), egress_network)
+    return Reachability("own" if is_own_node else "host", None, names, (), network, egress_network=egress_network)
 
 
-def _from_outside(model: Model, name: str, port: str, by: str | None = None) -> Reachability:
+def _from_outside(model: Model, name: str, port: str, requested_network: str | None = None) -> Reachability:
     if name in model.nodes:
         return Reachability("direct", None, (name,))
     if name == OUTSIDE:
-        raise UnreachableError("from outside to outside there is nothing of the swarm")
+        raise UnreachableError('the source and the target cannot both be "outside"')
     _require_known_name(model, name)
-    tasks = [model.tasks[name]] if name in model.tasks else model.tasks_of(name)
-    reached = _find_published_port(model, name, port)
-    if reached is not None and reached.mode == "ingress":
+    tasks = _tasks_named(model, name)
+    reachability = _find_published_port(model, name, port)
+    if reachability is not None and reachability.mode == "ingress":
         return Reachability(
             "ingress", "ipvs", _newest_first(tasks), model.entry_nodes(), model.ingress_network
         )
-    if reached is not None and not tasks:  # nobody has the port
+    # The service has no task, so nothing listens on the port.
+    if reachability is not None and not tasks:
         return Reachability("host", None, (), (), HOST)
     network = (
-        _publishing_network(model, tasks, by)
-        if reached is not None
+        _publishing_network(model, tasks, requested_network)
+        if reachability is not None
         else _exposed_network(model, tasks)
     )
-    if reached is None and network is None:
-        known = ", ".join(f"{name}:{p.published}" for p in model.ports_of(name))
-        raise UnreachableError(
-            f"{name} publishes {known or 'no port'}, so it cannot be reached from outside so"
-        )
     if network is None:
-        raise UnreachableError(f"{name} has no network that carries published ports of its node")
+        raise _no_publishing_network_error(name) if reachability else _unpublished_error(model, name)
     plan = model.networks[network]
-    # What has an address of the underlay is asked there; a published port is asked at a node.
+    # A macvlan or ipvlan address is reachable on any node, a published port only on entry nodes.
     entries = set(
         model.nodes if plan.driver.is_on_underlay and network != HOST else model.entry_nodes()
     )
-    here = Reachability(
+    local = Reachability(
         "host", None, tuple(task.name for task in tasks if task.node.name in entries), (), network
     )
-    if not uses_node_address(model, here):
-        return here
-    # Of the tasks that a node has one after the other, the later ones stand with the first.
+    if not uses_node_address(model, local):
+        return local
+    # Keep the tasks of each node together, in the order in which the nodes first appear.
     order = {node: i for i, node in enumerate(dict.fromkeys(task.node.name for task in tasks))}
     return replace(
-        here,
+        local,
         candidates=tuple(
-            sorted(here.candidates, key=lambda name: order[model.tasks[name].node.name])
+            sorted(local.candidates, key=lambda name: order[model.tasks[name].node.name])
         ),
     )
 
 
-def uses_node_address(model: Model, reached: Reachability) -> bool:
-    """Whether a target is asked at an address of its node, whose kernel answers with RST when nobody has the port."""
-    publishes = reached.network != HOST and model.networks[reached.network].driver.publishes_ports
-    return reached.kind in ("host", "own", "proxy") and (reached.network == HOST or publishes)
+def uses_node_address(model: Model, reachability: Reachability) -> bool:
+    """Return whether clients connect to a node's address, which sends RST if nothing listens."""
+    publishes = reachability.network != HOST and model.networks[reachability.network].driver.publishes_ports
+    return reachability.kind in ("host", "own", "proxy") and (reachability.network == HOST or publishes)
 
 
-def _find_published_port(model: Model, party: str, port: str) -> PublishedPort | None:
-    return next((p for p in model.ports_of(party) if not port or str(p.published) == port), None)
+def _find_published_port(model: Model, endpoint: str, port: str) -> PublishedPort | None:
+    return next((p for p in model.ports_of(endpoint) if not port or str(p.published) == port), None)
 
 
-def _publishing_network(model: Model, tasks: list[Task], by: str | None = None) -> str | None:
-    """The network by which a port that is published on the node comes in: that of the default route, whose endpoint alone
-    is given the ports (``updateExternalConnectivity`` in daemon/libnetwork/sandbox.go)."""
+def _publishing_network(model: Model, tasks: list[Task], requested_network: str | None = None) -> str | None:
+    """Return the network that forwards the tasks' host-mode ports, if there is one.
+
+    Docker uses the network of the default route (updateExternalConnectivity in
+    daemon/libnetwork/sandbox.go).
+    """
     for task in tasks[:1]:
-        gateway = by or task.gateway_network
-        if gateway is not None and _publishes(model.networks[gateway]):
+        gateway = requested_network or task.gateway_network
+        if gateway is not None and can_publish_ports(model, gateway):
             return gateway
     return _exposed_network(model, tasks)
 
 
-def _publishes(plan: NetworkPlan) -> bool:
+def can_publish_ports(model: Model, network: str) -> bool:
+    """Return whether a container with its default route on this network can publish ports."""
+    plan = model.networks[network]
     return plan.driver.publishes_ports and not plan.spec.internal
 
 
 def _exposed_network(model: Model, tasks: list[Task]) -> str | None:
-    """The network on which the outside reaches a task without a published port."""
+    """Return the network on which the tasks are reachable without a published port, if any."""
     for name in tasks[0].networks if tasks else ():
         plan = model.networks[name]
         if (
@@ -200,16 +221,15 @@ def _exposed_network(model: Model, tasks: list[Task]) -> str | None:
 
 
 def _is_vlan_routed(model: Model, plan: NetworkPlan) -> bool:
-    """Whether the switch routes the VLAN that a network stands on."""
+    """Return whether the fabric routes the network's VLAN. Untagged networks are always routed."""
     number = plan.driver.vlan(plan.spec)
     vlans = model.fabric.vlans
     return number is None or not vlans or (str(number) in vlans and vlans[str(number)].gateway)
 
 
-def _all_networks(task: Task) -> Iterable[str]:
-    return dict.fromkeys(
-        (*task.networks, *((task.gateway_network,) if task.gateway_network else ()))
-    )
+def _tasks_named(model: Model, name: str) -> list[Task]:
+    """Return the task or container with this name, or else the tasks of this service."""
+    return [model.tasks[name]] if name in model.tasks else model.tasks_of(name)
 
 
 def _from_node(model: Model, src: str, name: str, port: str) -> Reachability:
@@ -218,68 +238,63 @@ def _from_node(model: Model, src: str, name: str, port: str) -> Reachability:
     if name == LOCALHOST:
         return _node_to_localhost(model, src, port)
     _require_known_name(model, name)
-    tasks = [model.tasks[name]] if name in model.tasks else model.tasks_of(name)
-    here = [task for task in tasks if task.node.name == src]
-    reached = _find_published_port(model, name, port) if port else None
-    if reached is not None and reached.mode == "ingress":
+    tasks = _tasks_named(model, name)
+    local = [task for task in tasks if task.node.name == src]
+    reachability = _find_published_port(model, name, port) if port else None
+    if reachability is not None and reachability.mode == "ingress":
         return _node_to_mesh(model, tasks)
-    if here:
+    if local:
         return (
-            _node_to_local_tasks(model, src, here)
-            if reached is None
-            else _node_to_published(model, here)
+            _node_to_local_tasks(model, src, local)
+            if reachability is None
+            else _node_to_published(model, local)
         )
     network = (
-        _publishing_network(model, tasks) if reached is not None else _exposed_network(model, tasks)
+        _publishing_network(model, tasks) if reachability is not None else _exposed_network(model, tasks)
     )
     if network is not None:
         return Reachability("host", None, tuple(task.name for task in tasks), (), network)
-    where = tasks[0].node.name if tasks else "no node"
-    known = ", ".join(f"{name}:{p.published}" for p in model.ports_of(name))
-    raise UnreachableError(
-        f"{name} is on {where} and publishes {known or 'no port'}, so {src} cannot reach it so"
-    )
+    raise _unpublished_error(model, name)
 
 
 def _node_to_mesh(model: Model, tasks: list[Task]) -> Reachability:
-    """A process on a node asks a port of the mesh at its own node: OUTPUT has the same DNAT as PREROUTING, and
-    ``route_localnet`` is set, so 127.0.0.1 does as well (daemon/libnetwork/service_linux.go)."""
-    assert model.ingress_network is not None
+    """Resolve an ingress port for a process on the node itself.
+
+    The OUTPUT chain has the same DNAT rule as PREROUTING. It also covers 127.0.0.1, because Docker
+    sets route_localnet (daemon/libnetwork/service_linux.go).
+    """
     return Reachability("vip", "ipvs", _newest_first(tasks), (), model.ingress_network)
 
 
 def _node_to_published(model: Model, tasks: list[Task]) -> Reachability:
-    """A port in host mode, asked at an address of its own node: DNAT in OUTPUT, then the bridge."""
+    """Resolve a host-mode port for a process on the same node: DNAT in OUTPUT, then the bridge."""
     network, names = _publishing_network(model, tasks), tuple(task.name for task in tasks)
     if network == HOST:
         return Reachability("loopback", None, names)
     if network is None:
-        raise UnreachableError(
-            f"{names[0]} has no network that carries published ports of its node"
-        )
+        raise _no_publishing_network_error(names[0])
     return Reachability("own", None, names, (), network)
 
 
 def _node_to_local_tasks(model: Model, src: str, tasks: list[Task]) -> Reachability:
     names = tuple(task.name for task in tasks)
-    why = None
-    for network in _all_networks(tasks[0]):
+    isolation = None
+    for network in filter(None, dict.fromkeys((*tasks[0].networks, tasks[0].gateway_network))):
         plan = model.networks[network]
         if network == HOST:
             return Reachability("loopback", None, names)
-        why = plan.driver.host_isolation_reason(plan.spec) or why
+        isolation = plan.driver.host_isolation_reason(plan.spec) or isolation
         if plan.driver.publishes_ports and plan.driver.host_isolation_reason(plan.spec) is None:
             return Reachability("node", None, names, (), network)
-    reason = (
-        f"{tasks[0].networks[0]} {why}"
-        if why
-        else "none of its networks has an interface on the node"
+    raise UnreachableError(
+        f"network {tasks[0].networks[0]} {isolation}"
+        if isolation
+        else f"none of the networks of {names[0]} has an interface on {src}"
     )
-    raise UnreachableError(f"{src} cannot reach {names[0]}: {reason}")
 
 
 def _node_to_localhost(model: Model, src: str, port: str) -> Reachability:
-    """127.0.0.1 on a node: the mesh has its own DNAT for it, and the userland proxy takes what is published in host mode."""
+    """Resolve 127.0.0.1 on a node. Ingress ports use DNAT, and host-mode ports docker-proxy."""
     for published in model.ports:
         if str(published.published) != port:
             continue
@@ -291,36 +306,40 @@ def _node_to_localhost(model: Model, src: str, port: str) -> Reachability:
             return Reachability("loopback", None, tuple(task.name for task in tasks))
         if network is not None and model.networks[network].driver.publishes_ports:
             return Reachability("proxy", None, tuple(task.name for task in tasks), (), network)
-    raise UnreachableError(f"nothing on {src} is published at port {port or '(none given)'}")
+    raise UnreachableError(
+        f"port {port} is not published on {src}" if port else "localhost needs a port number"
+    )
 
 
-def _to_underlay(model: Model, source: Task, name: str, by: str | None = None) -> Reachability:
-    """From a container to the outside or to a node: by its default route."""
-    gateway = by or source.gateway_network
+def _to_underlay(model: Model, source: Task, name: str, requested_network: str | None = None) -> Reachability:
+    """Resolve the path from a container to a node or external host, along its default route."""
+    gateway = requested_network or source.gateway_network
     if gateway is None and name == source.node.name:
         gateway = _host_facing_bridge(model, source)
     if gateway is None:
         only = "a loopback interface" if "none" in source.networks else "internal networks"
-        raise UnreachableError(f"{source.name} has only {only}, so there is no way to {name}")
+        raise UnreachableError(f"{source.name} has no default route, because it has only {only}")
     plan = model.networks[gateway]
     if name == source.node.name:
-        why = plan.driver.host_isolation_reason(plan.spec)
-        if why is not None:
-            raise UnreachableError(f"{source.name} cannot reach {name}: {gateway} {why}")
+        isolation = plan.driver.host_isolation_reason(plan.spec)
+        if isolation is not None:
+            raise UnreachableError(f"network {gateway} {isolation}")
         if gateway == HOST:
             return Reachability("loopback", None, (name,))
     elif not _is_vlan_routed(model, plan):
         number = plan.driver.vlan(plan.spec)
-        raise UnreachableError(
-            f"{source.name} cannot reach {name}: the switch does not route VLAN {number}"
-        )
-    nat = name != source.node.name and "nat.snat" in plan.driver.egress_stages(plan.spec, False)
+        raise UnreachableError(f"the switch does not route VLAN {number} (see fabric.vlans)")
+    stages = plan.driver.egress_stages(plan.spec, is_new=False)
+    nat = name != source.node.name and "nat.snat" in stages
     return Reachability("nat" if nat else "routed", None, (name,), (), gateway)
 
 
 def _host_facing_bridge(model: Model, source: Task) -> str | None:
-    """An internal bridge has an address on its node all the same, unless it is isolated: what is dropped is forwarding alone
-    (``setupInternalNetworkRules`` in drivers/bridge/internal/iptabler/network.go)."""
+    """Return a bridge through which a container without a default route reaches its node.
+
+    An internal bridge blocks only forwarding, so the node is reachable unless the bridge is
+    isolated (setupInternalNetworkRules in drivers/bridge/internal/iptabler/network.go).
+    """
     for name in source.networks:
         driver, network = model.networks[name].driver, model.networks[name].spec
         if driver.publishes_ports and driver.host_isolation_reason(network) is None:
@@ -329,103 +348,108 @@ def _host_facing_bridge(model: Model, source: Task) -> str | None:
 
 
 def _to_host_network_task(
-    model: Model, source: Task, name: str, tasks: list[Task], by: str | None
+    model: Model, source: Task, name: str, tasks: list[Task], requested_network: str | None
 ) -> Reachability:
-    """To a process in a node's own namespace, at an address of its node."""
+    """Resolve a task on the host network, which is reached at its node's address."""
     if len(tasks) > 1:
         raise UnreachableError(
-            f"{name} runs on {len(tasks)} nodes, each with an address of its own: name one task"
+            f"{name} uses the host network on {len(tasks)} nodes and so has no single address; "
+            f"name one of its tasks, such as {tasks[0].name}"
         )
     (task,) = tasks
-    reached = _to_underlay(model, source, task.node.name, by)
-    return Reachability(reached.kind, None, (task.name,), (), reached.network)
+    reachability = _to_underlay(model, source, task.node.name, requested_network)
+    return Reachability(reachability.kind, None, (task.name,), (), reachability.network)
 
 
 def _through_shared_network(
-    model: Model, source: Task, name: str, by_vip: bool, by: str | None
+    model: Model, source: Task, name: str, requested_network: str | None, *, use_vip: bool
 ) -> Reachability:
-    """``by_vip``: the virtual address is asked for if there is one, and not the tasks' own."""
-    tasks = [model.tasks[name]] if name in model.tasks else model.tasks_of(name)
+    """Resolve a target for a container. `use_vip` is false for a `tasks.NAME` lookup."""
+    tasks = _tasks_named(model, name)
     if is_on_host_network(model, source, name):
-        return _to_host_network_task(model, source, name, tasks, by)
+        return _to_host_network_task(model, source, name, tasks, requested_network)
     shared = shared_networks(model, source, name)
     if not shared:
-        raise UnreachableError(f"{source.name} and {name} share no network")
-    first: str | None = None
-    for network in shared if by is None else [by]:
-        plan = model.networks[network]
-        # Mostly it does not matter where the source is: thousands of tasks then get the same answer, made once.
-        near, far = _isolation_reason(model, plan, True), _isolation_reason(model, plan, False)
-        known, key = (
-            _reachability_cache(model),
-            (name, network, by_vip, source.node.name if near != far else ""),
+        raise UnreachableError(
+            f"{source.name} and {name} have no network in common; attach both to the same network"
         )
+    first_reason: str | None = None
+    for network in shared if requested_network is None else [requested_network]:
+        plan = model.networks[network]
+        near = _isolation_reason(model, plan, same_node=True)
+        far = _isolation_reason(model, plan, same_node=False)
+        # The source's node rarely matters, so thousands of tasks can share one cached result.
+        known = _reachability_cache(model)
+        key = (name, network, use_vip, source.node.name if near != far else "")
         if key in known:
             return known[key]
-        there = [
+        attached = [
             (task, near if task.node is source.node else far)
             for task in tasks
             if network in task.networks
         ]
-        able = [task for task, why in there if why is None]
-        if able or not tasks:
-            return known.setdefault(key, _by_vip_or_direct(model, plan, name, able, by_vip))
-        for _, why in there[:1]:
-            first = first or f"{network} {why}"
-    where = "one node" if tasks[0].node is source.node else "different nodes"
-    raise UnreachableError(f"{source.name} and {name} are on {where}, and {first}")
+        reachable = [task for task, isolation in attached if isolation is None]
+        if reachable or not tasks:
+            return known.setdefault(
+                key, _by_vip_or_direct(model, plan, name, reachable, use_vip=use_vip)
+            )
+        for _, isolation in attached[:1]:
+            first_reason = first_reason or f"network {network} {isolation}"
+    where = "the same node" if tasks[0].node is source.node else "different nodes"
+    raise UnreachableError(f"{source.name} and {name} are on {where}, and {first_reason}")
 
 
 @cached_per_model
 def _reachability_cache(model: Model) -> dict[tuple[str, str, bool, str], Reachability]:
-    """What `_through_shared_network` has found so far."""
+    """Return the model's cache for the results of `_through_shared_network`."""
     return {}
 
 
 def is_on_host_network(model: Model, source: Task, name: str) -> bool:
-    """Whether a task or service runs in its node's own namespace, and is asked at an address of its node."""
-    tasks = [model.tasks[name]] if name in model.tasks else model.tasks_of(name)
+    """Return whether the named target uses only the host network while the source does not."""
+    tasks = _tasks_named(model, name)
     return bool(tasks) and HOST not in source.networks and _networks_of(model, name) == {HOST}
 
 
 def shared_networks(model: Model, source: Task, name: str) -> list[str]:
-    """The networks that a task and a task or service ever have in common, in the order in which the task's resolver looks for
-    the name."""
+    """Return the networks that a task ever shares with a task or service, in DNS search order."""
     known, swarm = model.networks, model.scenario.cluster_store is None
-    theirs = _networks_of(model, name)
-    mine = [(n, known[n].spec, get_gateway_priority(n)) for n in source.networks if n in theirs]
-    return dns_search_order(mine, swarm) if len(mine) > 1 else [n for n, _, _ in mine]
+    target_networks = _networks_of(model, name)
+    attachments = [(n, known[n].spec, get_gateway_priority(n)) for n in source.networks if n in target_networks]
+    if len(attachments) < 2:
+        return [network for network, _, _ in attachments]
+    return dns_search_order(attachments, is_swarm_mode=swarm)
 
 
 def _by_vip_or_direct(
-    model: Model, plan: NetworkPlan, name: str, tasks: list[Task], by_vip: bool
+    model: Model, plan: NetworkPlan, name: str, tasks: list[Task], *, use_vip: bool
 ) -> Reachability:
-    """A service by its virtual address if it has one, everything else at its own."""
-    service = model.scenario.services.get(name) if by_vip else None
+    """Reach a service at its VIP if it has one, and any other target at its own addresses."""
+    service = model.scenario.services.get(name) if use_vip else None
     if service is not None and plan.driver.has_load_balancer and service.endpoint_mode == "vip":
         return Reachability("vip", "ipvs", _newest_first(tasks), (), plan.name)
     return Reachability("direct", None, tuple(task.name for task in tasks), (), plan.name)
 
 
-def _isolation_reason(model: Model, plan: NetworkPlan, same: bool) -> str | None:
-    """Why two endpoints of a network do not reach each other, on the ``same`` node or on two."""
-    why = plan.driver.isolation_reason(plan.spec, same)
+def _isolation_reason(model: Model, plan: NetworkPlan, *, same_node: bool) -> str | None:
+    """Explain why the driver or the fabric separates two endpoints, or return None."""
+    isolation = plan.driver.isolation_reason(plan.spec, same_node=same_node)
     if (
-        why is None
-        and same
+        isolation is None
+        and same_node
         and plan.driver.needs_hairpin(plan.spec)
         and not model.fabric.reflective_relay
     ):
-        return "needs a switch that sends frames back (fabric: {reflective_relay: true})"
-    if why is None and not same and model.fabric.vlans:
+        return "needs a switch with reflective relay (set fabric.reflective_relay: true)"
+    if isolation is None and not same_node and model.fabric.vlans:
         number = plan.driver.vlan(plan.spec)
         if number is not None and str(number) not in model.fabric.vlans:
-            return f"stands on VLAN {number}, which the switch does not carry"
-    return why
+            return f"uses VLAN {number}, which is not listed in fabric.vlans"
+    return isolation
 
 
 def _networks_of(model: Model, name: str) -> set[str]:
-    """Of a task, or of a service as it is from the start and as updates make its tasks."""
+    """Return the networks of a task, or all networks that any task of a service ever uses."""
     if name in model.tasks:
         return set(model.tasks[name].networks)
     return _networks_of_services(model).get(name, set())
@@ -443,18 +467,28 @@ def _networks_of_services(model: Model) -> dict[str, set[str]]:
 
 
 def _newest_first(tasks: list[Task]) -> tuple[str, ...]:
-    """IPVS adds each back end at the head of its list (list_add_rcu in ip_vs_ctl.c)."""
+    """Return task names in IPVS order: it adds each backend at the head (see ip_vs_ctl.c)."""
     return tuple(task.name for task in reversed(tasks))
 
 
 def _require_known_name(model: Model, name: str) -> None:
     if name not in model.services and name not in model.tasks and name not in model.nodes:
-        raise UnreachableError(_unknown(model, name))
+        raise _unknown_name_error(model, name)
 
 
-def _unknown(model: Model, name: str) -> str:
-    names = [OUTSIDE, *model.services, *model.tasks, *model.nodes]
-    close = find_closest_name(name, names)
-    return f"{name} is no task, service, container or node" + (
-        f"; did you mean {close}?" if close else ""
+def _unknown_name_error(model: Model, name: str) -> UnreachableError:
+    closest = find_closest_name(name, [OUTSIDE, *model.services, *model.tasks, *model.nodes])
+    hint = f'; did you mean "{closest}"?' if closest else ""
+    return UnreachableError(f'there is no service, task, container or node named "{name}"{hint}')
+
+
+def _unpublished_error(model: Model, name: str) -> UnreachableError:
+    if ports := [f"{name}:{port.published}" for port in model.ports_of(name)]:
+        return UnreachableError(f"{name} is only reachable at {' or '.join(ports)}")
+    return UnreachableError(f'{name} publishes no port; add one under "ports"')
+
+
+def _no_publishing_network_error(name: str) -> UnreachableError:
+    return UnreachableError(
+        f"no network of {name} can forward a published port; attach one that is not internal"
     )

@@ -1,4 +1,4 @@
-"""Whether every call and every load finds a way, told before the clock starts."""
+"""Checks that every workload and call can reach its target."""
 
 from __future__ import annotations
 
@@ -12,47 +12,44 @@ from netsim.scenario.problems import PathTuple
 
 
 def check_reachability(model: Model, problems: ModelProblems) -> None:
-    """One problem for each call or load that has no way.
-
-    Between overlays with virtual addresses there is always a way, so only the rest is looked at.
-    """
+    """Report each workload or call that has no network path to its target."""
     for path, source, target in _connections_to_check(model):
         for name in _representative_sources(model, source):
             try:
                 resolve_target(model, name, target)
             except UnreachableError as error:
-                problems.add(
-                    path, "NO_WAY", f"a way from {source} to {format_target(target)}", str(error)
-                )
+                problem = f"{source} cannot reach {format_target(target)}"
+                problems.report(path, "NO_WAY", problem, str(error))
                 break
 
 
 def _connections_to_check(model: Model) -> Iterator[tuple[PathTuple, str, str]]:
+    """Yield key path, source and target, except between overlay VIP services, which connect."""
     for name, load in model.scenario.load.items():
         yield ("load", name, "to"), load.from_, load.to
-    for room, parties in (
+    for section, specs in (
         ("services", model.scenario.services),
         ("containers", model.scenario.containers),
     ):
-        for name, party in parties.items():
-            for way, call in iter_calls(party):
+        for name, spec in specs.items():
+            for call_path, call in iter_calls(spec):
                 if not (
                     _is_overlay_vip_service(model, name)
                     and _is_overlay_vip_service(model, call.to.partition(":")[0])
                 ):
-                    yield (room, name, *way, "to"), name, call.to
+                    yield (section, name, *call_path, "to"), name, call.to
 
 
-def _is_overlay_vip_service(model: Model, party: str) -> bool:
-    """Whether it is a service with a virtual address on overlays alone."""
-    spec = model.scenario.services.get(party)
+def _is_overlay_vip_service(model: Model, endpoint: str) -> bool:
+    """Return whether an endpoint is a service that has a VIP and uses only overlay networks."""
+    spec = model.scenario.services.get(endpoint)
     if spec is None or spec.endpoint_mode != "vip":
         return False
     return all(model.networks[name].driver.has_load_balancer for name in spec.networks)
 
 
 def _representative_sources(model: Model, source: str) -> list[str]:
-    """One task on each node: what can be reached depends on the node."""
+    """Return one task per node for a service, because reachability can depend on the node."""
     if source in model.services and _is_overlay_vip_service(model, source):
         return [task.name for task in model.services[source][:1]]
     if source in model.services:

@@ -1,14 +1,16 @@
-"""The stages between two endpoints, there and back: what the drivers of their networks say, in order."""
+"""Composes the stages of the network drivers into request and reply paths."""
 
 from __future__ import annotations
+
+from netsim.network.drivers.base import Stages
 
 from collections.abc import Mapping
 from dataclasses import replace
 
 from netsim.network.drivers.ingress import IngressDriver
-from netsim.network.linux.qdisc import count_flow_queues
-from netsim.network.linux.sysctl import has_tunnel_pmtu_discovery
-from netsim.network.linux.tcp import load_tcp_constants
+from netsim.network.linux.qdisc import queues
+from netsim.network.linux.sysctl import tunnels_tell
+from netsim.network.linux.tcp import tcp_table
 from netsim.network.model.entities import (
     OUTSIDE,
     Model,
@@ -24,405 +26,299 @@ from netsim.network.path.reachability import HOST, Reachability, UnreachableErro
 from netsim.network.path.stage import LinkSpec, PacketPath, StageContext
 from netsim.scenario.schema.nodes import NicSpec
 
-__all__ = [
-    "Reachability",
-    "UnreachableError",
-    "link_specs",
-    "resolve_target",
-    "reply_path",
-    "request_path",
-]
 
-INTERNET_MTU_BYTES = 1500  # the internet's
-#: fq_codel's limit, the qdisc in front of the transmit ring (Linux: net/sched/sch_fq_codel.c)
+INTERNET_MTU_BYTES = 1500
+#: The limit of fq_codel, the qdisc in front of the transmit ring (net/sched/sch_fq_codel.c).
 QDISC_LIMIT_PACKETS = 10_240
 
 
 def request_path(
     model: Model,
-    reached: Reachability,
+    reachability: Reachability,
     src: str,
     dst: str,
-    via: str | None,
-    new: bool,
+    entry_node: str | None,
+    *,
+    is_new: bool = False,
     udp: bool = False,
 ) -> PacketPath:
-    """The way of a message from ``src`` to the chosen ``dst``; ``new``: the first packet of a connection; ``udp``: of a
-    datagram."""
-    source, target = _node(model, src), _node(model, dst)
-    plan = model.networks[reached.network]
-    driver, network = plan.driver, plan.spec
-    mtu = _mtu(model, reached, plan, source, target, model.nodes[via] if via else None, udp)
-    walk = PathBuilder(model, mtu, plan, udp, new)
-    if reached.kind == "ingress":
-        assert via is not None
-        assert target is not None
-        _mesh_request(
-            walk, plan, source, _leaving(model, reached, False, new), model.nodes[via], target, new
+    """Build the path of a request.
+
+    Args:
+        model: The swarm.
+        reachability: The result of `resolve_target` for this source.
+        src: A task, a container, a node or "outside".
+        dst: The selected backend, one of `reachability.candidates`.
+        entry_node: The selected entry node of the routing mesh, or None if it is not used.
+        is_new: Build the path of a connection's first packet.
+        udp: Build the path of a datagram.
+    """
+    client, server = _node_of(model, src), _node_of(model, dst)
+    entry = model.nodes[entry_node] if entry_node else None
+    plan, egress = model.networks[reachability.network], model.networks[reachability.egress_network]
+    driver, network, kind = plan.driver, plan.spec, reachability.kind
+    mtu_bytes = _path_mtu_bytes(model, reachability, client, server, entry, udp=udp)
+    builder = PathBuilder(model, mtu_bytes, plan, udp=udp, is_new=is_new)
+    # These take a container to a port of another node or of its own. Nodes need no such stages.
+    to_remote_port = egress.driver.egress_stages(egress.spec, is_new=is_new)
+    to_local_port = egress.driver.to_host_stages(egress.spec, is_new=is_new)
+    if kind == "ingress":
+        assert entry is not None
+        assert server is not None
+        _add_mesh_request(builder, plan, client, to_remote_port, entry, server, is_new=is_new)
+    elif kind == "host":
+        published = driver.published_port_stages(network, is_new=is_new)
+        _add_remote_path(builder, client, server, to_remote_port, published)
+    elif kind == "vip" and isinstance(driver, IngressDriver):
+        # The client enters the mesh on its own node, so the sandbox runs in the client's thread.
+        before = to_local_port + _without_forwarding(driver.sandbox_stages(network, is_new=is_new))
+        _add_network_path(
+            builder, plan, client, server, before, driver.redirect_stages(is_new=is_new)
         )
-    elif reached.kind == "host":
-        _across(
-            walk,
-            source,
-            target,
-            _leaving(model, reached, False, new),
-            driver.published_port_stages(network, new),
-        )
-    elif reached.kind == "vip" and isinstance(driver, IngressDriver):
-        assert source is not None
-        assert target is not None
-        _own_mesh_request(walk, plan, source, _leaving(model, reached, True, new), target, new)
-    elif reached.kind in ("vip", "direct"):
-        before = driver.vip_stages(network, new) if reached.kind == "vip" else ()
-        _inside(walk, plan, source, target, before, ())
-    elif source is not None and source is target:
-        walk.send(
-            source,
-            *_leaving(model, reached, True, new),
-            *_own_node(plan, reached.kind, new),
-            "ip.recv",
-        ).deliver(source)
+    elif kind in ("vip", "direct"):
+        before = driver.vip_stages(network, is_new=is_new) if kind == "vip" else ()
+        _add_network_path(builder, plan, client, server, before, ())
+    elif client is not None and client is server:
+        stages = _same_node_stages(plan, kind, is_new=is_new)
+        builder.send(client, *to_local_port, *stages, "ip.recv").deliver(client)
     else:
-        _across(walk, source, target, driver.egress_stages(network, new), ())
-    return walk.path(walk.mss_bytes)
+        _add_remote_path(builder, client, server, driver.egress_stages(network, is_new=is_new), ())
+    return builder.build()
 
 
 def reply_path(
-    model: Model, reached: Reachability, src: str, dst: str, via: str | None
+    model: Model, reachability: Reachability, src: str, dst: str, entry_node: str | None
 ) -> PacketPath:
-    """The way of the answer from ``dst`` back to ``src``."""
-    source, target = _node(model, src), _node(model, dst)
-    plan = model.networks[reached.network]
-    driver, network = plan.driver, plan.spec
-    mtu = _mtu(model, reached, plan, target, source, model.nodes[via] if via else None)
-    walk = PathBuilder(model, mtu, plan)
-    if reached.kind == "ingress":
-        assert via is not None
-        assert target is not None
-        _mesh_reply(walk, plan, source, _back(model, reached, False), model.nodes[via], target)
-    elif reached.kind == "host":
-        _across(
-            walk,
-            target,
-            source,
-            driver.published_port_reply_stages(network),
-            _back(model, reached, False),
-        )
-    elif reached.kind == "vip" and isinstance(driver, IngressDriver):
-        assert source is not None
-        assert target is not None
-        _own_mesh_reply(walk, plan, source, _back(model, reached, True), target)
-    elif reached.kind in ("vip", "direct"):
-        after = driver.vip_reply_stages(network) if reached.kind == "vip" else ()
-        _inside(walk, plan, target, source, (), after)
-    elif source is not None and source is target:
-        walk.send(
-            source, *_own_node_reply(plan, reached.kind), *_back(model, reached, True), "ip.recv"
-        ).deliver(source)
+    """Build the path of the reply from `dst` to `src`. The arguments are as for `request_path`."""
+    client, server = _node_of(model, src), _node_of(model, dst)
+    entry = model.nodes[entry_node] if entry_node else None
+    plan, egress = model.networks[reachability.network], model.networks[reachability.egress_network]
+    driver, network, kind = plan.driver, plan.spec, reachability.kind
+    builder = PathBuilder(model, _path_mtu_bytes(model, reachability, server, client, entry), plan)
+    from_remote_port = egress.driver.egress_reply_stages(egress.spec)
+    from_local_port = egress.driver.from_host_stages(egress.spec, is_new=False)
+    if kind == "ingress":
+        assert entry is not None
+        assert server is not None
+        _add_mesh_reply(builder, plan, client, from_remote_port, entry, server)
+    elif kind == "host":
+        published = driver.published_port_reply_stages(network)
+        _add_remote_path(builder, server, client, published, from_remote_port)
+    elif kind == "vip" and isinstance(driver, IngressDriver):
+        after = _without_forwarding(driver.sandbox_reply_stages(network)) + from_local_port
+        _add_network_path(builder, plan, server, client, driver.redirect_reply_stages(), after)
+    elif kind in ("vip", "direct"):
+        after = driver.vip_reply_stages(network) if kind == "vip" else ()
+        _add_network_path(builder, plan, server, client, (), after)
+    elif client is not None and client is server:
+        stages = _same_node_reply_stages(plan, kind)
+        builder.send(client, *stages, *from_local_port, "ip.recv").deliver(client)
     else:
-        _across(walk, target, source, (), driver.egress_reply_stages(network))
-    return walk.path(walk.mss_bytes)
+        _add_remote_path(builder, server, client, (), driver.egress_reply_stages(network))
+    return builder.build()
 
 
-def _leaving(model: Model, reached: Reachability, own: bool, new: bool) -> tuple[str, ...]:
-    """From a container to the port of a node, which is its ``own`` or behind the card: nothing from a node or the outside."""
-    plan = model.networks[reached.egress_network]
-    return (
-        plan.driver.to_host_stages(plan.spec, new)
-        if own
-        else plan.driver.egress_stages(plan.spec, new)
-    )
-
-
-def _back(model: Model, reached: Reachability, own: bool) -> tuple[str, ...]:
-    """The same on the way back."""
-    plan = model.networks[reached.egress_network]
-    return (
-        plan.driver.from_host_stages(plan.spec, False)
-        if own
-        else plan.driver.egress_reply_stages(plan.spec)
-    )
-
-
-def _own_node(plan: NetworkPlan, kind: str, new: bool) -> tuple[str, ...]:
-    """Between a node and an endpoint on it, or inside either: what is between the two sockets."""
+def _same_node_stages(plan: NetworkPlan, kind: str, *, is_new: bool) -> Stages:
+    """Return the stages of a request between a node and a container on it, in either direction."""
     if kind == "loopback":
         return ()
     if kind == "own":
-        return _unrouted(plan.driver.published_port_stages(plan.spec, new))
+        return _without_forwarding(plan.driver.published_port_stages(plan.spec, is_new=is_new))
     if kind in ("node", "proxy"):
-        inner = plan.driver.from_host_stages(plan.spec, new)
-        return inner if kind == "node" else ("ip.recv", "proxy", *inner)
-    return plan.driver.to_host_stages(plan.spec, new)
+        stages = plan.driver.from_host_stages(plan.spec, is_new=is_new)
+        return stages if kind == "node" else ("ip.recv", "proxy", *stages)
+    return plan.driver.to_host_stages(plan.spec, is_new=is_new)
 
 
-def _own_node_reply(plan: NetworkPlan, kind: str) -> tuple[str, ...]:
-    """The same on the way back."""
+def _same_node_reply_stages(plan: NetworkPlan, kind: str) -> Stages:
+    """Return the stages of a reply between a node and a container on it, in either direction."""
     if kind == "loopback":
         return ()
     if kind == "own":
-        return _unrouted(plan.driver.published_port_reply_stages(plan.spec))
+        return _without_forwarding(plan.driver.published_port_reply_stages(plan.spec))
     if kind in ("node", "proxy"):
-        inner = plan.driver.to_host_stages(plan.spec, False)
-        return inner if kind == "node" else (*inner, "ip.recv", "proxy")
-    return plan.driver.from_host_stages(plan.spec, False)
+        stages = plan.driver.to_host_stages(plan.spec, is_new=False)
+        return stages if kind == "node" else (*stages, "ip.recv", "proxy")
+    return plan.driver.from_host_stages(plan.spec, is_new=False)
 
 
-def _unrouted(stages: tuple[str, ...]) -> tuple[str, ...]:
-    """What a node's own process meets: the same rules in OUTPUT, and no forwarding between two interfaces."""
+def _without_forwarding(stages: Stages) -> Stages:
+    """Adapt stages to local traffic, which passes the same NAT rules but is not forwarded."""
     return tuple(stage for stage in stages if stage != "ip.forward")
 
 
-def _own_mesh_request(
-    walk: PathBuilder,
-    plan: NetworkPlan,
-    source: SwarmNode,
-    leaving: tuple[str, ...],
-    target: SwarmNode,
-    new: bool,
-) -> None:
-    """A process on a node asks the mesh there: the sandbox is passed in the sender's context."""
-    driver, network = plan.driver, plan.spec
-    assert isinstance(driver, IngressDriver)
-    before, after = (
-        (*leaving, *_unrouted(driver.sandbox_stages(network, new))),
-        driver.redirect_stages(new),
-    )
-    if source is target:
-        walk.send(source, *before, *driver.local_stages(network), *after, "ip.recv").deliver(target)
-    else:
-        _across(
-            walk,
-            source,
-            target,
-            (*before, *driver.transmit_stages(network)),
-            (*driver.receive_stages(network), *after),
-        )
-
-
-def _own_mesh_reply(
-    walk: PathBuilder,
-    plan: NetworkPlan,
-    source: SwarmNode,
-    back: tuple[str, ...],
-    target: SwarmNode,
-) -> None:
-    driver, network = plan.driver, plan.spec
-    assert isinstance(driver, IngressDriver)
-    before, after = (
-        driver.redirect_reply_stages(),
-        (*_unrouted(driver.sandbox_reply_stages(network)), *back),
-    )
-    if source is target:
-        walk.send(target, *before, *driver.local_stages(network), *after, "ip.recv").deliver(source)
-    else:
-        _across(
-            walk,
-            target,
-            source,
-            (*before, *driver.transmit_stages(network)),
-            (*driver.receive_stages(network), *after),
-        )
-
-
-def _inside(
-    walk: PathBuilder,
+def _add_network_path(
+    builder: PathBuilder,
     plan: NetworkPlan,
     sender: SwarmNode | None,
     receiver: SwarmNode | None,
-    before: tuple[str, ...],
-    after: tuple[str, ...],
+    before: Stages,
+    after: Stages,
 ) -> None:
-    """From one endpoint of a network to another; ``before`` and ``after``: stages that balancing adds."""
+    """Add the path between two endpoints of one network, with extra stages at each end."""
     driver, network = plan.driver, plan.spec
     if sender is not None and sender is receiver and not driver.needs_hairpin(network):
-        # The veth's backlog is worked off in the sender's context.
+        # The kernel processes a veth's backlog in the sender's context.
         local = driver.local_stages(network)
-        walk.send(sender, *before, *local, *after, "ip.recv").deliver(receiver)
+        builder.send(sender, *before, *local, *after, "ip.recv").deliver(receiver)
     else:
-        _across(
-            walk,
-            sender,
-            receiver,
-            (*before, *driver.transmit_stages(network)),
-            (*driver.receive_stages(network), *after),
-        )
+        transmit, receive = driver.transmit_stages(network), driver.receive_stages(network)
+        _add_remote_path(builder, sender, receiver, (*before, *transmit), (*receive, *after))
 
 
-def _across(
-    walk: PathBuilder,
+def _add_remote_path(
+    builder: PathBuilder,
     sender: SwarmNode | None,
     receiver: SwarmNode | None,
-    before: tuple[str, ...],
-    after: tuple[str, ...],
+    transmit_stages: Stages,
+    receive_stages: Stages,
 ) -> None:
-    """Over the wire, from a node or the outside (None) to another; ``before`` the sender's card, ``after`` the
-    receiver's."""
+    """Add a path over the physical network. None stands for an external host."""
+    if sender is not None:
+        builder.send(sender, *transmit_stages, "nic.xmit")
+    _add_wire(builder, sender, receiver)
+    if receiver is not None:
+        builder.receive(receiver, "nic.rx", *receive_stages).deliver(receiver)
+
+
+def _add_wire(builder: PathBuilder, sender: SwarmNode | None, receiver: SwarmNode | None) -> None:
+    """Add the links and switches between two NICs. None stands for an external host."""
     if sender is None:
         assert receiver is not None
-        walk.from_outside(receiver).receive(receiver, "nic.rx", *after).deliver(receiver)
-        return
-    walk.send(sender, *before, "nic.xmit")
-    if receiver is None:
-        walk.to_outside(sender)
+        builder.from_outside(receiver)
+    elif receiver is None:
+        builder.to_outside(sender)
     else:
-        walk.hop(sender, receiver).receive(receiver, "nic.rx", *after).deliver(receiver)
+        builder.cross_network(sender, receiver)
 
 
-def _mesh_request(
-    walk: PathBuilder,
+def _add_mesh_request(
+    builder: PathBuilder,
     plan: NetworkPlan,
-    source: SwarmNode | None,
-    leaving: tuple[str, ...],
-    via: SwarmNode,
-    target: SwarmNode,
-    new: bool,
+    client: SwarmNode | None,
+    client_stages: Stages,
+    entry: SwarmNode,
+    server: SwarmNode,
+    *,
+    is_new: bool,
 ) -> None:
     driver, network = plan.driver, plan.spec
     assert isinstance(driver, IngressDriver)
-    if source is None:
-        walk.from_outside(via)
-    else:
-        walk.send(source, *leaving, "nic.xmit").hop(source, via)
-    walk.run(
-        via, StageContext.SOFTIRQ, "nic.rx", *driver.sandbox_stages(network, new)
-    )  # who reads is not chosen yet
-    if via is target:
-        walk.receive(target, *driver.local_stages(network), *driver.redirect_stages(new)).deliver(
-            target
-        )
-        return
-    walk.run(via, StageContext.SOFTIRQ, *driver.transmit_stages(network), "nic.xmit").hop(
-        via, target
+    if client is not None:
+        builder.send(client, *client_stages, "nic.xmit")
+    _add_wire(builder, client, entry)
+    # This is not `receive`, because IPVS has yet to select the backend that reads the packet.
+    builder.add_cpu_stages(
+        entry, StageContext.SOFTIRQ, "nic.rx", *driver.sandbox_stages(network, is_new=is_new)
     )
-    walk.receive(
-        target, "nic.rx", *driver.receive_stages(network), *driver.redirect_stages(new)
-    ).deliver(target)
+    if entry is server:
+        stages = driver.local_stages(network)
+    else:
+        builder.add_cpu_stages(entry, StageContext.SOFTIRQ, *driver.transmit_stages(network), "nic.xmit")
+        builder.cross_network(entry, server)
+        stages = ("nic.rx", *driver.receive_stages(network))
+    builder.receive(server, *stages, *driver.redirect_stages(is_new=is_new)).deliver(server)
 
 
-def _mesh_reply(
-    walk: PathBuilder,
+def _add_mesh_reply(
+    builder: PathBuilder,
     plan: NetworkPlan,
-    source: SwarmNode | None,
-    back: tuple[str, ...],
-    via: SwarmNode,
-    target: SwarmNode,
+    client: SwarmNode | None,
+    client_stages: Stages,
+    entry: SwarmNode,
+    server: SwarmNode,
 ) -> None:
     driver, network = plan.driver, plan.spec
     assert isinstance(driver, IngressDriver)
-    door = driver.sandbox_reply_stages(network)
-    if via is target:
-        walk.send(
-            target,
-            *driver.redirect_reply_stages(),
-            *driver.local_stages(network),
-            *door,
-            "nic.xmit",
-        )
+    redirect, sandbox = driver.redirect_reply_stages(), driver.sandbox_reply_stages(network)
+    if entry is server:
+        builder.send(server, *redirect, *driver.local_stages(network), *sandbox, "nic.xmit")
     else:
-        walk.send(
-            target, *driver.redirect_reply_stages(), *driver.transmit_stages(network), "nic.xmit"
-        ).hop(target, via)
-        walk.run(
-            via, StageContext.SOFTIRQ, "nic.rx", *driver.receive_stages(network), *door, "nic.xmit"
-        )
-    if source is None:
-        walk.to_outside(via)
-    else:
-        walk.hop(via, source).receive(source, "nic.rx", *back).deliver(source)
+        transmit, receive = driver.transmit_stages(network), driver.receive_stages(network)
+        builder.send(server, *redirect, *transmit, "nic.xmit").cross_network(server, entry)
+        builder.add_cpu_stages(entry, StageContext.SOFTIRQ, "nic.rx", *receive, *sandbox, "nic.xmit")
+    _add_wire(builder, entry, client)
+    if client is not None:
+        builder.receive(client, "nic.rx", *client_stages).deliver(client)
 
 
-def _node(model: Model, name: str) -> SwarmNode | None:
-    """The node of an endpoint; None for the outside."""
+def _node_of(model: Model, name: str) -> SwarmNode | None:
+    """Return the named node or the named task's node, or None for "outside"."""
     if name == OUTSIDE:
         return None
     return model.nodes[name] if name in model.nodes else model.tasks[name].node
 
 
-def _mtu(
+def _path_mtu_bytes(
     model: Model,
-    reached: Reachability,
-    plan: NetworkPlan,
+    reachability: Reachability,
     sender: SwarmNode | None,
     receiver: SwarmNode | None,
-    via: SwarmNode | None,
+    entry: SwarmNode | None,
+    *,
     udp: bool = False,
 ) -> int:
-    """The largest packet: both ends of a connection announce theirs, the smaller one counts (RFC 9293, 3.7.1).
+    """Return the largest IP packet that the sender uses.
 
-    What is routed to the card meets the card's MTU too, and learns of it from its own host (RFC 1191). So does what
-    is put into a tunnel that tells its senders: then it is the card of the node where the tunnel begins.
+    Both ends announce an MSS, and the smaller one applies (RFC 9293, 3.7.1). The sender also learns
+    the MTU of its own NIC if the packet is routed there (RFC 1191), or if a tunnel reports it.
     """
-    own = reached.kind == "direct" and plan.driver.name == HOST and sender is receiver
-    if (
-        reached.kind == "loopback" or own
-    ):  # lo takes 65,536 bytes, which is more than a unit of TCP has
-        return load_tcp_constants().unit_bytes + TCP_IP_HEADER_BYTES
+    plan, kind = model.networks[reachability.network], reachability.kind
     driver, network = plan.driver, plan.spec
-    nodes = [node for node in (sender, receiver, via) if node is not None]
+    if kind == "loopback" or (kind == "direct" and driver.name == HOST and sender is receiver):
+        # The loopback MTU of 65,536 bytes is larger than any GSO skb.
+        return tcp_table().unit_bytes + TCP_IP_HEADER_BYTES
+    nodes = [node for node in (sender, receiver, entry) if node is not None]
     mtus = [driver.mtu(network, node.nic.mtu) for node in nodes]
-    if reached.kind in ("nat", "routed", "host"):
-        mtus += [node.nic.mtu for node in nodes]
-    if reached.egress_network != HOST and sender is not None:
-        out = model.networks[reached.egress_network]
-        mtus.append(out.driver.mtu(out.spec, sender.nic.mtu))
-    if via is not None:
-        mtus.append(via.nic.mtu)
-        sender, receiver = (sender or via), (receiver or via)
-    if sender is not None and sender is not receiver and driver.reports_path_mtu(network):
-        hears = not driver.can_fragment(network) or has_tunnel_pmtu_discovery(
-            sender.profile.kernel["version"]
-        )
-        hears &= udp or pmtu_black_hole_bytes(plan, sender) is None
-        mtus += [driver.reported_mtu(network, sender.nic.mtu)] if hears else []
-    if len(nodes) < (2 if via is None else 3):
+    if sender is None or receiver is None:
         mtus.append(INTERNET_MTU_BYTES)
+    if kind in ("nat", "routed", "host"):
+        mtus += [node.nic.mtu for node in nodes]
+    if reachability.egress_network != HOST and sender is not None:
+        egress = model.networks[reachability.egress_network]
+        mtus.append(egress.driver.mtu(egress.spec, sender.nic.mtu))
+    if entry is not None:
+        mtus.append(entry.nic.mtu)
+        sender, receiver = (sender or entry), (receiver or entry)
+    if sender is not None and sender is not receiver and driver.reports_path_mtu(network):
+        kernel = sender.profile.kernel["version"]
+        is_reported = not driver.can_fragment(network) or tunnels_tell(kernel)
+        if is_reported and (udp or pmtu_black_hole_bytes(plan, sender) is None):
+            mtus.append(driver.reported_mtu(network, sender.nic.mtu))
     return min(mtus)
 
 
 @cached_per_model
 def link_specs(model: Model) -> Mapping[str, LinkSpec]:
-    """Every LINK station. A cloud's caps hold for each direction of a card by itself."""
+    """Return the capacity of every NIC transmit queue and switch port, by resource name."""
     specs: dict[str, LinkSpec] = {}
-    cards: dict[int, tuple[LinkSpec, LinkSpec]] = {}  # those of a group are one object
+    by_nic: dict[int, tuple[LinkSpec, LinkSpec]] = {}  # The nodes of a group share one NIC object.
     for node in model.nodes.values():
-        if id(node.nic) not in cards:
-            cards[id(node.nic)] = (
-                _sending(node.nic),
-                replace(_capped(node.nic), buffer_bytes=model.fabric.buffer),
-            )
-        sends, receives = cards[id(node.nic)]
-        # One after the other, as who spreads over them counts on.
-        specs |= dict.fromkeys(node.tx_resources, sends) | dict.fromkeys(
-            node.switch_resources, receives
-        )
-        for names in (
-            (node.tx_resources, node.switch_resources) if node.nic.bond is not None else ()
-        ):
-            specs |= {
-                name: replace(specs[name], bond_link_number=cable)
-                for cable, name in enumerate(names, 1)
-            }
-    for name, spec in model.scenario.hypervisors.items():
-        if spec.nic is not None:
-            specs[nic_tx_resource(name, spec.nic)] = _sending(spec.nic)
-            specs[f"switch/{name}"] = replace(_capped(spec.nic), buffer_bytes=model.fabric.buffer)
+        if id(node.nic) not in by_nic:
+            by_nic[id(node.nic)] = _nic_link_specs(model, node.nic)
+        # The engines rely on the links of a bond being consecutive.
+        directions = (node.tx_resources, node.switch_resources)
+        for names, spec in zip(directions, by_nic[id(node.nic)], strict=True):
+            for number, name in enumerate(names, 1):
+                specs[name] = (
+                    spec if node.nic.bond is None else replace(spec, bond_link_number=number)
+                )
+    for name, hypervisor in model.scenario.hypervisors.items():
+        if hypervisor.nic is not None:
+            transmit, receive = _nic_link_specs(model, hypervisor.nic)
+            specs |= {nic_tx_resource(name, hypervisor.nic): transmit, f"switch/{name}": receive}
     specs |= {name: LinkSpec(rate, buffer) for name, rate, buffer in fabric_ports(model)}
     specs[f"switch/{OUTSIDE}"] = LinkSpec(None)
     return specs
 
 
-def _capped(nic: NicSpec) -> LinkSpec:
-    """One direction of one cable."""
-    card = LinkSpec(nic.rate, packets_per_s=None if nic.pps is None else round(nic.pps))
-    if nic.burst is None:
-        return card
-    return replace(card, baseline_bps=nic.burst.baseline, credit_bytes=nic.burst.credit)
-
-
-def _sending(nic: NicSpec) -> LinkSpec:
-    return replace(
-        _capped(nic),
-        ring_packets=nic.ring + QDISC_LIMIT_PACKETS,
-        flow_queue_count=count_flow_queues(nic.qdisc),
+def _nic_link_specs(model: Model, nic: NicSpec) -> tuple[LinkSpec, LinkSpec]:
+    """Return the outbound and inbound link of a NIC. Cloud limits apply to each separately."""
+    link = LinkSpec(nic.rate, packets_per_s=None if nic.pps is None else round(nic.pps))
+    if nic.burst is not None:
+        link = replace(link, baseline_bps=nic.burst.baseline, credit_bytes=nic.burst.credit)
+    ring_packets = nic.ring + QDISC_LIMIT_PACKETS
+    return (
+        replace(link, ring_packets=ring_packets, flow_queue_count=queues(nic.qdisc)),
+        replace(link, buffer_bytes=model.fabric.buffer),
     )

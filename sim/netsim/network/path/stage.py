@@ -1,7 +1,7 @@
-"""What a path is made of: stages, each with its cost and the place where it runs.
+"""The data types of a packet path: stages with their costs, and links.
 
-A stage's time is ``fixed + per_packet * packets + per_byte * payload bytes``. Stages that run in the
-same place one after the other are merged into one visit by the engine.
+A stage takes `fixed + per_packet * packets + per_byte * payload bytes`. The engines merge
+consecutive stages that run on the same resource into one hop.
 """
 
 from __future__ import annotations
@@ -14,28 +14,41 @@ from netsim.core.time_units import PS_PER_S
 
 
 class StageContext(IntEnum):
-    """Where a stage's time is spent, and so what it queues for."""
+    """Where a stage runs, which determines the resource that it queues for."""
 
-    DELAY = 0  # nothing contends: propagation, moderation, a sleeping core's wake-up
-    THREAD = 1  # the core of the thread that sends or receives, in its class
-    SOFTIRQ = 2  # the IRQ core of the NIC queue that received the packet, before any thread
-    LINK = 3  # a transmitter: NIC.tx or a switch port; costs wire bytes / rate
-
-
-def select_link(flow: int, lanes: int) -> int:
-    """Which of ``lanes`` a flow takes, by its hash (ECMP, RFC 2992). Other bits than those that choose a receive queue."""
-    return (flow >> 16) % lanes
+    DELAY = 0  # No resource: propagation, interrupt moderation, or a CPU waking up.
+    THREAD = 1  # The CPU of the sending or receiving thread.
+    SOFTIRQ = 2  # The CPU of the NIC's receive queue, with priority over threads.
+    LINK = 3  # A NIC transmit queue or a switch port.
 
 
-def select_rps_core(flow: int, cores: int) -> int:
-    """To which of ``cores`` a flow is handed on by its hash (RPS). Again other bits."""
-    return (flow >> 8) % cores
+def select_link(flow_hash: int, link_count: int) -> int:
+    """Select one of several parallel links for a flow (ECMP, RFC 2992).
+
+    The shift makes the choice independent of the receive queue, which uses the low bits.
+    """
+    return (flow_hash >> 16) % link_count
+
+
+def select_rps_core(flow_hash: int, core_count: int) -> int:
+    """Select the CPU to which RPS steers a flow, independently of its queue and link."""
+    return (flow_hash >> 8) % core_count
 
 
 @dataclass(frozen=True, slots=True)
 class LinkSpec:
-    """A transmitter: None means no limit. ``baseline_bps`` is what it sends without burst credit, of which it begins
-    with ``credit_bytes``; ``packets_per_s`` counts wire packets."""
+    """The capacity of one direction of a link. None means unlimited.
+
+    Attributes:
+        rate_bps: The line rate.
+        buffer_bytes: The buffer of a switch port.
+        ring_packets: The capacity of a NIC's transmit ring and qdisc together.
+        baseline_bps: The rate of a burstable NIC once its credit is used up.
+        credit_bytes: The initial burst credit.
+        packets_per_s: The maximum rate of wire packets.
+        bond_link_number: The link's number within its bond, from 1, or 0 without a bond.
+        flow_queue_count: The number of fair-queuing buckets, or 0 for a FIFO.
+    """
 
     rate_bps: int | None
     buffer_bytes: int | None = None
@@ -43,23 +56,41 @@ class LinkSpec:
     baseline_bps: int | None = None
     credit_bytes: int = 0
     packets_per_s: int | None = None
-    bond_link_number: int = 0  # of a bond, from 1
-    flow_queue_count: int = (
-        0  # in which flows take turns (netsim.network.linux.qdisc); 0: they do not
-    )
+    bond_link_number: int = 0
+    flow_queue_count: int = 0
 
     @property
     def min_packet_interval_ps(self) -> int:
-        """The least time for each wire packet."""
+        """The minimum time between two wire packets, or 0 without a packet rate limit."""
         return -(-PS_PER_S // self.packets_per_s) if self.packets_per_s else 0
 
 
 @dataclass(frozen=True, slots=True)
 class PacketStage:
-    """One stage of one path.
+    """One step of a packet's path, with its cost.
 
-    ``station`` is what the stage queues at: ``worker-1/eth0.tx``, ``switch/worker-1`` for links,
-    ``worker-1/cpu`` for THREAD and SOFTIRQ (the engine picks the core), ``None`` for DELAY.
+    Attributes:
+        stage: The name of the stage, such as "vxlan.encap".
+        node: The node or switch where it happens.
+        context: The kind of resource that it uses.
+        resource: The name of that resource, or None for a delay. For CPU stages this is all CPUs of
+            the machine, and the engine selects one.
+        fixed_ps: Time per skb.
+        per_packet_ps: Time per wire packet.
+        per_byte_fs: Time per payload byte, in femtoseconds.
+        bytes_added: Header bytes added to each wire packet (negative: removed).
+        selects_backend: Whether IPVS selects the backend here, or looks it up for a datagram.
+        max_payload_bytes: The largest payload that a NIC accepts, or that crosses a link without
+            fragmentation. None means unlimited.
+        link_count: The number of parallel links. If above 1, their names end in 1, 2 and so on.
+        per_core_ppt: See `StageCost`. Zero outside softirq.
+        conntrack_chain_ps: See `StageCost`. Zero outside softirq.
+        cold_start_ps: Extra time in softirq if the CPU was idle, or in a sender for each message.
+        split_write_ps: Extra time for the sender if TCP splits the end of a write.
+        fragments: The number of IP fragments of a packet above `max_payload_bytes` on a link.
+        rps_mode: 0 without RPS. Otherwise the stage runs on the flow's CPU, whose backlog holds one
+            entry per skb (1) or per wire packet (2).
+        free_up_to_bytes: The stage is skipped for payloads up to this size. -1 means never.
     """
 
     stage: str
@@ -68,40 +99,35 @@ class PacketStage:
     resource: str | None
     fixed_ps: int = 0
     per_packet_ps: int = 0
-    per_byte_fs: int = 0  # femtoseconds per payload byte
-    bytes_added: int = 0  # bytes per wire packet that this stage puts on (or, negative, takes off)
-    selects_backend: bool = False  # a balancer picks the back end here, for the first packet of a connection, or looks up a datagram's
-    #: TCP payload of the largest packet that a card takes, or that goes over a link as it is; None: any.
+    per_byte_fs: int = 0
+    bytes_added: int = 0
+    selects_backend: bool = False
     max_payload_bytes: int | None = None
-    link_count: int = (
-        1  # of LINK: so many transmitters side by side, STATION1 on; a flow keeps to one
-    )
-    per_core_ppt: int = (
-        0  # of SOFTIRQ: what it costs beside others (netsim.network.linux.contention)
-    )
+    link_count: int = 1
+    per_core_ppt: int = 0
     conntrack_chain_ps: int = 0
-    #: What begins anew: of receive work when the core was quiet, a card's interrupt first of all; of a sending thread with each message.
     cold_start_ps: int = 0
-    split_write_ps: int = 0  # of a sender: what the end of a write costs more that TCP cuts in two
-    fragments: int = 1  # of LINK: into so many a larger packet has been cut
-    rps_mode: int = 0  # of SOFTIRQ: it runs on the core of the flow, in whose backlog a unit is one skb (1) or one for each packet (2)
-    free_up_to_bytes: int = (
-        -1
-    )  # it costs nothing for units of at most so many bytes, whose packets need not be cut
+    split_write_ps: int = 0
+    fragments: int = 1
+    rps_mode: int = 0
+    free_up_to_bytes: int = -1
 
     @property
     def has_contention_cost(self) -> bool:
-        """Whether what it costs depends on what is going on beside it."""
+        """Whether the cost depends on other CPUs' activity or on the conntrack table's size."""
         return bool(self.per_core_ppt or self.conntrack_chain_ps)
 
 
 class PacketPath(NamedTuple):
-    """The way of one message between two endpoints, in order.
+    """The path of a message in one direction between two endpoints.
 
-    ``mss_bytes``: TCP payload per wire packet; ``frame_overhead_bytes``: every byte of a full frame
-    on the first wire that is not TCP payload (preamble and gap included), before ``bytes_added``.
-    ``pieces``: wire packets that the receiver's kernel handles together; 0: as many as were sent as one unit.
-    ``queue_bytes``: what a flow may have in its own host's queues (``tcp_limit_output_bytes``); 0: nothing holds it back there.
+    Attributes:
+        stages: The stages in order.
+        mss_bytes: The payload of a full wire packet.
+        packets_per_rx_batch: The number of wire packets that the receiver processes together, or 0
+            if GRO restores the skb that was sent.
+        tsq_limit_bytes: The data that a flow can have queued on its own host
+            (`tcp_limit_output_bytes`), or 0 if TCP Small Queues does not apply.
     """
 
     stages: tuple[PacketStage, ...]

@@ -1,4 +1,4 @@
-"""The stages between two endpoints, one by one: what `netsim trace` prints."""
+"""Lists the stages of one request and its reply, for `netsim trace` and the report."""
 
 from __future__ import annotations
 
@@ -7,81 +7,83 @@ from typing import Any
 
 from netsim.network.model.entities import Model
 from netsim.network.path.dns import lookup_cost, plan_lookup
-from netsim.network.path.routes import (
-    Reachability,
-    UnreachableError,
-    link_specs,
-    reply_path,
-    request_path,
-    resolve_target,
-)
+from netsim.network.path.reachability import Reachability, UnreachableError, resolve_target
+from netsim.network.path.routes import link_specs, reply_path, request_path
 from netsim.network.path.stage import LinkSpec, PacketPath, StageContext
 
 DEFAULT_PAYLOAD_BYTES = 100
-MIN_FRAME_BYTES = 84
+MIN_FRAME_BYTES = 84  # The shortest Ethernet frame, with preamble and inter-frame gap.
 PS_PER_NS = 1000
 
 
 def trace(
     model: Model, src: str, dst: str, payload_bytes: int = DEFAULT_PAYLOAD_BYTES
 ) -> dict[str, Any]:
-    """Request and reply of one packet on idle stations and an open connection, to the first back end.
+    """Trace a request and its reply over an open connection on an idle system.
 
-    ``src``: outside, a task, a service (its first task), a container or a node; ``dst``: those,
-    ``service:port`` or outside. Raises `ReachError`.
+    Args:
+        model: The swarm.
+        src: A service (its first task is used), a task, a container, a node or "outside".
+        dst: A target as `resolve_target` accepts it. Its first backend responds.
+        payload_bytes: The size of the request and of the reply.
+
+    Returns:
+        A dictionary with the endpoints, the lists of stages under "lookup", "request" and "reply",
+        and "total_ns", which excludes the DNS lookup.
+
+    Raises:
+        UnreachableError: There is no path, or an endpoint has no task.
     """
     if src in model.services:
         tasks = model.services[src]
         if not tasks:
-            raise UnreachableError(f"{src} has no task")
+            raise UnreachableError(f"{src} has no running task to send the request")
         src = tasks[0].name
-    reached = resolve_target(model, src, dst)
-    if not reached.candidates:
-        raise UnreachableError(f"{dst} has no task that could answer")
-    via = reached.entry_nodes[0] if reached.entry_nodes else None
-    target = reached.candidates[0]
+    reachability = resolve_target(model, src, dst)
+    if not reachability.candidates:
+        raise UnreachableError(f"{dst} has no running task to receive the request")
+    entry_node = reachability.entry_nodes[0] if reachability.entry_nodes else None
+    target = reachability.candidates[0]
     links = link_specs(model)
-    request = _stage_rows(
-        links, request_path(model, reached, src, target, via, False), payload_bytes
-    )
-    reply = _stage_rows(links, reply_path(model, reached, src, target, via), payload_bytes)
+    request = _stage_rows(links, request_path(model, reachability, src, target, entry_node), payload_bytes)
+    reply = _stage_rows(links, reply_path(model, reachability, src, target, entry_node), payload_bytes)
     return {
         "from": src,
         "to": dst,
         "answered_by": target,
-        "entered_by": via,
-        "kind": reached.kind,
+        "entered_by": entry_node,
+        "kind": reachability.kind,
         "payload_bytes": payload_bytes,
-        "lookup": _lookup_rows(model, reached, src, dst),
+        "lookup": _lookup_rows(model, reachability, src, dst),
         "request": request,
         "reply": reply,
-        "total_ns": round(sum(line["ns"] for line in request + reply), 3),
+        "total_ns": round(sum(row["ns"] for row in request + reply), 3),
     }
 
 
-def _lookup_rows(model: Model, reached: Reachability, src: str, dst: str) -> list[dict[str, Any]]:
-    """What a new connection waits for before it knows the address; not part of the total."""
-    asked = plan_lookup(model, reached, src, dst)
-    if asked is None:
+def _lookup_rows(model: Model, reachability: Reachability, src: str, dst: str) -> list[dict[str, Any]]:
+    """Return the stages of the DNS lookup that precedes a new connection."""
+    lookup = plan_lookup(model, reachability, src, dst)
+    if lookup is None:
         return []
-    cost = lookup_cost(model, asked)
-    station = model.nodes[asked.node].cpu_resource
+    cost = lookup_cost(model, lookup)
+    cpu = model.nodes[lookup.node].cpu_resource
     parts = (
-        ("dns.query", station, cost.query_ps),
-        ("dns.tcp", station, cost.tcp_ps),
-        ("dns.answer", station, cost.answer_ps),
+        ("dns.query", cpu, cost.query_ps),
+        ("dns.tcp", cpu, cost.tcp_ps),
+        ("dns.answer", cpu, cost.answer_ps),
         ("core.wake", "-", cost.wake_ps),
         ("outside", "-", cost.upstream_ps),
     )
     return [
         {
             "stage": stage,
-            "node": asked.node,
-            "station": where,
+            "node": lookup.node,
+            "station": resource,
             "ns": ps / PS_PER_NS,
             "bytes_added": 0,
         }
-        for stage, where, ps in parts
+        for stage, resource, ps in parts
         if ps
     ]
 
@@ -89,7 +91,7 @@ def _lookup_rows(model: Model, reached: Reachability, src: str, dst: str) -> lis
 def _stage_rows(
     links: Mapping[str, LinkSpec], path: PacketPath, payload_bytes: int
 ) -> list[dict[str, Any]]:
-    overhead, lines = 0, []
+    overhead, rows = 0, []
     packets = max(1, -(-payload_bytes // path.mss_bytes))
     for stage in path.stages:
         overhead += stage.bytes_added
@@ -103,9 +105,9 @@ def _stage_rows(
         )
         if stage.context == StageContext.LINK and stage.resource is not None:
             rate = links[stage.resource if stage.link_count == 1 else f"{stage.resource}1"].rate_bps
-            wire = max(payload_bytes + packets * overhead, packets * MIN_FRAME_BYTES)
-            ps = wire * 8 * 10**12 // rate if rate else 0
-        lines.append(
+            wire_bytes = max(payload_bytes + packets * overhead, packets * MIN_FRAME_BYTES)
+            ps = wire_bytes * 8 * 10**12 // rate if rate else 0
+        rows.append(
             {
                 "stage": stage.stage,
                 "node": stage.node,
@@ -115,4 +117,4 @@ def _stage_rows(
                 "bytes_added": stage.bytes_added,
             }
         )
-    return lines
+    return rows

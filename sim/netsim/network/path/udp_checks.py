@@ -1,4 +1,4 @@
-"""Datagrams that are larger than a packet on their way: IP would cut them into fragments, which no engine can follow yet."""
+"""Rejects UDP workloads whose datagrams need IP fragmentation, which is not simulated."""
 
 from __future__ import annotations
 
@@ -9,41 +9,39 @@ from netsim.network.path.routes import request_path
 
 
 def check_datagram_sizes(model: Model, problems: ModelProblems) -> None:
-    """One problem for each stream whose datagrams do not fit into one packet between any two of its ends."""
+    """Report each UDP workload whose datagrams do not fit in one packet on all its paths."""
     for name, load in model.scenario.load.items():
         if load.datagram is None:
             continue
-        room = largest_datagram_bytes(model, load.from_, load.to)
-        if room is not None and load.datagram > room:
-            problems.add(
+        max_bytes = largest_datagram_bytes(model, load.from_, load.to)
+        if max_bytes is not None and load.datagram > max_bytes:
+            problems.report(
                 ("load", name, "datagram"),
                 "UNSUPPORTED",
-                f"datagrams of at most {room} bytes, which fit into one packet",
-                f"{load.datagram} bytes: fragments",
-                f"set load.{name}.datagram: {room}B, or a larger mtu",
+                f"datagrams of {load.datagram} bytes would be fragmented, which netsim cannot "
+                f"simulate; one packet holds {max_bytes} bytes on this path",
+                f"set load.{name}.datagram: {max_bytes}B, or raise the MTU",
             )
 
 
 def largest_datagram_bytes(model: Model, source: str, target: str) -> int | None:
-    """Bytes of the largest datagram that is one packet on every way between two parties (B); None without any way."""
-    paths: list[int] = []
+    """Return the largest UDP payload that fits in one packet on every path, or None if no path."""
+    sizes_bytes: list[int] = []
     sources = (
         [task.name for task in model.services[source]] if source in model.services else [source]
     )
-    met = set()
+    seen = set()
     for src in sources:
         try:
-            ways = resolve_target(model, src, target)
+            reachability = resolve_target(model, src, target)
         except UnreachableError:
-            continue  # told elsewhere
-        for via in ways.entry_nodes or (None,):
-            for dst in ways.candidates:
+            continue  # `check_reachability` reports this.
+        for entry_node in reachability.entry_nodes or (None,):
+            for dst in reachability.candidates:
                 nodes = tuple(
                     model.tasks[end].node.name if end in model.tasks else end for end in (src, dst)
                 )
-                if (nodes, via) not in met:
-                    met.add((nodes, via))
-                    paths.append(
-                        request_path(model, ways, src, dst, via, False, udp=True).mss_bytes
-                    )
-    return min(paths, default=None)
+                if (nodes, entry_node) not in seen:
+                    seen.add((nodes, entry_node))
+                    sizes_bytes.append(request_path(model, reachability, src, dst, entry_node, udp=True).mss_bytes)
+    return min(sizes_bytes, default=None)

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from netsim.network.model.entities import Model
-from netsim.network.path.routes import UnreachableError
+from netsim.network.path.reachability import UnreachableError
 from netsim.network.path.trace import trace
 from netsim.results.schema.setup import PathStage, RequestPath
 from netsim.scenario.call_graph import RequestFanOut

@@ -16,7 +16,8 @@ from netsim.network.limits.connections import find_exhausted_table
 from netsim.network.linux.sysctl import load_conntrack_timeouts_ps
 from netsim.network.linux.tcp import load_tcp_constants
 from netsim.network.model.fabric import resolve_fault_target
-from netsim.network.path.routes import UnreachableError, request_path, resolve_target
+from netsim.network.path.reachability import UnreachableError, resolve_target
+from netsim.network.path.routes import request_path
 from netsim.network.path.trace import trace
 from netsim.scenario.call_graph import RequestFanOut, resolve_endpoint
 from netsim.scenario.schema.work import ConnectionPolicy
@@ -222,7 +223,7 @@ def _unit_bytes(model: Model, load: WorkloadSpec) -> float:
     try:
         reached = resolve_target(model, source, load.to)
         via = reached.entry_nodes[0] if reached.entry_nodes else None
-        path = request_path(model, reached, source, reached.candidates[0], via, False)
+        path = request_path(model, reached, source, reached.candidates[0], via)
     except (UnreachableError, IndexError):
         return load_tcp_constants().unit_bytes
     return float(path.packets_per_rx_batch * path.mss_bytes or load_tcp_constants().unit_bytes)

@@ -5,7 +5,8 @@ from __future__ import annotations
 from dataclasses import replace
 
 from netsim.network.model.entities import Model
-from netsim.network.path.routes import Reachability, reply_path, request_path
+from netsim.network.path.reachability import Reachability
+from netsim.network.path.routes import reply_path, request_path
 from netsim.network.path.stage import PacketPath, PacketStage, StageContext
 from netsim.simulation.dataplane.setup.flow_tables import passed
 from netsim.simulation.dataplane.setup.route import Route
@@ -48,8 +49,8 @@ class Ways:
         udp: bool = False,
     ) -> None:
         """``udp``: of a stream of datagrams. ``syn`` is then the way of those that make the tables' entries; nothing comes back."""
-        new = request_path(model, reach, src, dst, via, True, udp)
-        there = request_path(model, reach, src, dst, via, False, udp)
+        new = request_path(model, reach, src, dst, via, is_new=True, udp=udp)
+        there = request_path(model, reach, src, dst, via, is_new=False, udp=udp)
         back = reply_path(model, reach, src, dst, via)
         self.passed = passed(new)
         self.syn = Route(new if udp else taken_by_kernel(new))

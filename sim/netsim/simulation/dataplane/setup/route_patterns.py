@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 from netsim.network.model.entities import OUTSIDE, SwarmNode, nic_tx_resource
 from netsim.network.model.fabric import BACKPLANE, DOWN, UP, WAN, fabric_port_name, rack_of, site_of
-from netsim.network.path.routes import Reachability
+from netsim.network.path.reachability import Reachability
 from netsim.network.path.stage import StageContext
 from netsim.simulation.dataplane.handlers import route_cache
 from netsim.simulation.dataplane.setup.client import Client
