@@ -1,6 +1,8 @@
-"""The page ``docs/model.md``: every stage and constant, from the data. ``python -m tools.docs_model``."""
+"""Generates `docs/model.md` from the data files: `python -m tools.docs_model > docs/model.md`."""
 
 from __future__ import annotations
+
+from collections.abc import Iterable
 
 from netsim.core.data_files import load_data_table
 from netsim.network.drivers.base import Driver, Stages
@@ -13,310 +15,377 @@ from netsim.network.linux.host_profile import (
 )
 from netsim.scenario.schema.networks import NetworkSpec
 
-INTRO = """# What is modelled
+INTRODUCTION = """\
+# Model reference
 
-This page is made from the data files by `python -m tools.docs_model`; a test holds it equal to them.
+This page lists the CPU cost of each packet stage, the protocol constants, the behavior of each
+network driver, and the simplifications of the model. It is generated from netsim's data files by
+`python -m tools.docs_model > docs/model.md`.
 
 ## Stages
 
-A stage takes `fixed + per packet x wire packets + per byte x payload bytes` for one skb. Stages before the
-card run in the sender's thread; those after it run in softirq on the core of the receive queue, before any
-thread; `tcp.recv` and `udp.recv` run in the receiver's thread. `nic.tx` and `switch` take wire bytes / rate, and queue.
-`wire`, `irq.moderation` and `core.wake` are time in which nothing is used.
+A packet passes a sequence of stages, such as a bridge or VXLAN encapsulation. The kernel handles
+packets in socket buffers (skbs). With segmentation offload, one skb holds up to 64 KiB and becomes
+several packets on the wire. For one skb, a stage takes:
 
+```text
+fixed + per packet x wire packets + per byte x payload bytes
+```
+
+- Stages before the NIC run in the sender's thread.
+- Stages after the NIC run in softirq on the CPU of the receive queue, with priority over threads.
+- `tcp.recv` and `udp.recv` run in the receiver's thread.
+- `nic.tx` and `switch` are links. They take the packet size divided by the link rate, plus queueing.
+- `wire`, `irq.moderation` and `core.wake` are delays that use no resource.
 """
 
-LIMITS = """
-## Where stations queue
+RESOURCES = """\
+## Resources and queues
 
-| station | what queues | discipline | bound |
-|---|---|---|---|
-| `NODE/cpuK` | softirq, then threads | softirq first come first served and preempting; threads fair (EEVDF), in turns of a slice of 3 ms | none |
-| `NODE/NIC.rxK` | wire packets until softirq has taken them | first come first served | ring, then drop |
-| `NODE/backlogK` | skbs that another core hands on (`rps`) until softirq has taken them | first come first served | `netdev_max_backlog`, then drop |
-| `NODE/NIC.tx` | skbs as trains | first come first served | TCP small queues; ring and queueing discipline, then drop |
-| `switch/NODE` | skbs as trains, cut through after the first packet | first come first served | buffer bytes, tail drop |
-| `switch/fabric` | the same, what passes a switch with `fabric.rate` | first come first served | buffer bytes, tail drop |
-| `switch/RACK.upK`, `switch/RACK.downK` | the same, between a leaf and spine K | first come first served | buffer bytes, tail drop |
-| `switch/SITE.wan` | the same, from a site to the others | first come first served | buffer bytes, tail drop |
-| `NODE/NIC.txK`, `switch/NODE/K` | the same, of cable K of a bond | first come first served | as above |
-| `HYPERVISOR/NIC.tx`, `switch/HYPERVISOR` | the same, of the card that guests share | first come first served | as above |
-| `TASK/workers` | requests and datagrams | first come first served by `work.workers`; without it 10,000, which is no limit in practice | listen queue for new connections, SYN dropped; receive buffer for datagrams, then drop |
+Queues are first in, first out unless the table says otherwise.
 
-## What is simplified
+| Resource | What waits | Capacity |
+|---|---|---|
+| `NODE/cpuK` | Softirq work, which preempts threads; threads share 3 ms slices (EEVDF) | Unlimited |
+| `NODE/NIC.rxK` | Packets in a receive queue | The ring size, then drops |
+| `NODE/backlogK` | Skbs that RPS has steered to this CPU | `netdev_max_backlog`, then drops |
+| `NODE/NIC.tx` | Skbs to transmit | TCP Small Queues; ring and qdisc size, then drops |
+| `switch/NODE` | Skbs at the port to a node (cut-through after one packet) | Buffer, tail drop |
+| `switch/fabric` | Skbs at the backplane, if `fabric.rate` is set | Buffer, tail drop |
+| `switch/RACK.upK`, `switch/RACK.downK` | Skbs between a leaf and spine K | Buffer, tail drop |
+| `switch/SITE.wan` | Skbs from a site to the other sites | Buffer, tail drop |
+| `NODE/NIC.txK`, `switch/NODE/K` | Skbs on link K of a bond | As for a single link |
+| `HYPERVISOR/NIC.tx`, `switch/HYPERVISOR` | Skbs at the NIC that guests share | As for a node |
+| `TASK/workers` | Requests and datagrams | Listen queue or receive buffer, then drops |
 
-- The world outside is half a round trip each way. It has no stations and never loses anything.
-- Without `leaf_spine` or `wan` one switch joins all nodes. Ports queue, back planes do not; each port has a buffer of its own
-  with tail drop, or with `alpha` the ports of a switch share one. A connection keeps to one spine, there and back, by its flow hash. The outside stands at the
-  spines, and each site has its own way there. Spines and uplinks do not fail.
-- Burst credit is a token bucket for each direction of a card; packets per second are a least time for each packet, without a burst.
-- Vhost's work is done by the virtual core that sends or receives, and hardware threads slow each other by the mean over the machine.
-- A bond moves connections by their hash alone; nothing is told of a moved address (gratuitous ARP takes no time).
-- A receiver's core is woken for every message, busy or not.
-- Acknowledgements travel as packets only while the sender waits for them, one for each skb as it was sent. A lost one is made
-  good by the next, one round trip later.
-- What an acknowledgement costs who receives is counted for units of several packets (`tcp.ack`), with the stages that the unit passed on that node,
-  the other way round; what it costs on nodes in between is not, and what it costs the sender is in `tcp.send`. On one node it costs nothing.
-- Congestion controls follow Linux's arithmetic, with windows in whole packets and a jiffy of 4 ms. A loss is known when something
-  that was sent later is acknowledged (no wait for reordering, which does not happen), or by the retransmission timer. Before that
-  a tail loss probe goes out, once until it is answered: two round trips and two jiffies after the last packet or acknowledgement,
-  or with one packet on its way 200 ms more. It carries the first packet that was lost and not the last one, never new data. The timer
-  doubles with each time-out that no acknowledgement follows. The window is cut at once (no proportional rate reduction), once for all that was on its way, and recovery
-  lasts until all of that has come. BBR is version 1 without its long-term rate for policers; a sender that waits for its
-  processor counts as one that sends.
-- Messages of up to 45 packets are sent in units as large as the window. Of larger ones, a unit holds what a connection sends in about a millisecond, more over round trips below 2 ms (TSO autosizing), two packets at
-  the least, a 64th of its window, and 64 KiB (45 packets of 1500 B) at the most. A port takes as many of its packets as find room while they
-  come; where ports share a buffer, and in rings, all or none.
-- What a sender has in its own host's queues is bounded (TCP small queues): when that is more than a millisecond at its rate of pacing (two
-  units at the least, and `tcp_limit_output_bytes` at the most unless BBR paces it; twice as much for what is sent again), the next unit waits until some has left the card, of
-  which the sender knows at once. Payload is counted, where the kernel counts `skb->truesize`. Nothing is held back of messages of one unit, nor of what
-  is routed on its way to the card (a bridge's or docker_gwbridge's way to the outside): IP's receive work takes the socket off an skb.
-- All flows of a card stand in one row, as with `pfifo_fast` on a card of one queue; a card's queues side by side would let a small request pass. With `qdisc: fq_codel` what has nothing in its queue (one of 1,024, by
-  a hash) goes ahead of all but the two units that the card has taken already; what waits is not moved by it, and what comes later is. Flows with a backlog stand in the order of arrival, as turns of a unit each would have it where TCP small
-  queues bound them. CoDel drops nothing here. A card with burst credit has one row.
-- No acknowledgement is delayed (40 ms and more for one packet alone): a sender waits for one only with a window of one packet, after a time-out,
-  and then it is answered at once, since it fills a hole. Small writes are not held back either (Nagle).
-- A bulk transfer's sender writes `write` bytes at a time: full units, then the whole segments that are left, then what is left of a segment.
-  So TCP cuts them while a small packet is not acknowledged, which then is there at once (Nagle's rule holds nothing for long). What
-  the cut costs the sender beside one more unit is the profile's `held`. A sender that had to wait for its window has
-  written more in the meantime, so that its next unit is full whatever it writes; so are all units without `write`, those from the outside, which has no processor,
-  and those on loopback, where a unit is one segment: the end of a write waits for the next one (Nagle).
-- The receive window is `window_limit_bytes` from the start, less what is not read. The kernel begins with 64 KiB and lets it grow to twice what was read in a
-  round trip, so that it does not hold back slow start.
-- Segmentation is by TSO and reassembly by GRO in units of up to 45 packets; GRO's misses are in the per-packet cost.
-- A card without `tso` (or `tx-checksum`, or `udp-tunnel-tso` under VXLAN and Geneve) gets packets that the kernel has cut (`gso.segment`);
-  `gso` makes no difference to TCP, which makes large units whatever the card can (Linux from 4.17 on), and `lro`
-  (`nic.rx` then costs what `lro` says, and the reader gets whole pages) none on a host that forwards, where the kernel turns it off.
-- A card without `gro` (or `rx-checksum`) brings every wire packet through IP, netfilter and TCP by itself. Bulk transfers then move by
-  twos, since every second packet is acknowledged; a thread that finds more to read goes on in its system call, and one that sleeps
-  begins a new one. Requests stay in units. Behind the end of a VXLAN or Geneve tunnel packets are merged again, whatever the card does.
-- Between guests of one hypervisor no wire cuts units: the receiver's card takes them whole, and `vhost` is passed once for each, or for each packet where the sender's kernel had to cut them.
-- A tunnel whose node's card takes less than it thinks tells the sender, whose TCP then sends less. Before Linux 5.9 it cuts packets into fragments instead; from 5.9 to the stable releases of
-  August 2023 (5.10.191, 5.15.127, 6.1.46, 6.4.11; 6.5) it tells TCP with a wrong checksum, so that full packets vanish. A profile's `kernel: {version: 5.10}` is the first release of 5.10.
-- `rfs` brings receive work to the core of the thread that has the connection for itself (bulk transfers). Without it, on a node of more
-  than one core, stages cost what the profile's `cross` says: packets are received on another core than they are read on.
-- `rps` (off unless it is named, as in Linux, where `rps_cpus` is empty) hands what a receive queue's core has merged on to all cores by the flow's hash: that core pays
-  `rps`, the other one `rps.backlog`, with an interrupt when it was quiet, and all that follows. A backlog takes `netdev_max_backlog` skbs and drops what
-  comes then, after all the work before. With `rfs` beside it the card has found the core already. No flow limit, and no second steering behind a tunnel.
-- A profile's `poll` is an interrupt's cost, of other stages what they take longer alone than in a row of packets (a softirq that begins anew, code and tables that are in no cache), paid at the same times;
-  a sending thread pays it once for each message, and for none of a bulk transfer. A receive queue raises none while its core is at what came before, nor within
-  `irq.moderation` of the last one. With it, and where something moves in bulk, a unit is one skb only if one poll finds all of its packets: they come one by one where flows alternate (as many as wait at a
-  transmitter, on a node at most its cores), a poll finds what came in the moderation or while its core was busy, and shares its 64 packets among the flows that wait. Each further skb
-  costs the fixed times behind `nic.rx`, an interrupt if the queue is quiet, and the reader's unless it reads already; what receive work takes more is booked under `nic.rx`. Requests are read as before.
-- A new connection costs a socket at each end (`tcp.socket`, with closing it: at the client as its SYN leaves, at the server as its first request is read) and six packets. Of these the client's that carry nothing, the
-  acknowledgements of the handshake and of the server's FIN, go with its own FIN. What is closed after a time-out or with its process has no packets, and a lost FIN is not sent again. Where a profile's
-  `tcp.socket` costs nothing, closing has no packets.
-- ESP hides ports: one receive queue gets all that a node sends to another over an encrypted network, whatever number of connections that is.
-- Connections are drawn from a pool in turn. A pooled connection is opened when it is first used.
-- ESP's padding (0 to 3 bytes a packet) is in the MTU; of smaller packets it is left out.
-- Of a unit whose packets are cut into IP fragments the last packet counts as the others; rings count packets, and fragments are never lost to
-  the time-out of reassembly (30 s) alone.
-- A macvlan or ipvlan container never reaches its own node, not even by the router of its VLAN.
-- ipvlan's mode l3s costs a conntrack lookup for every packet, and no entry for the first.
-- Frames to a router carry their VLAN tag as far as the outside; a router itself takes no time.
-- TCP knows from the start what its own node's card takes of an overlay that is not encrypted, and the outside what the
-  ingress node's takes. A network whose packets a receiver's card does not take is a limit exceeded, and `netsim run` refuses it; told to go on
-  (`--ignore-limits`), a card drops an skb with packets larger than it takes as a whole, its last and smaller one, too.
-- Netfilter is on the way where it decides something: what a bridge routes, published ports, balancers, a task's redirect. Nodes and
-  containers with a resolver of Docker's also track what merely comes in and goes out (VXLAN's and a node's own packets, a container's
-  in its own namespace): those look-ups, of a fifth of a microsecond each, and their entries are left out.
-- What look-ups in conntrack cost beside other cores and in long chains is counted in receive work alone.
-- IPVS counts a client's packets as two for the handshake and two for each request (for drop_entry).
-- A processor limit (`resources.limits.cpus`) is a budget for each 100 ms, of which a core takes 5 ms at a time (CFS bandwidth control). Who finds it used up
-  stands still until the next period, and then has a turn like the others.
-- Threads take turns as under EEVDF (Linux 6.6 and newer), all with the same weight: next is, of those who had no more than their share, who has the earliest
-  deadline, a time slice after its begin, and its turn lasts until then. Who wakes brings along what it lacked when it slept, two slices at the most, and goes first at once if the running
-  thread then has had more than its share; what it had too much is forgotten as the others catch up. A thread whose work ends and that has more to do goes on. A slice ends when it is over, not with the
-  next tick (4 ms at 250 a second); older kernels (CFS) let who has slept go first more often; control groups of tasks do not share first; a thread that waits stays on its core,
-  unless receive work has kept it from that for 2 ms and another one is idle.
-  Threads that compute stay on the core on which they began, which is one with the fewest others of them.
-- A task whose threads compute (`work.background_threads`) and that ends by itself (`image.job_duration`) needs the run time of processor time for each of these threads. Its share of the cores
-  is that beside other such containers, each a group of the same weight, within its limit and what a hypervisor leaves, of what requests, receive work and container starts leave:
-  the share that such threads had there in the run before, second by second, until no job ends more than 3 % earlier or later than that.
-- Creating, starting and stopping a container takes processor time from everything else on its node, each as one thread. What health checks and image pulls take
-  of the cores is left out, and so are the threads of other programs there.
-- Containers that start and stop have what requests leave of the cores, at least their share by threads, where they would else be a second too early; less is not heeded, nor
-  are threads that compute.
-- An address that its task has given back is not answered. So it was on a real overlay for containers that had talked to it before; one that had
-  not gets EHOSTUNREACH when ARP has given up, within 3 s (`tests/data/swarm/names.jsonl`), where TCP or the client's time-out ends it here.
-- The entry knows which nodes have a port in mode host when the clock starts, and then what its checks say. Its checks take no processor time.
-- A name is looked up before a connection is opened, by containers alone, and its answer never gets lost (but see `insert_race`,
-  whose second try takes its 5 s and no processor time). Of several
-  addresses the client takes the first one and tries no other. The outside's DNS takes a round trip and no station.
-- A bulk transfer looks up its name in no time, and so does a socket that sends datagrams.
-- A datagram is one packet, which nothing cuts or merges; `datagram` larger than a packet is refused. A socket of theirs is one flow: its first
-  one makes the entries of conntrack and IPVS, and nothing comes back but what the application sends by itself; so conntrack forgets them 30 s
-  after the last one, and IPVS after 300 s. The others go where the entries lead, to a destination of weight 0, too. If it was removed,
-  the entry is removed by the datagram that meets it, which is lost (kernels before 5.9), or before that (since 5.9, whose tick of some ms is left out); with
-  `expire_nodest_conn` 0 all are lost until it is 300 s old.
-- A socket's name is looked up once, and it keeps its address. It is closed with its process, and another task opens its own. What its process has not sent by then,
-  and what waits at a task, or is worked on there, when that ends, is `reset`; a closed port (from SIGTERM on) is `refused`; what is sent to a node
-  without power, into a link that is down or loses it, or to an address that is nobody's is `timeout`: nobody is told. A task that got its SIGTERM still does what waits.
-- A client outside that sends by a node, or to a port, that the entry has left out makes a new flow by another one with its next datagram, as a proxy would;
-  it stays there when the first one is back.
-- A task has one receive buffer for datagrams, which its workers empty; a datagram leaves it when a worker takes it up. It counts what an
-  skb takes (`skb->truesize`): a buffer of a card's ring, or what a sender on the same node allocated. Kernels give the room back in quarters of the
-  buffer while a reader is busy; here it is free at once.
-- A socket that sends datagrams waits for its thread alone, never for room in its send buffer (`net.core.wmem_default`): what its own card's queue does not
-  take is lost there, where a real sender of more than its card's rate would be held back.
+A task has 10,000 workers unless `work.workers` is set, which in practice means no limit.
 """
 
+SIMPLIFICATIONS = """\
+## Simplifications
 
-def page() -> str:
-    """The whole page (Markdown)."""
-    lines = [INTRO.rstrip("\n"), ""]
-    for name in BUILT_IN_PROFILES:
-        profile = load_profile(name)
-        lines += [f"### Host profile `{name}`", "", f"{profile.description}.", ""]
-        lines += [
-            "| stage | what happens | fixed ns | ns per packet | ns per byte | beside others | source | confidence |"
+### Physical network
+
+- The network between external clients and the swarm is a fixed delay of half the round-trip time
+  in each direction. It has no queues and loses no packets.
+- Without `leaf_spine` or `wan`, one switch connects all nodes. Its backplane is unlimited unless
+  `fabric.rate` is set. Each port has its own tail-drop buffer, unless `alpha` makes them share one.
+- A connection uses one spine in both directions, chosen by its flow hash. External clients connect
+  at the spines, separately for each site. Spines and uplinks never fail.
+- Burst credit is one token bucket for each direction of a NIC. A packet rate limit is a minimum
+  interval between packets and allows no bursts.
+- A bond assigns connections to links by hash only. Gratuitous ARP takes no time.
+- Frames to a router keep their VLAN tag until they leave the swarm. Routers add no delay.
+
+### TCP
+
+- ACKs are simulated as packets only while the sender is waiting for them, one for each skb sent. A
+  lost ACK is replaced by the next one, a round trip later.
+- The receiver pays CPU time for ACKs (`tcp.ack`, plus the receive stages in reverse) only for skbs
+  of several packets. The sender's cost is part of `tcp.send`. ACKs cost nothing on intermediate
+  nodes or within one node.
+- Congestion control follows Linux's arithmetic, with windows in whole packets and a 4 ms jiffy.
+  Packets are never reordered, so a loss is detected as soon as later data is acknowledged, or by
+  the retransmission timer. The timer doubles after each timeout that no ACK follows.
+- One tail loss probe is sent two round trips and two jiffies after the last packet or ACK, plus
+  200 ms if only one packet is in flight. It resends the first lost packet and never sends new data.
+- After a loss, the window is reduced at once (no proportional rate reduction), and only once for
+  all data in flight. Recovery lasts until all of that data has arrived.
+- BBR is version 1 without policer detection. A sender that waits for a CPU counts as sending.
+- Messages of up to 45 packets are sent in skbs as large as the window allows. For larger messages,
+  an skb holds about one millisecond of data, or more if the round trip is below 2 ms (TSO
+  autosizing). It holds at least two packets and 1/64 of the window, and at most 64 KiB.
+- A switch port with its own buffer accepts as many packets of an skb as fit. Shared buffers and NIC
+  rings accept all packets of an skb or none.
+- TCP Small Queues limits a sender's data in its own host's queues to one millisecond at its pacing
+  rate. The limit is at least two skbs and, except with BBR, at most `tcp_limit_output_bytes`.
+  It is doubled for retransmissions. The model counts payload where the kernel counts
+  `skb->truesize`, and the sender learns at once when data has left the NIC.
+- TCP Small Queues does not apply to messages of one skb, or to traffic that is routed on its way to
+  the NIC, such as egress from a bridge, because routing detaches an skb from its socket.
+- There are no delayed ACKs, and Nagle's algorithm does not delay small writes. A sender would wait
+  for a delayed ACK only after a timeout, and that ACK is immediate because it fills a gap.
+- A bulk sender writes `write_size` bytes at a time. TCP splits each write into full skbs, the
+  remaining full segments, and a partial segment. The profile's `held` value is the extra CPU time
+  for that split. Skbs are always full without `write_size`, after the sender has waited for its
+  window, from external clients, and on loopback.
+- The receive window is `window_limit_bytes` minus the unread data from the start. Linux starts at
+  64 KiB but grows the window fast enough that it does not limit slow start.
+- A new connection costs six packets and a socket at each end (`tcp.socket`, which includes closing
+  it). The client pays when it sends the SYN, and the server when it reads the first request. The
+  client's two empty ACKs travel together with its FIN.
+- Closing sends no packets after a timeout, when the process exits, or if the profile gives
+  `tcp.socket` no cost. A lost FIN is not retransmitted.
+- Pooled connections are used in turn, and each is opened when it is first needed.
+
+### NICs and offloads
+
+- All flows of a NIC share one transmit queue, as with `pfifo_fast` on a single-queue NIC. On a real
+  multi-queue NIC, a small request could overtake a bulk transfer.
+- With `qdisc: fq_codel`, a flow whose queue is empty (one of 1,024, by hash) goes ahead of all but
+  the two skbs that the NIC has already taken. This delays later arrivals, but not skbs that are
+  already waiting. Backlogged flows are served in arrival order, and CoDel drops nothing. A NIC with
+  burst credit always has a single queue.
+- TSO and GRO work on up to 45 packets at a time. The per-packet cost includes GRO's misses.
+- The kernel segments packets in software (`gso.segment`) if the NIC lacks `tso` or `tx-checksum`,
+  or lacks `udp-tunnel-tso` for VXLAN and Geneve. The `gso` setting has no effect, because TCP always
+  uses GSO since Linux 4.17.
+- With `lro`, receiving costs the `lro` stage instead of `nic.rx`, and the reader pays no per-packet
+  cost. The kernel turns LRO off on a host that forwards packets.
+- Without `gro` or `rx-checksum`, each packet passes IP, netfilter and TCP separately. Bulk transfers
+  then move two packets at a time, and a reader pays for a new system call only if it had gone to
+  sleep. Requests still move as complete skbs. VXLAN and Geneve devices merge packets regardless of
+  the NIC.
+- With `rfs`, a bulk transfer is received on the CPU of its thread. Otherwise, on a node with several
+  CPUs, packets are received and read on different CPUs, which adds the profile's `cross` cost.
+- `rps` is off by default, as in Linux. It spreads skbs over all CPUs by flow hash after GRO. The
+  first CPU pays for `rps`, and the second for `rps.backlog` and all later stages. A backlog holds
+  `netdev_max_backlog` skbs and drops the rest. RPS is skipped with `rfs`, has no flow limit, and is
+  not repeated after a tunnel.
+- A profile's `poll` cost covers interrupts and cold caches. A receive queue pays it only if its CPU
+  was idle and no interrupt occurred within `irq.moderation`. A sending thread pays it once per
+  message, and never during a bulk transfer.
+- In a bulk transfer, GRO merges only the packets that one poll finds: those that arrived during
+  interrupt moderation or while the CPU was busy, up to 64 shared among the waiting flows. Packets
+  of competing flows arrive interleaved. Each additional skb costs the fixed time of the later
+  stages, an interrupt if the queue was idle, and a read unless the reader is already running. The
+  extra receive time is reported under `nic.rx`.
+- A receiver's CPU is woken up for every message, even if it is already busy.
+
+### Overlays, MTU and netfilter
+
+- If a packet is too large for the sender's own NIC, the tunnel reports the path MTU and TCP sends
+  smaller packets. Kernels before 5.9 fragment the packet instead. Kernels from 5.9 until the fixes
+  of August 2023 (5.10.191, 5.15.127, 6.1.46, 6.4.11, 6.5) send the report with a bad checksum, so
+  full-size packets are lost. In a profile, `kernel: {version: 5.10}` means 5.10.0.
+- TCP knows the path MTU of its own node from the start on an unencrypted overlay, and external
+  clients know that of the entry node.
+- A network whose packets exceed the receiver's MTU violates a hard limit, so `netsim run` refuses
+  it. With `--ignore-limits`, the NIC drops the entire skb, including a smaller last packet.
+- When an skb is fragmented, its last packet counts as full-size. NIC rings count packets, not
+  fragments. The 30 s reassembly timeout never causes a loss by itself.
+- ESP hides port numbers, so all traffic from one node to another on an encrypted network arrives in
+  one receive queue. ESP padding (0 to 3 bytes) counts toward the MTU but is omitted for smaller
+  packets.
+- A macvlan or ipvlan container can never reach its own node, not even through a router.
+- In ipvlan mode l3s, every packet costs a conntrack lookup, and the first packet creates no entry.
+- Netfilter is simulated only where it changes a packet's path: routing from a bridge, published
+  ports, load balancers and port redirects. Real hosts also track other traffic, such as the outer
+  VXLAN packets. Those lookups (about 0.2 µs each) and their entries are omitted.
+- Contention between CPUs and long hash chains slow down conntrack only during receive processing.
+- For `drop_entry`, IPVS counts two client packets for the handshake and two for each request.
+
+### CPU scheduling
+
+- A CPU limit (`resources.limits.cpus`) is a quota per 100 ms, which CPUs draw in 5 ms portions (CFS
+  bandwidth control). A thread that finds the quota used up is throttled until the next period.
+- Threads are scheduled as by EEVDF (Linux 6.6 and later), all with equal weight. Among the threads
+  that have not exceeded their fair share, the one with the earliest deadline runs until that
+  deadline. A waking thread keeps up to two slices of credit and preempts a thread that is over its
+  share. A thread that has more work after finishing a job keeps running.
+- A time slice ends exactly, not at the next 4 ms tick. Cgroups do not form a scheduling hierarchy.
+  Older kernels (CFS) favor waking threads more than the model does.
+- A waiting thread stays on its CPU unless softirq work has blocked it for 2 ms and another CPU is
+  idle. Background threads stay on the CPU where they started, which had the fewest such threads.
+- A job with `work.background_threads` needs `image.job_duration` of CPU time for each thread. Such
+  containers share equally, within their limits, the CPU time that requests, packet processing,
+  container starts and the hypervisor leave. The simulation is repeated until no job's finish time
+  changes by more than 3%.
+- Creating, starting and stopping a container each run as one thread that competes with everything
+  else on the node. They get the CPU time that requests leave, and at least their fair share.
+  Slowdowns of less than a second, and those caused by background threads, are ignored.
+- Health checks, image pulls and other programs on a node use no CPU time.
+- The vCPU that sends or receives a packet also does the vhost work. Hardware threads slow each
+  other down according to the machine's mean load.
+- Between two guests of one hypervisor, skbs are not split into packets. `vhost` runs once per skb,
+  or once per packet if the sender's kernel had to segment it.
+
+### DNS and load balancers
+
+- Only containers look up names, and they do so before opening a connection. Bulk transfers and UDP
+  sockets resolve names instantly.
+- DNS responses are never lost, except through `insert_race`, where the retry takes 5 s and no CPU
+  time. A client uses the first address in a response and tries no other. An external lookup takes
+  one round trip and uses no resource.
+- Packets to the address of a removed task get no response. On a real overlay this holds for
+  containers that had contacted the task before. Others get EHOSTUNREACH within 3 s
+  (`tests/data/swarm/names.jsonl`), whereas here they wait for a TCP or client timeout.
+- The external load balancer knows at the start which nodes publish a host-mode port, and later
+  relies on its health checks. These checks use no CPU time.
+
+### UDP
+
+- A datagram is always one packet. A scenario with larger datagrams is rejected.
+- Each socket is one flow, and its first datagram creates the conntrack and IPVS entries. There are
+  no replies, so conntrack forgets the flow 30 s after its last datagram, and IPVS after 300 s.
+- Later datagrams follow the entries, even to a backend with weight 0. If the backend is removed,
+  kernels since 5.9 delete the entry at once, and older ones lose one datagram first. With
+  `expire_nodest_conn` set to 0, all datagrams are lost until the entry is 300 s old.
+- A socket resolves its target once. It closes with its process, and a replacement task opens a new
+  one.
+- A datagram counts as `reset` if its sender or receiver exits while holding it, as `refused` if the
+  port is closed (from SIGTERM on), and as `timeout` if it is lost silently. A task still processes
+  its queued datagrams after SIGTERM.
+- If the external load balancer removes a node or port, the next datagram starts a new flow through
+  another one, as with a proxy. The flow stays there when the first one returns.
+- Each task has one receive buffer, which counts `skb->truesize`. A datagram frees its space as soon
+  as a worker takes it, whereas Linux frees space a quarter of the buffer at a time.
+- A sender never blocks on its send buffer (`net.core.wmem_default`). Datagrams that exceed the NIC's
+  queue are dropped, where a real sender would be slowed down.
+"""
+
+#: The data files of protocol constants, by section title.
+CONSTANT_FILES = {
+    "TCP": "tcp.yaml",
+    "UDP": "udp.yaml",
+    "GRO": "gro.yaml",
+    "Transmit queues": "qdisc.yaml",
+    "DNS": "dns.yaml",
+}
+
+#: The networks that the driver tables show, by title: a predefined network's name, or settings.
+EXAMPLE_NETWORKS: dict[str, str | dict[str, object]] = {
+    "overlay": {"driver": "overlay"},
+    "overlay, encrypted": {"driver": "overlay", "encrypted": True},
+    "overlay, with dsr": {"driver": "overlay", "options": {"dsr": True}},
+    "overlay, internal": {"driver": "overlay", "internal": True},
+    "ingress": "ingress",
+    "bridge, default": "bridge",
+    "bridge, user-defined": {"driver": "bridge"},
+    "bridge, icc off": {"driver": "bridge", "icc": False},
+    "bridge, internal": {"driver": "bridge", "internal": True},
+    "docker_gwbridge": "docker_gwbridge",
+    "macvlan": {"driver": "macvlan", "parent": "eth0"},
+    "macvlan on a VLAN": {"driver": "macvlan", "parent": "eth0.50"},
+    "macvlan, private": {"driver": "macvlan", "parent": "eth0", "mode": "private"},
+    "ipvlan, l2": {"driver": "ipvlan", "parent": "eth0", "mode": "l2"},
+    "ipvlan, l3": {"driver": "ipvlan", "parent": "eth0", "mode": "l3"},
+    "ipvlan, l3s": {"driver": "ipvlan", "parent": "eth0", "mode": "l3s"},
+    "host": "host",
+    "none": "none",
+}
+
+
+def render_page() -> str:
+    """Return the page as Markdown."""
+    return "\n".join(
+        [
+            INTRODUCTION,
+            *map(_render_profile, BUILT_IN_PROFILES),
+            *(_render_constants(title, file) for title, file in CONSTANT_FILES.items()),
+            _render_networks(),
+            RESOURCES,
+            SIMPLIFICATIONS,
         ]
-        lines += ["|---|---|---:|---:|---:|---|---|---|"]
-        for stage, what in STAGE_DESCRIPTIONS.items():
-            cost = profile.cost(stage)
-            numbers = (cost.fixed_ps / 1e3, cost.per_packet_ps / 1e3, cost.per_byte_fs / 1e6)
-            cells = [
-                f"`{stage}`",
-                what,
-                *(f"{n:g}" for n in numbers),
-                _beside(cost),
-                cost.source,
-                cost.confidence,
-            ]
-            lines.append("| " + " | ".join(cells) + " |")
-        lines.append("")
-    lines += [
-        *_constants("TCP", "tcp.yaml"),
-        "",
-        *_constants("UDP", "udp.yaml"),
-        "",
-        *_constants("GRO", "gro.yaml"),
-        "",
-        *_constants("Transmit queues", "qdisc.yaml"),
-        "",
-        *_constants("DNS", "dns.yaml"),
-    ]
-    return "\n".join([*lines, *_networks()]) + "\n" + LIMITS
-
-
-def _beside(cost: StageCost) -> str:
-    """What receive work costs more beside other cores, in a full table, for another core's reader, and by interrupt; what a sender pays
-    more for the end of a write."""
-    texts = (
-        (cost.per_core_ppt, f"+{cost.per_core_ppt / 10:g} % a core"),
-        (cost.conntrack_chain_ps, f"+{cost.conntrack_chain_ps / 1e3:g} ns an entry a bucket"),
-        (cost.cross_core_ppt, f"+{cost.cross_core_ppt / 10:g} % across cores"),
-        (cost.cold_start_ps, f"+{cost.cold_start_ps / 1e3:g} ns on a quiet core"),
-        (cost.split_write_ps, f"+{cost.held_ps / 1e3:g} ns an end of a write that is cut in two"),
     )
-    return ", ".join(text for value, text in texts if value)
 
 
-def _constants(title: str, file: str) -> list[str]:
-    """The table of a data file of constants."""
-    lines = [
-        f"## {title}",
-        "",
-        "| constant | value | unit | source | confidence |",
-        "|---|---:|---|---|---|",
-    ]
-    for name, row in load_data_table(file).items():
-        cells = (f"`{name}`", f"{row['value']:g}", row["unit"], row["source"], row["confidence"])
-        lines.append("| " + " | ".join(cells) + " |")
-    return lines
+def _render_table(header: str, rows: Iterable[Iterable[object]]) -> str:
+    """Render a Markdown table whose column titles are separated by " | " in `header`."""
+    lines = [header, " | ".join("---" for _ in header.split(" | "))]
+    lines += [" | ".join(map(str, row)) for row in rows]
+    return "".join(f"| {line} |\n" for line in lines)
 
 
-def _made(title: str, driver: str, **words: object) -> tuple[str, str, NetworkSpec]:
-    return title, "", NetworkSpec.model_validate({"driver": driver, **words})
-
-
-def _docker(title: str, name: str) -> tuple[str, str, NetworkSpec]:
-    return title, name, PREDEFINED_NETWORKS[name]
-
-
-#: Networks whose ways the page shows: what is said of them, the name if Docker makes them, and what they say.
-SHOWN = (
-    _made("overlay", "overlay"),
-    _made("overlay, encrypted", "overlay", encrypted=True),
-    _made("overlay, option dsr", "overlay", options={"dsr": True}),
-    _made("overlay, internal", "overlay", internal=True),
-    _docker("ingress", "ingress"),
-    _docker("bridge, the default one", "bridge"),
-    _made("bridge, user-defined", "bridge"),
-    _made("bridge, icc off", "bridge", icc=False),
-    _made("bridge, internal", "bridge", internal=True),
-    _docker("docker_gwbridge", "docker_gwbridge"),
-    _made("macvlan", "macvlan", parent="eth0"),
-    _made("macvlan on a VLAN", "macvlan", parent="eth0.50"),
-    _made("macvlan, private", "macvlan", parent="eth0", mode="private"),
-    _made("ipvlan, l2", "ipvlan", parent="eth0", mode="l2"),
-    _made("ipvlan, l3", "ipvlan", parent="eth0", mode="l3"),
-    _made("ipvlan, l3s", "ipvlan", parent="eth0", mode="l3s"),
-    _docker("host", "host"),
-    _docker("none", "none"),
-)
-
-
-def _networks() -> list[str]:
-    """What each driver says of its networks."""
-    lines = [
-        "",
-        "## Networks",
-        "",
-        "For a card of 1500 bytes and a known connection. `-`: there is no such way.",
-        "",
-    ]
-    lines += [
-        "| network | MTU | names | virtual addresses | default route | on one node | to the card | from the card |"
-    ]
-    lines += ["|---|---:|---|---|---|---|---|---|"]
-    for title, name, network in SHOWN:
-        driver = driver_of(name, network)
-        cells = [
-            title,
-            str(driver.mtu(network, 1500)) if title != "none" else "-",
-            "yes" if driver.has_dns else "no",
-            "yes" if driver.has_load_balancer else "no",
-            _route(driver, network),
-            "-"
-            if driver.isolation_reason(network, True)
-            else _stages(driver.local_stages(network)),
-            "-"
-            if driver.isolation_reason(network, False)
-            else _stages(driver.transmit_stages(network)),
-            "-"
-            if driver.isolation_reason(network, False)
-            else _stages(driver.receive_stages(network)),
-        ]
-        lines.append("| " + " | ".join(cells) + " |")
-    lines += ["", "To the outside:", "", "| network | request | answer |", "|---|---|---|"]
-    for title, name, network in SHOWN:
-        driver = driver_of(name, network)
-        if driver.provides_gateway(network):
-            ways = (driver.egress_stages(network, False), driver.egress_reply_stages(network))
-            lines.append(f"| {title} | " + " | ".join(_stages(way) for way in ways) + " |")
-    accepts = [
-        "",
-        "| driver | words besides driver, subnet, mtu and internal | modes | options |",
-        "|---|---|---|---|",
-    ]
-    for driver in BUILT_IN_DRIVERS.values():
-        columns = (sorted(driver.scenario_keys), driver.modes, sorted(driver.options))
-        accepts.append(
-            f"| {driver.name} | " + " | ".join(", ".join(c) or "-" for c in columns) + " |"
+def _render_profile(name: str) -> str:
+    profile = load_profile(name)
+    rows = [
+        (
+            f"`{stage}`",
+            STAGE_DESCRIPTIONS[stage],
+            f"{cost.fixed_ps / 1e3:g}",
+            f"{cost.per_packet_ps / 1e3:g}",
+            f"{cost.per_byte_fs / 1e6:g}",
+            _describe_extra_costs(cost),
+            cost.source,
+            cost.confidence,
         )
-    return lines + accepts
+        for stage, cost in profile.stages.items()
+    ]
+    header = (
+        "Stage | Description | Fixed (ns) | Per packet (ns) | Per byte (ns) | Extra cost | Source"
+        " | Confidence"
+    )
+    return f"### Host profile `{name}`\n\n{profile.description}.\n\n{_render_table(header, rows)}"
 
 
-def _route(driver: Driver, network: NetworkSpec) -> str:
-    if driver.provides_gateway(network):
-        return "its own"
-    return "by docker_gwbridge" if driver.needs_gwbridge(network) else "none"
+def _describe_extra_costs(cost: StageCost) -> str:
+    extras = (
+        (cost.per_core_ppt / 10, "% per other receiving CPU"),
+        (cost.conntrack_chain_ps / 1e3, " ns per entry in the conntrack bucket"),
+        (cost.cross_core_ppt / 10, "% if read on another CPU"),
+        (cost.cold_start_ps / 1e3, " ns on an idle CPU"),
+        (cost.split_write_ps / 1e3, " ns per split write"),
+    )
+    return ", ".join(f"+{value:g}{unit}" for value, unit in extras if value)
 
 
-def _stages(stages: Stages) -> str:
-    return " ".join(f"`{stage}`" for stage in stages) or "nothing"
+def _render_constants(title: str, file: str) -> str:
+    rows = [
+        (f"`{name}`", f"{row['value']:g}", row["unit"], row["source"], row["confidence"])
+        for name, row in load_data_table(file).items()
+    ]
+    return f"## {title}\n\n{_render_table('Constant | Value | Unit | Source | Confidence', rows)}"
+
+
+def _render_networks() -> str:
+    internal_rows, egress_rows = [], []
+    for title, example in EXAMPLE_NETWORKS.items():
+        if isinstance(example, str):
+            network = PREDEFINED_NETWORKS[example]
+            driver = driver_of(example, network)
+        else:
+            network = NetworkSpec.model_validate(example)
+            driver = driver_of("", network)
+        internal_rows.append((title, *_describe_network(driver, network)))
+        if driver.provides_gateway(network):
+            request = driver.egress_stages(network, is_new=False)
+            reply = driver.egress_reply_stages(network)
+            egress_rows.append((title, _format_stages(request), _format_stages(reply)))
+    setting_rows = [
+        [name]
+        + [
+            ", ".join(values) or "-"
+            for values in (sorted(driver.scenario_keys), driver.modes, sorted(driver.options))
+        ]
+        for name, driver in BUILT_IN_DRIVERS.items()
+    ]
+    return "\n".join(
+        [
+            "## Networks\n",
+            "The table assumes a NIC with an MTU of 1500 and an established connection. A dash "
+            "means that no such path exists.\n",
+            _render_table(
+                "Network | MTU | DNS | VIPs | Default route | Within a node | To the NIC"
+                " | From the NIC",
+                internal_rows,
+            ),
+            "Traffic to external hosts passes these stages:\n",
+            _render_table("Network | Request | Reply", egress_rows),
+            "Every driver supports `subnet`, `mtu` and `internal`, and also these settings:\n",
+            _render_table("Driver | Keys | Modes | Options", setting_rows),
+        ]
+    )
+
+
+def _describe_network(driver: Driver, network: NetworkSpec) -> tuple[object, ...]:
+    fallback_route = "docker_gwbridge" if driver.needs_gwbridge(network) else "none"
+    connects_locally = driver.isolation_reason(network, same_node=True) is None
+    connects_nodes = driver.isolation_reason(network, same_node=False) is None
+    return (
+        "-" if driver.name == "none" else driver.mtu(network, 1500),
+        "yes" if driver.has_dns else "no",
+        "yes" if driver.has_load_balancer else "no",
+        "this network" if driver.provides_gateway(network) else fallback_route,
+        _format_stages(driver.local_stages(network)) if connects_locally else "-",
+        _format_stages(driver.transmit_stages(network)) if connects_nodes else "-",
+        _format_stages(driver.receive_stages(network)) if connects_nodes else "-",
+    )
+
+
+def _format_stages(stages: Stages) -> str:
+    return " ".join(f"`{stage}`" for stage in stages) or "no stages"
 
 
 if __name__ == "__main__":
-    print(page(), end="")
+    print(render_page(), end="")

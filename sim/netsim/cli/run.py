@@ -192,8 +192,11 @@ def _build_model_within_limits(file: Path, scenario: Scenario, *, ignore_limits:
         model, is_complete = build_model(scenario, audit=True), False
     if ignore_limits:
         scenario.tolerate()
-        if model.starved:
-            tasks, names = format_count(len(model.starved), "task"), model.starved
+        if model.tasks_without_address:
+            tasks, names = (
+                format_count(len(model.tasks_without_address), "task"),
+                model.tasks_without_address,
+            )
             print_warning(f"no IP address is left for {tasks}: {format_list(names, limit=3)}")
     elif exceeded := [limit for limit in check_limits(model) if limit.blocks_simulation]:
         print_stderr(render_limits(str(file), exceeded, get_hostnames(scenario)))

@@ -5,7 +5,7 @@ Plug-ins should import from this module only, because the modules behind it can 
 A network driver subclasses `Driver`, or a built-in driver, and is registered under the entry point
 group `netsim.drivers`. An IPVS scheduler is a module with a function
 `schedule(tables, service, packet)`, registered under `netsim.schedulers`. It reads the backends
-with `dest_at` and its own state with `list_at`. `netsim.testing` has contract tests for both.
+with `dest_at` and its own state with `view_ints_at`. `netsim.testing` has contract tests for both.
 
 Example:
     >>> from netsim.network.plugins import OverlayDriver
@@ -13,7 +13,7 @@ Example:
     ...     name = "weave"
 """
 
-from netsim.core.jit.records import list_at
+from netsim.core.jit.records import view_ints_at
 from netsim.network.drivers.base import Driver, DriverProblem, Stages, conntrack_stage
 from netsim.network.drivers.bridge import BridgeDriver
 from netsim.network.drivers.overlay import OverlayDriver
@@ -29,5 +29,5 @@ __all__ = [
     "Stages",
     "conntrack_stage",
     "dest_at",
-    "list_at",
+    "view_ints_at",
 ]

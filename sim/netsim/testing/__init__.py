@@ -1,4 +1,10 @@
-"""What other packages and checks may test with: the contract of network drivers, the replay of IPVS traces."""
+"""Tools for testing network drivers and IPVS schedulers, including third-party ones.
+
+- `drivers`: `DriverContract`, the tests that every network driver must pass.
+- `ipvs`: replays traces of a real kernel's IPVS. It uses `ipvs_service`, a Python interface to the
+  schedulers, and `ipvs_tables` for traces that depend on time.
+- `minimal_scenario` and `star_benchmark`: small inputs for smoke tests and benchmarks.
+"""
 
 from netsim.testing.drivers import DriverContract, installed
 

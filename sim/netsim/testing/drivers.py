@@ -1,19 +1,19 @@
-"""What every network driver has to keep, as tests that a driver's own test file inherits.
+"""Contract tests that every network driver must pass.
+
+Subclass `DriverContract` in a pytest file to run them on your driver:
 
     from netsim.testing import DriverContract
 
     class TestWeave(DriverContract):
         driver = Weave()
         networks = ({}, {"encrypted": True})
-
-Every method that begins with ``test_`` is one rule; pytest and unittest-like runners find them. ``networks``: what
-networks of the driver may say, in the words of the scenario, without ``driver``; all of them have to be accepted.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
-from contextlib import contextmanager
+import json
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager, nullcontext
 from typing import Any, ClassVar
 
 from netsim.analysis.loading import loads
@@ -29,9 +29,9 @@ from netsim.scenario.schema.networks import NetworkSpec
 
 __all__ = ["DriverContract", "installed"]
 
-NIC_MTUS = (1280, 1500, 9000)
-#: What paths have at their ends and at cards, whatever the driver: no driver says these.
-ENDS = {
+NIC_MTUS_BYTES = (1280, 1500, 9000)
+#: Stages that the path builder adds at sockets and NICs. A driver must not return them.
+RESERVED_STAGES = {
     stage
     for stage in STAGE_DESCRIPTIONS
     if stage.partition(".")[0] in ("tcp", "udp", "dns", "tls", "nic", "irq")
@@ -43,13 +43,13 @@ ENDS = {
     "rps.backlog",
     *COMPANION_STAGES,
 }
-#: ESP pads to four bytes, so an underlay packet may be a little larger than the bytes of the stages say.
-MAX_PADDING = 3
+#: ESP pads to four bytes, so a packet on the wire can be larger than its headers suggest.
+MAX_PADDING_BYTES = 3
 
 
 @contextmanager
 def installed(driver: Driver) -> Iterator[None]:
-    """The driver may be named in scenarios while the block runs, as if its package were installed."""
+    """Make a driver available to scenarios within a `with` block, as if it were installed."""
     before = registry.TEMPORARY_DRIVERS.get(driver.name)
     registry.TEMPORARY_DRIVERS[driver.name] = driver
     registry.header_bytes_by_stage.cache_clear()
@@ -63,297 +63,261 @@ def installed(driver: Driver) -> Iterator[None]:
 
 
 class DriverContract:
-    """The rules. A class that inherits it names its ``driver`` and the ``networks`` to try."""
+    """Base class of a driver's test class. Each `test_` method checks one rule.
+
+    Attributes:
+        driver: The driver under test.
+        networks: Network settings that the driver must accept, written as in a scenario but
+            without the `driver` key.
+        refused: Network settings that it must reject.
+        attachable: Whether containers can attach to its networks. If not, the tests that build a
+            scenario do nothing.
+    """
 
     driver: ClassVar[Driver]
     networks: ClassVar[Sequence[Mapping[str, Any]]] = ({},)
-    #: Networks that the driver has to refuse, in the same words.
     refused: ClassVar[Sequence[Mapping[str, Any]]] = ()
-    #: Whether containers may attach to the driver's networks, so that a scenario with some can be made.
     attachable: ClassVar[bool] = True
 
-    def specs(self) -> list[NetworkSpec]:
-        """The networks to try."""
-        return [self._spec(words) for words in self.networks]
+    def _network_specs(self) -> list[NetworkSpec]:
+        return [self._parse_network(settings) for settings in self.networks]
 
-    def _spec(self, words: Mapping[str, Any]) -> NetworkSpec:
-        return NetworkSpec.model_validate({"driver": self.driver.name, **words})
+    def _parse_network(self, settings: Mapping[str, Any]) -> NetworkSpec:
+        return NetworkSpec.model_validate({"driver": self.driver.name, **settings})
 
-    def ways(self, network: NetworkSpec) -> Iterator[tuple[str, Stages]]:
-        """Every list of stages that the driver may be asked for, with the question."""
-        d = self.driver
-        for new in (True, False):
-            for question in (
-                d.vip_stages,
-                d.egress_stages,
-                d.published_port_stages,
-                d.to_host_stages,
-                d.from_host_stages,
-            ):
-                yield f"{question.__name__}(new={new})", question(network, new)
-        for ask in (
-            d.local_stages,
-            d.transmit_stages,
-            d.receive_stages,
-            d.vip_reply_stages,
-            d.egress_reply_stages,
-            d.published_port_reply_stages,
-        ):
-            yield ask.__name__, ask(network)
+    def _stateful_methods(self) -> tuple[Callable[..., Stages], ...]:
+        """Return the driver's stage methods that take `is_new`."""
+        return (
+            self.driver.vip_stages,
+            self.driver.egress_stages,
+            self.driver.published_port_stages,
+            self.driver.to_host_stages,
+            self.driver.from_host_stages,
+        )
 
-    def test_it_says_who_it_is(self) -> None:
-        """It has the parts of a driver, and a name that a scenario can write."""
+    def _stages_by_call(self, network: NetworkSpec) -> dict[str, Stages]:
+        """Call every stage method of the driver and return the results by call."""
+        stateless = (
+            self.driver.local_stages,
+            self.driver.transmit_stages,
+            self.driver.receive_stages,
+            self.driver.vip_reply_stages,
+            self.driver.egress_reply_stages,
+            self.driver.published_port_reply_stages,
+        )
+        return {method.__name__: method(network) for method in stateless} | {
+            f"{method.__name__}(is_new={is_new})": method(network, is_new=is_new)
+            for method in self._stateful_methods()
+            for is_new in (True, False)
+        }
+
+    def _isolation_reasons(self, network: NetworkSpec) -> list[str | None]:
+        return [
+            self.driver.isolation_reason(network, same_node=True),
+            self.driver.isolation_reason(network, same_node=False),
+            self.driver.host_isolation_reason(network),
+        ]
+
+    def _added_bytes(self, stages: Stages) -> int:
+        return sum(self.driver.stage_bytes.get(stage, 0) for stage in stages)
+
+    def test_name_scope_and_keys_are_valid(self) -> None:
+        """Check that the driver implements `Driver` and that a scenario can refer to it."""
         assert isinstance(self.driver, Driver)
         assert self.driver.name
         assert self.driver.name == self.driver.name.strip()
         assert self.driver.scope in ("swarm", "node")
-        assert self.driver.scenario_keys <= set(NetworkSpec.model_fields), (
-            "words are those of a network"
-        )
-        own = registry.BUILT_IN_DRIVERS.get(self.driver.name)
-        assert own is None or isinstance(self.driver, type(own)), (
-            "a built-in driver cannot be replaced"
-        )
+        assert self.driver.scenario_keys <= set(NetworkSpec.model_fields), "unknown network key"
+        built_in = registry.BUILT_IN_DRIVERS.get(self.driver.name, self.driver)
+        assert isinstance(self.driver, type(built_in)), "a built-in driver cannot be replaced"
 
-    def test_it_accepts_what_it_is_for(self) -> None:
-        """The networks to try are accepted, and what they say is understood."""
-        for network in self.specs():
+    def test_valid_networks_are_accepted(self) -> None:
+        """Check that the driver supports all settings in `networks`."""
+        for network in self._network_specs():
             assert list(self.driver.validate(network)) == []
             assert network.mode is None or network.mode in self.driver.modes
             assert set(network.options) <= self.driver.options
 
-    def test_it_refuses_with_a_place_and_a_reason(self) -> None:
-        """What it refuses is told at a word that a network has, with what is expected instead."""
-        for words in self.refused:
-            refusals = list(self.driver.validate(self._spec(words)))
-            assert refusals, words
-            for refusal in refusals:
-                assert refusal.key and refusal.key[0] in NetworkSpec.model_fields, words
-                assert refusal.code.isupper() and refusal.expected, words
+    def test_invalid_networks_are_rejected_with_key_and_message(self) -> None:
+        """Check that each entry of `refused` causes problems with a key, a code and a message."""
+        for settings in self.refused:
+            problems = list(self.driver.validate(self._parse_network(settings)))
+            assert problems, settings
+            for problem in problems:
+                assert next(iter(problem.key), None) in NetworkSpec.model_fields, settings
+                assert problem.code.isupper(), settings
+                assert problem.message, settings
 
-    def test_it_says_what_fits_together(self) -> None:
-        """What spans nodes shares its addresses over them; virtual addresses have names and services; a VLAN has its tag."""
-        d = self.driver
-        assert d.scope != "swarm" or not d.has_subnet_per_node, (
-            "the nodes of one network would give out the same addresses"
-        )
-        assert not d.has_load_balancer or (d.has_dns and not d.has_subnet_per_node)
-        for network in self.specs():
-            across = d.isolation_reason(network, False) is None
-            assert not (across and d.has_subnet_per_node and d.has_addresses), (
-                "nodes would give out the same addresses"
-            )
-            assert not across or d.underlay_mtu(network, 1500) > 0, (
-                "what it sends between nodes has a size"
-            )
-            number = d.vlan(network)
-            assert number is None or (
-                0 < number < 4095 and "vlan.tag" in d.transmit_stages(network)
-            )
+    def test_properties_are_consistent(self) -> None:
+        """Check the driver's scope, addressing, load balancing and VLAN against each other."""
+        driver = self.driver
+        duplicates = "nodes that can reach each other would assign the same addresses"
+        assert driver.scope != "swarm" or not driver.has_subnet_per_node, duplicates
+        assert not driver.has_load_balancer or (driver.has_dns and not driver.has_subnet_per_node)
+        for network in self._network_specs():
+            if driver.isolation_reason(network, same_node=False) is None:
+                assert not (driver.has_subnet_per_node and driver.has_addresses), duplicates
+                assert driver.underlay_mtu(network, 1500) > 0, "packets between nodes need a size"
+            if (vlan_id := driver.vlan(network)) is not None:
+                assert 0 < vlan_id < 4095
+                assert "vlan.tag" in driver.transmit_stages(network)
 
-    def test_its_stages_have_a_cost(self) -> None:
-        """Every stage is one that host profiles know, and none of those that paths have at their ends."""
-        for network in self.specs():
-            for question, stages in self.ways(network):
-                assert set(stages) <= set(STAGE_DESCRIPTIONS) - ENDS, question
+    def test_stages_are_known_and_not_reserved(self) -> None:
+        """Check that host profiles have a cost for each stage, and that none is reserved."""
+        for network in self._network_specs():
+            for call, stages in self._stages_by_call(network).items():
+                assert set(stages) <= set(STAGE_DESCRIPTIONS) - RESERVED_STAGES, call
         assert set(self.driver.stage_bytes) <= set(STAGE_DESCRIPTIONS)
 
-    def test_what_is_put_on_is_taken_off(self) -> None:
-        """Bytes that leaving a node adds are those that entering one removes; inside a node nothing is added."""
-        added = self.driver.stage_bytes
-        for network in self.specs():
-            out = sum(added.get(stage, 0) for stage in self.driver.transmit_stages(network))
-            back = sum(added.get(stage, 0) for stage in self.driver.receive_stages(network))
-            assert out == -back >= 0
-            assert not any(added.get(stage, 0) for stage in self.driver.local_stages(network))
+    def test_receiver_removes_added_headers(self) -> None:
+        """Check that headers are added only between nodes and are removed again on arrival."""
+        for network in self._network_specs():
+            added_bytes = self._added_bytes(self.driver.transmit_stages(network))
+            assert added_bytes == -self._added_bytes(self.driver.receive_stages(network)) >= 0
+            assert not any(map(self.driver.stage_bytes.get, self.driver.local_stages(network)))
 
-    def test_a_full_packet_is_as_large_as_its_stages_make_it(self) -> None:
-        """The underlay's packet is the endpoint's with what the stages add (VLAN tags are not part of an MTU)."""
-        for network in self.specs():
-            for nic_mtu in NIC_MTUS:
-                inner, outer = (
-                    f(network, nic_mtu) for f in (self.driver.mtu, self.driver.underlay_mtu)
-                )
-                assert inner > 0
-                if outer:
-                    added = self.driver.stage_bytes
-                    put_on = sum(
-                        added.get(s, 0)
-                        for s in self.driver.transmit_stages(network)
-                        if not s.startswith("vlan.")
-                    )
-                    assert 0 <= outer - inner - put_on <= MAX_PADDING
+    def test_underlay_mtu_matches_added_headers(self) -> None:
+        """Check that a packet on the wire is the container's MTU plus headers, except VLAN tags."""
+        for network in self._network_specs():
+            stages = self.driver.transmit_stages(network)
+            header_bytes = self._added_bytes(tuple(s for s in stages if not s.startswith("vlan.")))
+            for nic_mtu in NIC_MTUS_BYTES:
+                inner_mtu = self.driver.mtu(network, nic_mtu)
+                assert inner_mtu > 0
+                if outer_mtu := self.driver.underlay_mtu(network, nic_mtu):
+                    assert 0 <= outer_mtu - inner_mtu - header_bytes <= MAX_PADDING_BYTES
 
-    def test_the_mtu_that_is_asked_for_is_given(self) -> None:
-        """The word ``mtu`` is that of the endpoints, on any card."""
-        for network in self.specs():
-            asked = network.model_copy(update={"mtu": 1234})
-            if self.driver.has_addresses:
-                assert {self.driver.mtu(asked, nic_mtu) for nic_mtu in NIC_MTUS} == {1234}
+    def test_configured_mtu_is_used(self) -> None:
+        """Check that a network's `mtu` key sets the containers' MTU on any NIC."""
+        for network in self._network_specs() if self.driver.has_addresses else ():
+            configured = network.model_copy(update={"mtu": 1234})
+            assert {self.driver.mtu(configured, nic_mtu) for nic_mtu in NIC_MTUS_BYTES} == {1234}
 
-    def test_what_is_rewritten_is_rewritten_back(self) -> None:
-        """A translated packet's answer meets the same translations, and a driver that carries published ports has a way for them."""
-        d = self.driver
-        for network in self.specs():
-            ways = [
-                (d.egress_stages(network, False), d.egress_reply_stages(network)),
-                (d.published_port_stages(network, False), d.published_port_reply_stages(network)),
-                (d.vip_stages(network, False), d.vip_reply_stages(network)),
-                (d.to_host_stages(network, False), d.from_host_stages(network, False)),
-            ]
-            for there, back in ways:
-                assert _translations(there) == _translations(back)
-            if d.publishes_ports:
-                assert d.published_port_stages(network, False)
-                assert d.published_port_reply_stages(network)
-
-    def test_only_state_tells_new_from_known_connections(self) -> None:
-        """The first packet of a connection takes the same way; only lookups become entries."""
-        d = self.driver
-        for network in self.specs():
-            for question in (
-                d.vip_stages,
-                d.egress_stages,
-                d.published_port_stages,
-                d.to_host_stages,
-                d.from_host_stages,
+    def test_replies_undo_nat(self) -> None:
+        """Check that a reply passes the same NAT stages as its request."""
+        driver = self.driver
+        for network in self._network_specs():
+            published = driver.published_port_stages(network, is_new=False)
+            published_reply = driver.published_port_reply_stages(network)
+            for request, reply in (
+                (published, published_reply),
+                (driver.egress_stages(network, is_new=False), driver.egress_reply_stages(network)),
+                (driver.vip_stages(network, is_new=False), driver.vip_reply_stages(network)),
+                (
+                    driver.to_host_stages(network, is_new=False),
+                    driver.from_host_stages(network, is_new=False),
+                ),
             ):
-                first = [s.replace(".new", ".hit") for s in question(network, True)]
-                assert first == list(question(network, False))
-                assert not any(s.endswith(".new") for s in question(network, False))
+                assert _nat_stages(request) == _nat_stages(reply)
+            assert not driver.publishes_ports or all((published, published_reply))
 
-    def test_answers_make_no_entries(self) -> None:
-        """What goes back finds the connection's entries there."""
-        for network in self.specs():
-            for question, stages in self.ways(network):
-                if "reply" in question:
-                    assert not any(stage.endswith(".new") for stage in stages), question
+    def test_first_packet_differs_only_in_creating_entries(self) -> None:
+        """Check that a new connection has `.new` stages where a known one has `.hit` stages."""
+        for network in self._network_specs():
+            for method in self._stateful_methods():
+                first = [stage.replace(".new", ".hit") for stage in method(network, is_new=True)]
+                assert first == list(method(network, is_new=False))
 
-    def test_one_balancer_chooses(self) -> None:
-        """A driver with virtual addresses has exactly one stage that chooses; others have none."""
-        for network in self.specs():
-            chooses = [s for s in self.driver.vip_stages(network, True) if s == "ipvs.new"]
-            assert len(chooses) == (1 if self.driver.has_load_balancer else 0)
+    def test_replies_create_no_entries(self) -> None:
+        """Check that no reply passes a stage that creates a conntrack or IPVS entry."""
+        for network in self._network_specs():
+            for call, stages in self._stages_by_call(network).items():
+                if "reply" in call:
+                    assert not any(stage.endswith(".new") for stage in stages), call
 
-    def test_a_default_route_is_given_or_asked_for(self) -> None:
-        """Not both; and an internal network does neither."""
-        for network in self.specs():
-            gives, wants = (
-                self.driver.provides_gateway(network),
-                self.driver.needs_gwbridge(network),
-            )
-            assert not (gives and wants)
-            shut = network.model_copy(update={"internal": True})
-            assert self.driver.name == "host" or not self.driver.provides_gateway(shut)
-            assert not self.driver.needs_gwbridge(shut)
+    def test_vip_path_selects_one_backend(self) -> None:
+        """Check that IPVS selects a backend once if the driver has VIPs, and otherwise never."""
+        for network in self._network_specs():
+            selections = self.driver.vip_stages(network, is_new=True).count("ipvs.new")
+            assert selections == int(self.driver.has_load_balancer)
 
-    def test_it_answers_the_same_twice(self) -> None:
-        """A driver keeps no state: paths are made once and kept."""
-        for network in self.specs():
-            assert list(self.ways(network)) == list(self.ways(network))
-            for same in (True, False):
-                assert self.driver.isolation_reason(network, same) == self.driver.isolation_reason(
-                    network, same
-                )
+    def test_default_route_has_one_source(self) -> None:
+        """Check that gateway and gwbridge exclude each other, and internal networks use neither."""
+        driver = self.driver
+        for network in self._network_specs():
+            assert not (driver.provides_gateway(network) and driver.needs_gwbridge(network))
+            internal = network.model_copy(update={"internal": True})
+            assert driver.name == "host" or not driver.provides_gateway(internal)
+            assert not driver.needs_gwbridge(internal)
 
-    def test_reasons_can_be_read(self) -> None:
-        """Why there is no way is a text that follows the network's name."""
-        for network in self.specs():
-            reasons = [self.driver.isolation_reason(network, same) for same in (True, False)]
-            for why in (*reasons, self.driver.host_isolation_reason(network)):
-                assert why is None or (why and why[0].islower() and not why.endswith("."))
+    def test_driver_is_stateless(self) -> None:
+        """Check that repeated calls return the same results, because paths are cached."""
+        for network in self._network_specs():
+            assert self._stages_by_call(network) == self._stages_by_call(network)
+            assert self._isolation_reasons(network) == self._isolation_reasons(network)
 
-    def test_containers_reach_each_other_as_it_says(self) -> None:
-        """In a scenario: where there is no barrier there is a path and an answer; where there is one, a reason."""
-        if not self.attachable:
-            return
-        for model, network in self._models():
-            for target, same in (("near", True), ("far", False)):
-                why = self.driver.isolation_reason(network, same)
-                if why is None and not (same and self.driver.needs_hairpin(network)):
-                    for path in _both(model, "one", target):
-                        _whole(path)
-                elif why is not None:
-                    _refused(model, "one", target, why)
+    def test_isolation_reasons_are_phrases(self) -> None:
+        """Check that each reason can follow the network's name in a sentence."""
+        for network in self._network_specs():
+            for reason in self._isolation_reasons(network):
+                assert reason is None or (reason[:1].islower() and not reason.endswith("."))
 
-    def test_the_outside_is_reached_by_the_default_route(self) -> None:
-        """In a scenario: whoever has a default route reaches the outside, nobody else does."""
-        if not self.attachable:
-            return
-        for model, network in self._models():
-            routed = self.driver.provides_gateway(network) or self.driver.needs_gwbridge(network)
-            assert (model.tasks["one"].gateway_network is not None) == routed
-            if routed:
-                there, back = _both(model, "one", "outside")
-                assert there.stages[0].stage == "tcp.send"
-                assert back.stages[-1].stage == "tcp.recv"
+    def test_containers_connect_unless_isolated(self) -> None:
+        """Check in a scenario that containers have complete paths, or get the driver's reason."""
+        for model, network in self._build_models():
+            for target, same_node in (("near", True), ("far", False)):
+                reason = self.driver.isolation_reason(network, same_node=same_node)
+                if reason is not None:
+                    assert reason in _unreachable_reason(model, target)
+                elif not (same_node and self.driver.needs_hairpin(network)):
+                    for path in _round_trip(model, target):
+                        _assert_complete(path)
+
+    def test_external_access_needs_default_route(self) -> None:
+        """Check in a scenario that exactly the containers with a default route reach outside."""
+        for model, network in self._build_models():
+            has_route = self.driver.provides_gateway(network) or self.driver.needs_gwbridge(network)
+            assert (model.tasks["client"].gateway_network is not None) == has_route
+            if has_route:
+                request, reply = _round_trip(model, "outside")
+                assert request.stages[0].stage == "tcp.send"
+                assert reply.stages[-1].stage == "tcp.recv"
             else:
-                _refused(model, "one", "outside", "no way to outside")
+                assert _unreachable_reason(model, "outside")
 
-    def _models(self) -> Iterator[tuple[Model, NetworkSpec]]:
-        """A scenario for each network to try: two containers on one node, one on another."""
-        with (
-            installed(self.driver)
-            if self.driver.name not in registry.available_drivers()
-            else _as_it_is()
-        ):
-            for words, network in zip(self.networks, self.specs(), strict=True):
-                yield build_model(loads(_scenario(self.driver, words))), network
+    def _build_models(self) -> Iterator[tuple[Model, NetworkSpec]]:
+        """Yield a model per network: "client" and "near" share a node, and "far" is on another."""
+        is_installed = self.driver.name in registry.available_drivers()
+        with nullcontext() if is_installed else installed(self.driver):
+            for settings in self.networks if self.attachable else ():
+                scenario = loads(_scenario_text(self.driver, settings))
+                yield build_model(scenario), self._parse_network(settings)
 
 
-@contextmanager
-def _as_it_is() -> Iterator[None]:
-    yield
-
-
-def _scenario(driver: Driver, words: Mapping[str, Any]) -> str:
-    import json
-
-    said = {
-        "driver": driver.name,
-        **({"attachable": True} if "attachable" in driver.scenario_keys else {}),
-        **words,
-    }
-    own = (
-        driver.name in ("host", "none", "bridge", "docker_gwbridge")
-        and not words
-        and not driver.has_addresses
-    )
-    name = driver.name if own else "net"
-    networks = {} if own else {"net": said}
+def _scenario_text(driver: Driver, settings: Mapping[str, Any]) -> str:
+    is_predefined = driver.name in ("host", "none") and not settings
+    attachable = {"attachable": True} if "attachable" in driver.scenario_keys else {}
+    networks = {} if is_predefined else {"net": {"driver": driver.name, **attachable, **settings}}
     containers = {
-        who: {"node": node, "networks": [name]}
-        for who, node in (("one", "m-1"), ("near", "m-1"), ("far", "m-2"))
+        name: {"node": node, "networks": [driver.name if is_predefined else "net"]}
+        for name, node in (("client", "m-1"), ("near", "m-1"), ("far", "m-2"))
     }
     nodes = {"m": {"role": "manager", "count": 2, "nic": {"mtu": 9000}}}
     return json.dumps({"netsim": 1, "nodes": nodes, "networks": networks, "containers": containers})
 
 
-def _both(model: Model, src: str, target: str) -> tuple[PacketPath, PacketPath]:
-    reached = resolve_target(model, src, target)
-    dst = reached.candidates[0]
-    return request_path(model, reached, src, dst, None, is_new=True), reply_path(
-        model, reached, src, dst, None
-    )
+def _round_trip(model: Model, target: str) -> tuple[PacketPath, PacketPath]:
+    reachability = resolve_target(model, "client", target)
+    arguments = (model, reachability, "client", reachability.candidates[0], None)
+    return request_path(*arguments, is_new=True), reply_path(*arguments)
 
 
-def _translations(stages: Stages) -> list[str]:
+def _nat_stages(stages: Stages) -> list[str]:
     return sorted(stage for stage in stages if stage.startswith("nat."))
 
 
-def _whole(path: PacketPath) -> None:
-    """From one socket to another, with room for payload, and nothing left around it."""
+def _assert_complete(path: PacketPath) -> None:
+    """Assert that a path leads from socket to socket and removes all headers that it adds."""
     assert path.stages[0].stage == "tcp.send"
     assert path.stages[-1].stage == "tcp.recv"
     assert path.mss_bytes > 0
-    around = [stage.bytes_added for stage in path.stages]
-    assert sum(around) == around[0], "only the segment's own headers are left at the receiver"
+    assert sum(stage.bytes_added for stage in path.stages[1:]) == 0, "headers are left over"
 
 
-def _refused(model: Model, src: str, target: str, why: str) -> None:
+def _unreachable_reason(model: Model, target: str) -> str:
+    """Return why the client cannot reach a target, or "" if it can."""
     try:
-        reached = resolve_target(model, src, target)
+        resolve_target(model, "client", target)
     except UnreachableError as error:
-        assert why in str(error)
-    else:
-        raise AssertionError(f"{src} reaches {target} by {reached}, although it {why}")
+        return str(error)
+    return ""

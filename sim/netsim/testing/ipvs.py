@@ -1,10 +1,15 @@
-"""Replay what a real kernel's IPVS chose: ``python -m netsim.testing.ipvs TRACES.json``.
+"""Replays traces of a real kernel's IPVS and compares its choices with netsim's.
 
-A trace has ``scheduler``, ``flags`` (as ipvsadm's -b takes them; optional), ``u`` (upper threshold; optional),
-``udp`` (optional), ``dests`` ([[number, weight], ...] in the order in which they were added), ``vip``, ``dest_ip`` and ``src_ip`` (with
-{dest} and {src} for the number), ``ops``, ``results`` (one per op: the destination of an open, or why it failed) and
-``final`` ({number: [weight, active, inactive]}). Traces with times or settings have more (`netsim.testing.ipvs_tables`). Prints how many choices agree and each trace's first difference;
-exits with 0 only if all choices and all final counters agree.
+Usage: `python -m netsim.testing.ipvs TRACES.json`. It prints how many choices match, and the first
+difference in each trace. The exit code is 0 only if all choices and final counters match.
+
+The file is a list of traces with these keys (see `netsim.testing.ipvs_tables` for more):
+
+- `scheduler`, and optionally `flags` (as for `ipvsadm -b`), `u` (upper threshold) and `udp`.
+- `dests`: `[number, weight]` of each backend, in the order in which they were added.
+- `vip`, `dest_ip` and `src_ip`: addresses, where `{dest}` and `{src}` stand for the number.
+- `ops` and `results`: the operations, and for each `open` the backend or the error.
+- `final`: `[weight, active, inactive]` by backend number.
 """
 
 from __future__ import annotations
@@ -19,174 +24,202 @@ from pathlib import Path
 from typing import Any
 
 from netsim.network.linux.ipvs.dispatch import SCHEDULER_NAMES
+from netsim.core.errors import NetsimError
 from netsim.network.linux.ipvs.layout import BY_PORT, FALLBACK
-from netsim.testing.ipvs_service import Service
-from netsim.testing.ipvs_tables import Node, address_of, agree, is_timed
+from netsim.testing.ipvs_service import VirtualService
+from netsim.testing.ipvs_tables import TimedReplay, is_same_result, is_timed, parse_trace_address
 
-#: What a refused client sees.
-NOBODY = "ConnectionRefusedError"
-_FLAGS = {"fallback": FALLBACK, "port": BY_PORT}
+#: The result that a trace records when IPVS finds no backend.
+REFUSED_RESULT = "ConnectionRefusedError"
+_SCHEDULER_FLAGS = {"fallback": FALLBACK, "port": BY_PORT}
 Trace = Mapping[str, Any]
 
 
-class TraceError(ValueError):
-    """A file that is no list of traces; the text says what and where."""
+class TraceError(NetsimError, ValueError):
+    """A trace file cannot be read or is malformed."""
 
 
 @dataclass(frozen=True, slots=True)
-class Replayed:
-    """How far one trace agrees. ``first``: the first difference in words; empty if there is none."""
+class ReplayResult:
+    """The outcome of replaying one trace.
+
+    Attributes:
+        choices: The number of connections for which the kernel chose a backend or refused.
+        matched: The number of those for which netsim did the same.
+        first_difference: A description of the first difference, or "" if there is none.
+    """
 
     choices: int
     matched: int
-    first: str
+    first_difference: str
 
     @property
-    def same(self) -> bool:
-        """Every choice and every final counter agrees."""
-        return self.first == ""
+    def is_identical(self) -> bool:
+        """Whether all choices and final counters match."""
+        return self.first_difference == ""
 
 
-def service_of(trace: Trace) -> Service:
-    """The service of a trace with its first destinations."""
+def create_service(trace: Trace) -> VirtualService:
+    """Create a trace's virtual service with its initial backends."""
     numbers = {number for number, _ in trace["dests"]} | {
         op[1] for op in trace["ops"] if op[0] == "add"
     }
-    made = Service(trace["scheduler"], len(numbers), _flags(trace))
+    service = VirtualService(trace["scheduler"], len(numbers), _scheduler_flags(trace))
     for number, weight in trace["dests"]:
-        _add(made, trace, number, weight, int(trace.get("u") or 0))
-    return made
+        _add_backend(service, trace, number, weight, int(trace.get("u") or 0))
+    return service
 
 
-def _add(made: Service, trace: Trace, number: int, weight: int, upper: int) -> None:
+def _add_backend(
+    service: VirtualService, trace: Trace, number: int, weight: int, upper: int
+) -> None:
     port = int(trace["vip"].rpartition(":")[2])
-    made.add(number, weight, address_of(trace["dest_ip"], dest=number), port, upper)
+    service.add(number, weight, parse_trace_address(trace["dest_ip"], dest=number), port, upper)
 
 
 @dataclass(slots=True)
-class _World:
-    """One way in which a trace can have gone: the tables, open connections with their destinations, and closes
-    that IPVS has not seen."""
+class _KernelState:
+    """One state that the kernel may be in, given the trace so far.
 
-    made: Service
-    open: dict[Any, int]
-    unseen: tuple[int, ...] = ()
-
-    def copy(self) -> _World:
-        return _World(self.made.copy(), dict(self.open), self.unseen)
-
-
-def _possible(worlds: list[_World]) -> list[_World]:
-    """These, and those in which closes have been seen meanwhile.
-
-    What comes for a destination that was removed is dropped silently, a client's FIN as well; TCP sends it again
-    after 0.2, 0.6, 1.4 s ..., and it gets through once the destination is back (ip_vs_in in
-    net/netfilter/ipvs/ip_vs_core.c). A trace does not tell when that was, so any time after is possible.
+    Attributes:
+        service: The IPVS service.
+        open_connections: The backend of each open connection.
+        unseen_closes: The backends of closed connections whose FIN has not reached IPVS yet.
     """
-    distinct = {world.unseen: world for world in reversed(worlds)}
+
+    service: VirtualService
+    open_connections: dict[Any, int]
+    unseen_closes: tuple[int, ...] = ()
+
+    def copy(self) -> _KernelState:
+        return _KernelState(self.service.copy(), dict(self.open_connections), self.unseen_closes)
+
+
+def _with_closes_seen(states: list[_KernelState]) -> list[_KernelState]:
+    """Extend the states by those in which IPVS has seen some of the pending closes.
+
+    IPVS silently drops packets for a removed backend, including the client's FIN. TCP retransmits
+    it after 0.2, 0.6, 1.4 s and so on, and it gets through once the backend is back (ip_vs_in in
+    net/netfilter/ipvs/ip_vs_core.c). The trace does not record when, so any later time is possible.
+    """
+    distinct = {state.unseen_closes: state for state in reversed(states)}
     queue = list(distinct.values())
     while queue:
-        world = queue.pop()
-        there = world.made.counters()
-        for i, number in enumerate(world.unseen):
-            rest = world.unseen[:i] + world.unseen[i + 1 :]
-            if number in there and rest not in distinct:
-                seen = world.copy()
-                seen.made.turn(number, False)
-                seen.unseen = rest
+        state = queue.pop()
+        present = state.service.counters()
+        for i, number in enumerate(state.unseen_closes):
+            rest = state.unseen_closes[:i] + state.unseen_closes[i + 1 :]
+            if number in present and rest not in distinct:
+                seen = state.copy()
+                seen.service.set_active(number, is_active=False)
+                seen.unseen_closes = rest
                 distinct[rest] = seen
                 queue.append(seen)
     return list(distinct.values())
 
 
-def replay(trace: Trace) -> Replayed:
-    """Do a trace's operations and compare."""
+def replay(trace: Trace) -> ReplayResult:
+    """Run the operations of a trace and compare the results with the kernel's.
+
+    Raises:
+        TraceError: The trace has an unknown operation.
+    """
     if is_timed(trace):
         return _replay_timed(trace)
     target = int(ipaddress.IPv4Address(trace["vip"].rpartition(":")[0]))
-    worlds, choices, matched, first = [_World(service_of(trace), {})], 0, 0, ""
+    states, choices, matched, first_difference = [_KernelState(create_service(trace), {})], 0, 0, ""
     for step, (op, seen) in enumerate(zip(trace["ops"], trace["results"], strict=True)):
-        if any(world.unseen for world in worlds):
-            worlds = _possible(worlds)
+        if any(state.unseen_closes for state in states):
+            states = _with_closes_seen(states)
         if op[0] != "open":
-            for world in worlds:
-                _do(world, trace, step, op)
+            for state in states:
+                _apply_operation(state, trace, step, op)
             continue
         choices += 1
-        source, wanted = address_of(trace["src_ip"], src=op[2]), None if seen == NOBODY else seen
-        chosen = [world.made.choose(source, op[3], target) for world in worlds]
-        if wanted in chosen:
+        source, expected = (
+            parse_trace_address(trace["src_ip"], src=op[2]),
+            None if seen == REFUSED_RESULT else seen,
+        )
+        chosen = [state.service.choose(source, op[3], target) for state in states]
+        if expected in chosen:
             matched += 1
-            worlds = [world for world, one in zip(worlds, chosen, strict=True) if one == wanted]
-        elif not first:
-            first = f"operation {step} {op}: the kernel chose {seen}, netsim {chosen[0] or NOBODY}"
-        for world in worlds:
-            if isinstance(seen, int) and world.made.knows(seen):  # go on with what the kernel did
-                world.made.bind(
-                    seen, not trace.get("udp")
-                )  # UDP always counts as inactive (ip_vs_bind_dest)
-                world.open[op[1]] = seen
+            states = [
+                state for state, choice in zip(states, chosen, strict=True) if choice == expected
+            ]
+        elif not first_difference:
+            first_difference = f"operation {step} {op}: the kernel chose {seen}, netsim {chosen[0] or REFUSED_RESULT}"
+        for state in states:
+            # Continue with the kernel's choice. UDP always counts as inactive (ip_vs_bind_dest).
+            if isinstance(seen, int) and state.service.has_backend(seen):
+                state.service.bind(seen, is_active=not trace.get("udp"))
+                state.open_connections[op[1]] = seen
     final = {int(number): tuple(row) for number, row in trace["final"].items()}
-    ends = [world.made.counters() for world in _possible(worlds)]
-    if not first and final not in ends:
-        first = f"final counters: the kernel has {final}, netsim {ends[0]}"
-    return Replayed(choices, matched, first)
+    final_counters = [state.service.counters() for state in _with_closes_seen(states)]
+    if not first_difference and final not in final_counters:
+        first_difference = f"final counters: the kernel has {final}, netsim {final_counters[0]}"
+    return ReplayResult(choices, matched, first_difference)
 
 
-def _replay_timed(trace: Trace) -> Replayed:
-    node, choices, matched, first = Node(trace, _flags(trace)), 0, 0, ""
-    draws = bool(trace.get("sysctls", {}).get("drop_entry"))
+def _replay_timed(trace: Trace) -> ReplayResult:
+    node, choices, matched, first_difference = TimedReplay(trace, _scheduler_flags(trace)), 0, 0, ""
+    drops_at_random = bool(trace.get("sysctls", {}).get("drop_entry"))
     steps = zip(trace["ops"], trace["results"], node.run(), strict=True)
     for step, (op, seen, tables) in enumerate(steps):
-        wanted = None if seen == NOBODY else seen
-        right = agree(op, wanted, tables, draws)
+        expected = None if seen == REFUSED_RESULT else seen
+        is_match = is_same_result(op, expected, tables, drops_at_random=drops_at_random)
         if op[0] == "open":
             choices += 1
-            matched += right
-        if not right and not first:
-            first = f"operation {step} {op}: the kernel gave {seen}, netsim {tables}"
+            matched += is_match
+        if not is_match and not first_difference:
+            first_difference = f"operation {step} {op}: the kernel gave {seen}, netsim {tables}"
     final = {int(number): tuple(row) for number, row in trace["final"].items()}
-    ends = {number: row for number, row in node.counters().items() if number in final}
-    if not first and not draws and final != ends:
-        first = f"final counters: the kernel has {final}, netsim {ends}"
-    return Replayed(choices, matched, first)
+    final_counters = {number: row for number, row in node.counters().items() if number in final}
+    if not first_difference and not drops_at_random and final != final_counters:
+        first_difference = f"final counters: the kernel has {final}, netsim {final_counters}"
+    return ReplayResult(choices, matched, first_difference)
 
 
-def _flags(trace: Trace) -> int:
-    words = str(trace.get("flags") or "").split(",")
-    return sum(_FLAGS.get(word.strip().rpartition("-")[2], 0) for word in words)
+def _scheduler_flags(trace: Trace) -> int:
+    flags = str(trace.get("flags") or "").split(",")
+    return sum(_SCHEDULER_FLAGS.get(flag.strip().rpartition("-")[2], 0) for flag in flags)
 
 
-def _do(world: _World, trace: Trace, step: int, op: list[Any]) -> None:
-    """A close, or a command."""
+def _apply_operation(state: _KernelState, trace: Trace, step: int, op: list[Any]) -> None:
+    """Apply an operation other than `open`."""
     if op[0] != "close":
-        _command(world.made, trace, step, op)
-    elif op[1] in world.open and not trace.get("udp"):
-        number = world.open.pop(op[1])
-        if number in world.made.counters():
-            world.made.turn(number, False)  # TIME_WAIT, for longer than a trace lasts
+        _apply_ipvsadm_command(state.service, trace, step, op)
+    elif op[1] in state.open_connections and not trace.get("udp"):
+        number = state.open_connections.pop(op[1])
+        if number in state.service.counters():
+            state.service.set_active(number, is_active=False)  # TIME_WAIT outlasts the trace.
         else:
-            world.unseen = tuple(sorted((*world.unseen, number)))
+            state.unseen_closes = tuple(sorted((*state.unseen_closes, number)))
 
 
-def _command(made: Service, trace: Trace, step: int, op: list[Any]) -> None:
-    """What ipvsadm does; a command about somebody who is not there has no effect."""
-    there = op[1] in made.counters()
+def _apply_ipvsadm_command(service: VirtualService, trace: Trace, step: int, op: list[Any]) -> None:
+    """Apply an ipvsadm command. It has no effect if the backend is missing or already exists."""
+    present = op[1] in service.counters()
     if op[0] == "weight":
-        if there:
-            made.change(op[1], op[2])
+        if present:
+            service.change(op[1], op[2])
     elif op[0] == "add":
-        if not there:
-            _add(made, trace, op[1], op[2], 0)
+        if not present:
+            _add_backend(service, trace, op[1], op[2], 0)
     elif op[0] == "del":
-        if there:
-            made.remove(op[1])
+        if present:
+            service.remove(op[1])
     else:
-        raise TraceError(f"operation {step}: expected open, close, weight, add or del, got {op[0]}")
+        raise TraceError(
+            f'operation {step} is "{op[0]}", but must be open, close, weight, add or del'
+        )
 
 
-def read(path: Path) -> list[Trace]:
-    """The traces of a file. Raises `TraceError`."""
+def read_traces(path: Path) -> list[Trace]:
+    """Read the traces in a JSON file.
+
+    Raises:
+        TraceError: The file cannot be read, or a trace is incomplete or has an unknown scheduler.
+    """
     try:
         data = json.loads(path.read_text(encoding="utf-8"))
     except OSError as error:
@@ -194,7 +227,7 @@ def read(path: Path) -> list[Trace]:
     except ValueError as error:
         raise TraceError(f"{path} is not JSON: {error}") from None
     if not isinstance(data, list) or not all(isinstance(trace, dict) for trace in data):
-        raise TraceError(f"{path}: expected a list of traces")
+        raise TraceError(f"{path} must contain a JSON list of trace objects")
     for i, trace in enumerate(data):
         missing = [
             key
@@ -202,30 +235,31 @@ def read(path: Path) -> list[Trace]:
             if key not in trace
         ]
         if missing:
-            raise TraceError(f"{path}: trace {i} lacks {', '.join(missing)}")
+            raise TraceError(f"{path}: trace {i} is missing the keys {', '.join(missing)}")
         if trace["scheduler"] not in SCHEDULER_NAMES:
             raise TraceError(
-                f"{path}: trace {i}: expected one of {', '.join(SCHEDULER_NAMES)}, got {trace['scheduler']}"
+                f'{path}: trace {i} has the unknown scheduler "{trace["scheduler"]}"; '
+                f"use one of {', '.join(SCHEDULER_NAMES)}"
             )
     return data
 
 
 def main(argv: list[str] | None = None) -> int:
-    """Replay a file; the exit code."""
+    """Replay the file named on the command line and return the exit code."""
     parser = argparse.ArgumentParser(prog="python -m netsim.testing.ipvs", description=__doc__)
     parser.add_argument("traces", type=Path, metavar="TRACES.json")
     options = parser.parse_args(argv)
     try:
-        traces = read(options.traces)
+        traces = read_traces(options.traces)
         replays = [replay(trace) for trace in traces]
     except TraceError as error:
         print(f"netsim: {error}", file=sys.stderr)
         return 2
     print(f"matched {sum(r.matched for r in replays)} of {sum(r.choices for r in replays)} choices")
     for i, (trace, result) in enumerate(zip(traces, replays, strict=True)):
-        if result.first:
-            print(f"trace {i} ({trace['scheduler']}): {result.first}")
-    return 0 if all(result.same for result in replays) else 1
+        if result.first_difference:
+            print(f"trace {i} ({trace['scheduler']}): {result.first_difference}")
+    return 0 if all(result.is_identical for result in replays) else 1
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""The tables of one network namespace, for callers in Python: services, destinations, choices."""
+"""A Python interface to one IPVS virtual service and its compiled scheduler."""
 
 # mypy: disable-error-code="no-untyped-call,untyped-decorator"
 from __future__ import annotations
@@ -22,80 +22,104 @@ from netsim.network.linux.ipvs.layout import VirtualService as Row
 from netsim.network.linux.ipvs.plugin_abi import count_scheduler_cells, init_virtual_service
 
 _START, _ADD, _CHANGE, _REMOVE, _BIND, _TURN, _UNBIND, _SCHEDULE = range(8)
-#: Where rows stand: what is known of a packet, the service, its scheduler's numbers and its destinations.
-PACKET, SERVICE, DATA = 0, FirstPacket.WIDTH, FirstPacket.WIDTH + Row.WIDTH
+#: Offsets into the memory: the packet, the service, and the scheduler's state. Backends follow.
+PACKET_OFFSET, SERVICE_OFFSET, SCHEDULER_DATA_OFFSET = 0, FirstPacket.WIDTH, FirstPacket.WIDTH + Row.WIDTH
 
 
 @entry_point
-def _call(memory: Any, what: Any, dest_id: Any, a: Any, b: Any, c: Any) -> Any:
+def _dispatch_operation(memory: Any, operation: Any, dest_id: Any, a: Any, b: Any, c: Any) -> Any:
     tables = get_data_pointer(memory)
-    if what == _SCHEDULE:
-        return dispatch.schedule(tables, SERVICE, PACKET)
-    if what == _START:
-        dispatch.notify_scheduler(tables, SERVICE, -1, STARTED)
-    elif what == _ADD:
-        service.add_destination(tables, SERVICE, dest_id, a, b, c)
-    elif what == _CHANGE:
-        service.update_destination(tables, SERVICE, dest_id, a, b, c)
-    elif what == _REMOVE:
-        service.remove_destination(tables, SERVICE, dest_id)
-    elif what == _BIND:
+    if operation == _SCHEDULE:
+        return dispatch.schedule(tables, SERVICE_OFFSET, PACKET_OFFSET)
+    if operation == _START:
+        dispatch.notify_scheduler(tables, SERVICE_OFFSET, -1, STARTED)
+    elif operation == _ADD:
+        service.add_destination(tables, SERVICE_OFFSET, dest_id, a, b, c)
+    elif operation == _CHANGE:
+        service.update_destination(tables, SERVICE_OFFSET, dest_id, a, b, c)
+    elif operation == _REMOVE:
+        service.remove_destination(tables, SERVICE_OFFSET, dest_id)
+    elif operation == _BIND:
         service.bind_connection(dest_at(tables, dest_id), a)
-    elif what == _TURN:
+    elif operation == _TURN:
         service.set_connection_active(dest_at(tables, dest_id), a)
-    elif what == _UNBIND:
+    elif operation == _UNBIND:
         service.unbind_connection(dest_at(tables, dest_id), a)
     return -1
 
 
-class Service:
-    """One virtual service. Destinations are known by numbers of the caller's.
+class VirtualService:
+    """One IPVS virtual service. The caller identifies each backend by a number of its choice."""
 
-    ``most``: how many different destinations it will ever have. ``flags``: `layout.FALLBACK` | `layout.BY_PORT`.
-    Addresses are 32-bit integers in host order.
-    """
+    def __init__(self, scheduler: str, max_backends: int, flags: int = 0) -> None:
+        """Create a service without backends.
 
-    def __init__(self, scheduler: str, most: int, flags: int = 0) -> None:
-        own = count_scheduler_cells(scheduler, most)
+        Args:
+            scheduler: The name of the scheduler, such as "rr".
+            max_backends: The number of distinct backends that will ever be added.
+            flags: The scheduler flags from `netsim.network.linux.ipvs.layout`.
+        """
+        state_cells = count_scheduler_cells(scheduler, max_backends)
         self.memory: npt.NDArray[np.int64] = np.zeros(
-            DATA + own + most * Destination.WIDTH, np.int64
+            SCHEDULER_DATA_OFFSET + state_cells + max_backends * Destination.WIDTH, np.int64
         )
-        self._free = DATA + own
-        self._ids: dict[int, int] = {}
-        init_virtual_service(self.memory, SERVICE, scheduler, flags, DATA, own)
-        self._do(_START)
+        self._next_offset = SCHEDULER_DATA_OFFSET + state_cells
+        self._offsets: dict[int, int] = {}
+        init_virtual_service(self.memory, SERVICE_OFFSET, scheduler, flags, SCHEDULER_DATA_OFFSET, state_cells)
+        self._run_operation(_START)
 
-    def copy(self) -> Service:
-        """The same tables once more."""
-        twin = object.__new__(Service)
-        twin.__dict__ = {**self.__dict__, "memory": self.memory.copy(), "_ids": dict(self._ids)}
+    def copy(self) -> VirtualService:
+        """Return an independent service with the same state."""
+        twin = object.__new__(VirtualService)
+        twin.__dict__ = {**self.__dict__, "memory": self.memory.copy(), "_ids": dict(self._offsets)}
         return twin
 
-    def _do(self, what: int, dest_id: int = -1, a: int = 0, b: int = 0, c: int = 0) -> int:
-        return int(_call(self.memory, what, dest_id, a, b, c))
+    def _run_operation(
+        self, operation: int, dest_id: int = -1, a: int = 0, b: int = 0, c: int = 0
+    ) -> int:
+        return int(_dispatch_operation(self.memory, operation, dest_id, a, b, c))
 
     def add(
-        self, number: int, weight: int, address: int, port: int = 0, upper: int = 0, lower: int = 0
+        self,
+        number: int,
+        weight: int,
+        address: int,
+        port: int = 0,
+        upper_threshold: int = 0,
+        lower_threshold: int = 0,
     ) -> None:
-        """A destination; one that was removed keeps its counters."""
-        if number not in self._ids:
-            self._ids[number] = self._free
-            self._free += Destination.WIDTH
-        dest = dest_at(self.memory, self._ids[number])
+        """Add a backend. One that was removed earlier keeps its connection counters.
+
+        Args:
+            number: The caller's number for the backend.
+            weight: Its weight.
+            address: Its IPv4 address as an integer.
+            port: Its port.
+            upper_threshold: The connection count at which it is overloaded, or 0 for none.
+            lower_threshold: The connection count at which it accepts connections again.
+        """
+        if number not in self._offsets:
+            self._offsets[number] = self._next_offset
+            self._next_offset += Destination.WIDTH
+        dest = dest_at(self.memory, self._offsets[number])
         dest.number, dest.addr, dest.port = number, address, port
-        self._do(_ADD, self._ids[number], weight, upper, lower)
+        self._run_operation(_ADD, self._offsets[number], weight, upper_threshold, lower_threshold)
 
-    def knows(self, number: int) -> bool:
-        """Whether it was ever added."""
-        return number in self._ids
+    def has_backend(self, number: int) -> bool:
+        """Return whether the backend was ever added."""
+        return number in self._offsets
 
-    def change(self, number: int, weight: int, upper: int = 0, lower: int = 0) -> None:
-        """Another weight or other thresholds."""
-        self._do(_CHANGE, self._ids[number], weight, upper, lower)
+    def change(
+        self, number: int, weight: int, upper_threshold: int = 0, lower_threshold: int = 0
+    ) -> None:
+        """Change a backend's weight and connection thresholds."""
+        self._run_operation(
+            _CHANGE, self._offsets[number], weight, upper_threshold, lower_threshold
+        )
 
     def remove(self, number: int) -> None:
-        """It goes; its counters stay, should it come back."""
-        self._do(_REMOVE, self._ids[number])
+        """Remove a backend, but keep its counters in case it is added again."""
+        self._run_operation(_REMOVE, self._offsets[number])
 
     def choose(
         self,
@@ -105,8 +129,19 @@ class Service:
         now_ps: int = 0,
         random: tuple[int, int] = (0, 0),
     ) -> int | None:
-        """Who gets a new connection; None if nobody. ``random``: two numbers of 32 bits, for ``twos``."""
-        packet = packet_at(self.memory, PACKET)
+        """Run the scheduler for a new connection.
+
+        Args:
+            source: The client's IPv4 address as an integer.
+            source_port: The client's port.
+            target: The VIP as an integer.
+            now_ps: The current time.
+            random: Two random 32-bit numbers for the `twos` scheduler.
+
+        Returns:
+            The number of the selected backend, or None if no backend is available.
+        """
+        packet = packet_at(self.memory, PACKET_OFFSET)
         packet.source, packet.source_port, packet.target, packet.now_ps = (
             source,
             source_port,
@@ -114,24 +149,24 @@ class Service:
             now_ps,
         )
         packet.random, packet.random_2 = random
-        dest_id = self._do(_SCHEDULE)
+        dest_id = self._run_operation(_SCHEDULE)
         return None if dest_id < 0 else int(dest_at(self.memory, dest_id).number)
 
-    def bind(self, number: int, active: bool = True) -> None:
-        """A connection begins; TCP counts as active from its SYN on (tcp_state_active_table, since Linux 4.8)."""
-        self._do(_BIND, self._ids[number], int(active))
+    def bind(self, number: int, *, is_active: bool = True) -> None:
+        """Count a new connection. Since Linux 4.8, a TCP connection is active from its SYN on."""
+        self._run_operation(_BIND, self._offsets[number], int(is_active))
 
-    def turn(self, number: int, active: bool) -> None:
-        """A connection becomes active or inactive."""
-        self._do(_TURN, self._ids[number], int(active))
+    def set_active(self, number: int, *, is_active: bool) -> None:
+        """Move one of a backend's connections to the active or the inactive count."""
+        self._run_operation(_TURN, self._offsets[number], int(is_active))
 
-    def unbind(self, number: int, active: bool) -> None:
-        """A connection's entry is over."""
-        self._do(_UNBIND, self._ids[number], int(active))
+    def unbind(self, number: int, *, is_active: bool) -> None:
+        """Remove an expired connection from a backend's counters."""
+        self._run_operation(_UNBIND, self._offsets[number], int(is_active))
 
     def counters(self) -> dict[int, tuple[int, int, int]]:
-        """Weight, active and inactive connections of each destination in the list, the newest first."""
-        counts, dest_id = {}, service_at(self.memory, SERVICE).destinations.head
+        """Return the weight and the active and inactive connections by backend, newest first."""
+        counts, dest_id = {}, service_at(self.memory, SERVICE_OFFSET).destinations.head
         while dest_id >= 0:
             dest = dest_at(self.memory, dest_id)
             counts[dest.number] = dest.weight, dest.activeconns, dest.inactconns

@@ -1,4 +1,4 @@
-"""The smallest scenario that has a request."""
+"""The smallest scenario that sends a request, for smoke tests."""
 
 MINIMAL_SCENARIO = """
 netsim: 1

@@ -1,6 +1,7 @@
-"""The packet star: hosts that send datagrams to their neighbours through one switch, two transmitters per packet.
+"""The star benchmark: each host sends datagrams to its neighbor through one switch.
 
-The classic measure of packet simulators: nothing but packets, links and their statistics, at the engines' border.
+This is the usual benchmark of packet simulators. It exercises only packets, links and their
+statistics. Each packet passes two links.
 """
 
 from __future__ import annotations
@@ -22,7 +23,7 @@ from netsim.simulation.dataplane.setup.world import World
 
 HEADERS_BYTES = 42  # Ethernet 14, IPv4 20, UDP 8
 LATENCY_PS = 5_000_000
-SCENARIO = """netsim: 1
+SCENARIO_TEMPLATE = """netsim: 1
 duration: {duration_ns}ns
 warmup: 0s
 fabric: {{buffer: {buffer}B}}
@@ -31,8 +32,8 @@ nodes: {{host: {{count: {hosts}, role: manager, cores: 1, nic: {{rate: 10Gbit}}}
 
 
 @dataclass(frozen=True, slots=True)
-class Star:
-    """What a star did: ``hops`` packets were served by a transmitter."""
+class StarResult:
+    """The packet counts of a benchmark run. `hops` counts transmissions over all links."""
 
     sent: int
     arrived: int
@@ -42,7 +43,7 @@ class Star:
 
 
 class StarSetup:
-    """A star that is ready to run: build it first, then measure `run` alone."""
+    """A prepared star benchmark. Create it first, and then time only `run`."""
 
     def __init__(
         self,
@@ -50,9 +51,11 @@ class StarSetup:
         duration_ns: int = 20_000_000,
         payload_bytes: int = 1448,
         gap_ps: int = 11_584_000,
-        buffer: int = 1_000_000,
+        buffer_bytes: int = 1_000_000,
     ) -> None:
-        scenario = loads(SCENARIO.format(hosts=hosts, duration_ns=duration_ns, buffer=buffer))
+        scenario = loads(
+            SCENARIO_TEMPLATE.format(hosts=hosts, duration_ns=duration_ns, buffer=buffer_bytes)
+        )
         self.world = World(scenario, build_model(scenario), 1, 0)
         self.until_ps = duration_ns * 1000
         nodes = list(self.world.model.nodes.values())
@@ -75,12 +78,12 @@ class StarSetup:
             route = Route(PacketPath(stages, payload_bytes))
             self.streams.append(Datagrams(f"star.{i}", route, payload_bytes, gap_ps, self.until_ps))
 
-    def run(self) -> Star:
-        """Run it, with all statistics."""
+    def run(self) -> StarResult:
+        """Simulate the benchmark, including the collection of statistics."""
         memory = Memory(self.world, self.streams)
         for number in range(len(self.streams)):
             memory.call(datagram, number, 0)
         memory.advance(2 * self.until_ps, lambda now: False)
         rows = memory.table("streams", tables.Stream)
         sent, arrived, lost = (int(rows[name].sum()) for name in ("sent", "arrived", "lost"))
-        return Star(sent, arrived, lost, memory.run.visits, station_records(memory))
+        return StarResult(sent, arrived, lost, memory.run.visits, station_records(memory))

@@ -55,7 +55,9 @@ def both(
     src: str, target: str, dst: str, via: str | None = None, new: bool = False
 ) -> tuple[PacketPath, PacketPath]:
     found = resolve_target(MODEL, src, target)
-    return request_path(MODEL, found, src, dst, via, is_new=new), reply_path(MODEL, found, src, dst, via)
+    return request_path(MODEL, found, src, dst, via, is_new=new), reply_path(
+        MODEL, found, src, dst, via
+    )
 
 
 def test_same_container() -> None:

@@ -7,8 +7,7 @@ from pathlib import Path
 import pytest
 
 from netsim.network.build import build_model
-from netsim.network.path.reachability import UnreachableError
-from netsim.network.path.reachability import resolve_target
+from netsim.network.path.reachability import UnreachableError, resolve_target
 from netsim.network.path.routes import reply_path, request_path
 from netsim.scenario import ScenarioError
 from tests.helpers import run, scenario_from

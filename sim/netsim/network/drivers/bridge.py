@@ -6,9 +6,10 @@ through published ports.
 """
 
 from __future__ import annotations
-from typing_extensions import override
 
 from collections.abc import Iterator
+
+from typing_extensions import override
 
 from netsim.network.drivers.base import (
     MTU_OPTION,
@@ -18,8 +19,8 @@ from netsim.network.drivers.base import (
     conntrack_stage,
     is_option_enabled,
 )
-from netsim.scenario.schema.networks import NetworkSpec
 from netsim.scenario.problems import format_yaml_value
+from netsim.scenario.schema.networks import NetworkSpec
 
 #: Linux numbers bridge ports with 10 bits and reserves port 0 (net/bridge/br_private.h).
 MAX_BRIDGE_PORTS = 1023

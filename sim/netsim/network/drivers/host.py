@@ -1,6 +1,7 @@
 """The host driver: a container uses its node's network stack, without veth, bridge or NAT."""
 
 from __future__ import annotations
+
 from typing_extensions import override
 
 from netsim.network.drivers.base import Driver

@@ -6,9 +6,10 @@ on one node: `-private` blocks it, and `-vepa` sends it through the switch.
 """
 
 from __future__ import annotations
+
 from typing_extensions import override
 
-from netsim.network.drivers.base import Stages, conntrack_stage
+from netsim.network.drivers.base import Stages
 from netsim.network.drivers.subinterface import SubinterfaceDriver
 from netsim.scenario.schema.networks import NetworkSpec
 

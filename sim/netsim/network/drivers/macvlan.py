@@ -6,6 +6,7 @@ The mode controls traffic between containers on one node. `bridge` switches it i
 """
 
 from __future__ import annotations
+
 from typing_extensions import override
 
 from netsim.network.drivers.subinterface import SubinterfaceDriver

@@ -1,6 +1,7 @@
 """The driver of the network "none", where a container has only a loopback interface."""
 
 from __future__ import annotations
+
 from typing_extensions import override
 
 from netsim.network.drivers.base import Driver

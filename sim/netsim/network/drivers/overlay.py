@@ -7,9 +7,10 @@ VXLAN packets between nodes in IPsec ESP.
 """
 
 from __future__ import annotations
-from typing_extensions import override
 
 from collections.abc import Iterator
+
+from typing_extensions import override
 
 from netsim.network.drivers.base import (
     DEFAULT_MTU_BYTES,
@@ -21,8 +22,8 @@ from netsim.network.drivers.base import (
     is_option_enabled,
     mtu_option,
 )
-from netsim.scenario.schema.networks import NetworkSpec
 from netsim.scenario.problems import format_yaml_value
+from netsim.scenario.schema.networks import NetworkSpec
 
 #: VXLAN overhead: inner Ethernet 14, VXLAN 8, UDP 8, IPv4 20. Geneve without options is the same.
 ENCAP_BYTES = 50

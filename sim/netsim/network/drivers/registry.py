@@ -14,6 +14,7 @@ from __future__ import annotations
 from functools import cache
 from importlib.metadata import entry_points
 
+from netsim.core.errors import NetsimError
 from netsim.network.drivers import gwbridge
 from netsim.network.drivers.base import Driver
 from netsim.network.drivers.bridge import BridgeDriver, DefaultBridgeDriver
@@ -26,7 +27,6 @@ from netsim.network.drivers.none import NullDriver
 from netsim.network.drivers.overlay import OverlayDriver
 from netsim.scenario.schema.networks import NetworkSpec
 from netsim.scenario.schema.root import Scenario
-from netsim.core.errors import NetsimError
 
 ENTRY_POINT_GROUP = "netsim.drivers"
 DEFAULT_BRIDGE = "bridge"

@@ -6,14 +6,15 @@ node's network stack, so they pass no bridge or NAT rule and cannot reach the no
 """
 
 from __future__ import annotations
-from typing_extensions import override
 
 import re
 from collections.abc import Iterator
 
+from typing_extensions import override
+
 from netsim.network.drivers.base import MTU_OPTION, Driver, DriverProblem, Stages, mtu_option
-from netsim.scenario.schema.networks import NetworkSpec
 from netsim.scenario.problems import format_yaml_value
+from netsim.scenario.schema.networks import NetworkSpec
 
 VLAN_TAG_BYTES = 4
 MAX_VLAN_ID = 4094

@@ -7,8 +7,8 @@ from collections.abc import Iterator
 
 from netsim.core.messages import Message, message
 from netsim.network.drivers.bridge import MAX_BRIDGE_PORTS
-from netsim.network.drivers.registry import GWBRIDGE
 from netsim.network.drivers.macvlan import is_passthru
+from netsim.network.drivers.registry import GWBRIDGE
 from netsim.network.limits.base import (
     NEAR_LIMIT_FRACTION,
     Limit,

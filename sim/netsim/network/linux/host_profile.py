@@ -6,13 +6,12 @@ profile can set `base` to a built-in profile or to `zero`, and list only what di
 
 from __future__ import annotations
 
-import math
 import os
 from collections.abc import Collection, Mapping
-from typing import Any, TypeGuard
 from dataclasses import dataclass, field
 from functools import cache
 from importlib import resources
+from typing import Any, TypeGuard
 
 from netsim.core.data_files import load_data_table
 from netsim.network.linux.sysctl import RANGES, WRITTEN, Version, in_version, numbers, settings
@@ -185,7 +184,7 @@ class _ProfileParser:
         self.report(path, code, describe_mismatch(expected, format_yaml_value(found)))
 
     def check_mapping(
-        self, path: tuple[str, ...], value: object, valid_keys: Collection[str]
+        self, value: object, path: tuple[str, ...], valid_keys: Collection[str]
     ) -> TypeGuard[dict[str, Any]]:
         """Report unknown keys, and return whether the value is a mapping at all."""
         if not isinstance(value, dict):
@@ -202,7 +201,7 @@ class _ProfileParser:
         data = self.tree.plain()
         base = zero_profile()
         keys = ("name", "description", "base", "quantum", "kernel", "stages")
-        if not self.check_mapping((), data, keys):
+        if not self.check_mapping(data, (), keys):
             return base
         base_name = data.get("base")
         if base_name in BUILT_IN_PROFILES:
@@ -212,7 +211,7 @@ class _ProfileParser:
             self.report(("base",), "BAD_VALUE", problem, suggest(base_name, BASE_PROFILES))
         stages = dict(base.stages)
         given = data.get("stages", {})
-        if self.check_mapping(("stages",), given, STAGE_DESCRIPTIONS):
+        if self.check_mapping(given, ("stages",), STAGE_DESCRIPTIONS):
             for name, value in given.items():
                 if name in STAGE_DESCRIPTIONS:
                     stages[name] = self.parse_stage(name, value)
@@ -237,7 +236,7 @@ class _ProfileParser:
     def parse_kernel(self, base: Mapping[str, float], given: object) -> Mapping[str, float]:
         """Apply the given kernel version, and then the given sysctls, to the base settings."""
         values = dict(base)
-        if self.check_mapping(("kernel",), given, RANGES):
+        if self.check_mapping(given, ("kernel",), RANGES):
             for name, value in sorted(given.items(), key=lambda item: item[0] != "version"):
                 if name == "version":
                     values = in_version(values, self.parse_version(value))
@@ -260,7 +259,7 @@ class _ProfileParser:
 
     def parse_quantum_ps(self, value: object) -> int:
         path = ("quantum",)
-        if not self.check_mapping(path, value, ("value", "unit", "source", "confidence")):
+        if not self.check_mapping(value, path, ("value", "unit", "source", "confidence")):
             return DEFAULT_QUANTUM_PS
         unit_ps = self.parse_unit_ps(path, value)
         if "value" not in value:
@@ -273,7 +272,7 @@ class _ProfileParser:
         time_keys = ("fixed", "per_packet", "per_byte", "chain", "poll", "held")
         fraction_keys = ("per_core", "cross")
         keys = (*time_keys, *fraction_keys, "unit", "source", "confidence")
-        if not self.check_mapping(path, value, keys):
+        if not self.check_mapping(value, path, keys):
             return StageCost()
         unit_ps = self.parse_unit_ps(path, value)
         confidence = value.get("confidence", "low")

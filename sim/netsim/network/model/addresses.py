@@ -6,10 +6,10 @@ gateway, VIPs, load balancers, tasks, standalone containers.
 """
 
 from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from functools import cache
-
-from collections.abc import Collection, Iterable, Iterator
 from ipaddress import IPv4Network, collapse_addresses
 
 from netsim.network.drivers.ipam import (

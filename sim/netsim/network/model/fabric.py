@@ -14,8 +14,8 @@ from collections.abc import Iterator
 
 from netsim.network.model.entities import Model, SwarmNode
 from netsim.network.model.problems import ModelProblems
-from netsim.scenario.schema.root import Scenario
 from netsim.scenario.problems import format_yaml_value
+from netsim.scenario.schema.root import Scenario
 
 UP, DOWN, WAN = "up", "down", "wan"
 BACKPLANE = "switch/fabric"

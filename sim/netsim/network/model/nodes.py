@@ -11,7 +11,7 @@ from netsim.network.linux.sysctl import KernelVersion, change_kernel_version
 from netsim.network.model.entities import SwarmNode
 from netsim.network.model.fabric import check_fabric_labels
 from netsim.network.model.problems import ModelProblems
-from netsim.scenario.problems import Problem, ScenarioError, format_yaml_value
+from netsim.scenario.problems import ScenarioError, format_yaml_value
 from netsim.scenario.schema.nodes import NicSpec
 from netsim.scenario.schema.root import Scenario
 

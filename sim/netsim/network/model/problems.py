@@ -6,7 +6,6 @@ from netsim.scenario.problems import (
     PathTuple,
     Problem,
     ScenarioError,
-    describe_mismatch,
     format_key_path,
 )
 from netsim.scenario.schema.root import Scenario

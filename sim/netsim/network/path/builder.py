@@ -93,8 +93,7 @@ class PathBuilder:
     def add_cpu_stages(
         self, node: SwarmNode, context: StageContext, *names: str, is_destination: bool = False
     ) -> PathBuilder:
-        """Add stages that run on a node's CPUs, with the stages that they imply, such as GSO and
-        RPS.
+        """Add stages that run on a node's CPUs, and the GSO and RPS stages that they imply.
 
         Args:
             node: The node that runs them.
@@ -162,7 +161,7 @@ class PathBuilder:
         return self.stages[-1].stage != "vhost" or self.stages[-2].stage != "nic.xmit"
 
     def _add_rps(self, node: SwarmNode, context: StageContext) -> None:
-        """Add the RPS stages, which follow GRO (netif_receive_skb_list_internal in net/core/dev.c)."""
+        """Add the RPS stages, which follow GRO (see netif_receive_skb_list_internal)."""
         if not node.uses_rps:
             return
         for name in ("rps", "rps.backlog"):
@@ -189,12 +188,19 @@ class PathBuilder:
         (RFC 791).
         """
         plan = self.plan
-        if plan is None or not {stage.stage for stage in self._stages_on_this_node()} & set(ENCAP_STAGES):
+        if plan is None or not {stage.stage for stage in self._stages_on_this_node()} & set(
+            ENCAP_STAGES
+        ):
             return
-        headers, payload_bytes = self._current_header_bytes() + ETHERNET_OVERHEAD_BYTES, self.mss_bytes
+        headers, payload_bytes = (
+            self._current_header_bytes() + ETHERNET_OVERHEAD_BYTES,
+            self.mss_bytes,
+        )
         black_hole_bytes = None if self.udp else pmtu_black_hole_bytes(plan, node)
         if black_hole_bytes is not None:
-            payload_bytes = self.black_hole_bytes = min(payload_bytes, black_hole_bytes - self.header_bytes)
+            payload_bytes = self.black_hole_bytes = min(
+                payload_bytes, black_hole_bytes - self.header_bytes
+            )
         fragment_bytes = (node.nic.mtu - IP_HEADER_BYTES) // 8 * 8
         if (
             not plan.driver.can_fragment(plan.spec)
@@ -208,7 +214,7 @@ class PathBuilder:
         self._add_per_fragment_stage(node, context, "ip.fragment")
 
     def _add_reassembly(self, node: SwarmNode, context: StageContext) -> None:
-        """Add reassembly before the tunnel ends. GRO does not merge fragments (inet_gro_receive)."""
+        """Add reassembly before the tunnel ends. GRO skips fragments (inet_gro_receive)."""
         if self.fragments > 1:
             self._add_per_fragment_stage(node, context, "ip.reassemble")
             self.unfragmented_bytes, self.fragments = -1, 1
@@ -273,7 +279,12 @@ class PathBuilder:
         """Add software segmentation if the NIC lacks TSO. Since Linux 4.17, TCP always uses GSO."""
         names = {stage.stage for stage in self._stages_on_this_node()}
         needs = TSO_OFFLOADS | ({"udp-tunnel-tso"} if names & set(ENCAP_STAGES) else set())
-        if self.udp or self.is_segmented or "gso.segment" in names or needs <= set(node.nic.offloads):
+        if (
+            self.udp
+            or self.is_segmented
+            or "gso.segment" in names
+            or needs <= set(node.nic.offloads)
+        ):
             return
         self._add_segmentation(node, context)
 
@@ -287,7 +298,9 @@ class PathBuilder:
         """Add the stage that splits a GSO skb into wire packets, unless that has happened."""
         if self.udp:
             return
-        if self.is_segmented or "gso.segment" in {stage.stage for stage in self._stages_on_this_node()}:
+        if self.is_segmented or "gso.segment" in {
+            stage.stage for stage in self._stages_on_this_node()
+        }:
             self.is_segmented = True
             return
         cost = node.profile.cost("gso.segment")
@@ -314,7 +327,11 @@ class PathBuilder:
 
     def send(self, node: SwarmNode, *names: str) -> PathBuilder:
         """Add the send system call, and the given stages, which run in the sender's thread."""
-        socket = (SOCKET_STAGE,) if self.creates_socket and node.profile.cost(SOCKET_STAGE).has_cost else ()
+        socket = (
+            (SOCKET_STAGE,)
+            if self.creates_socket and node.profile.cost(SOCKET_STAGE).has_cost
+            else ()
+        )
         return self.add_cpu_stages(
             node, StageContext.THREAD, "udp.send" if self.udp else "tcp.send", *socket, *names
         )
@@ -362,10 +379,14 @@ class PathBuilder:
         """Add a delay whose length comes from the node's host profile."""
         return self.add_delay(node.name, name, node.profile.cost(name).fixed_ps)
 
-    def add_delay(self, location: str, name: str, delay_ps: int, header_bytes: int = 0) -> PathBuilder:
+    def add_delay(
+        self, location: str, name: str, delay_ps: int, header_bytes: int = 0
+    ) -> PathBuilder:
         """Add a delay that uses no resource."""
         self.stages.append(
-            PacketStage(name, location, StageContext.DELAY, None, delay_ps, bytes_added=header_bytes)
+            PacketStage(
+                name, location, StageContext.DELAY, None, delay_ps, bytes_added=header_bytes
+            )
         )
         return self
 
@@ -405,7 +426,10 @@ class PathBuilder:
         is_in_send_call = self.stages[0].stage == "tcp.send" and all(
             stage.context == StageContext.THREAD for stage in self.stages
         )
-        if is_in_send_call and not {stage.stage for stage in self.stages} & {"ip.forward", "ip.recv"}:
+        if is_in_send_call and not {stage.stage for stage in self.stages} & {
+            "ip.forward",
+            "ip.recv",
+        }:
             self.tsq_limit_bytes = int(node.profile.kernel["tcp_limit_output_bytes"])
 
     def enter_node(self, node: SwarmNode) -> PathBuilder:
@@ -428,7 +452,9 @@ class PathBuilder:
             and source.hypervisor_nic
             and source.machine == target.machine
         ):
-            self.guest_delivery = GuestDelivery.SEGMENTED if self.is_segmented else GuestDelivery.UNSEGMENTED
+            self.guest_delivery = (
+                GuestDelivery.SEGMENTED if self.is_segmented else GuestDelivery.UNSEGMENTED
+            )
             return self  # The hypervisor's virtual switch connects them.
         self.guest_delivery = None
         if source is not None and source.hypervisor_nic is not None:
@@ -437,10 +463,14 @@ class PathBuilder:
             )
         if fabric.rate is not None:
             self.add_link(BACKPLANE.rpartition("/")[2], "switch", BACKPLANE)
-        source_rack, target_rack = (None if node is None else rack_of(model, node) for node in (source, target))
+        source_rack, target_rack = (
+            None if node is None else rack_of(model, node) for node in (source, target)
+        )
         crosses_spine = fabric.leaf_spine is not None and source_rack != target_rack
         if crosses_spine and source_rack is not None:
-            self._add_fabric_port(source_rack, UP, fabric.leaf_spine.spines if fabric.leaf_spine else 1)
+            self._add_fabric_port(
+                source_rack, UP, fabric.leaf_spine.spines if fabric.leaf_spine else 1
+            )
         if fabric.wan is not None and source is not None and target is not None:
             site = site_of(model, source)
             if site != site_of(model, target):
@@ -448,7 +478,9 @@ class PathBuilder:
                     site, "wire", fabric.wan.one_way(site, site_of(model, target))
                 )
         if crosses_spine and target_rack is not None:
-            self._add_fabric_port(target_rack, DOWN, fabric.leaf_spine.spines if fabric.leaf_spine else 1)
+            self._add_fabric_port(
+                target_rack, DOWN, fabric.leaf_spine.spines if fabric.leaf_spine else 1
+            )
         if target is not None and target.hypervisor_nic is not None:
             self.add_link(target.machine, "switch", f"switch/{target.machine}")
             self.add_delay(target.machine, "wire", fabric.latency)
@@ -457,7 +489,10 @@ class PathBuilder:
     def _add_fabric_port(self, rack_or_site: str, direction: str, link_count: int) -> PathBuilder:
         suffix = "1" if direction != WAN and link_count == 1 else ""
         self.add_link(
-            f"{rack_or_site}.{direction}", "switch", f"{fabric_port_name(rack_or_site, direction)}{suffix}", link_count=link_count
+            f"{rack_or_site}.{direction}",
+            "switch",
+            f"{fabric_port_name(rack_or_site, direction)}{suffix}",
+            link_count=link_count,
         )
         return self.add_delay(rack_or_site, "wire", self.model.fabric.latency)
 
@@ -473,7 +508,9 @@ class PathBuilder:
 
     def to_outside(self, node: SwarmNode) -> PathBuilder:
         """Add the path from a node's NIC to an external host."""
-        self.leave_node(node).cross_fabric(node, None).add_link(OUTSIDE, "switch", f"switch/{OUTSIDE}")
+        self.leave_node(node).cross_fabric(node, None).add_link(
+            OUTSIDE, "switch", f"switch/{OUTSIDE}"
+        )
         self.add_delay(OUTSIDE, "wire", self.model.fabric.latency)
         return self.add_delay(OUTSIDE, OUTSIDE, self.model.outside.rtt // 2)
 

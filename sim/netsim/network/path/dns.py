@@ -39,7 +39,9 @@ class DnsTable(NamedTuple):
 
     def max_udp_records(self, name: str) -> int:
         """Return the number of A records for a name that fit in one UDP response."""
-        available_bytes = self.udp_bytes - self.header_bytes - self.question_bytes - len(name.encode())
+        available_bytes = (
+            self.udp_bytes - self.header_bytes - self.question_bytes - len(name.encode())
+        )
         return max(0, available_bytes // self.record_bytes)
 
 
@@ -96,7 +98,9 @@ class LookupCost(NamedTuple):
     race_ppb: int = 0
 
 
-def plan_lookup(model: Model, reachability: Reachability, src: str, target: str) -> DnsLookup | None:
+def plan_lookup(
+    model: Model, reachability: Reachability, src: str, target: str
+) -> DnsLookup | None:
     """Work out how a client resolves its target.
 
     Args:

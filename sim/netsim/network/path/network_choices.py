@@ -12,8 +12,8 @@ from enum import Enum
 from netsim.network.drivers.gateway import gateway_network
 from netsim.network.model.entities import OUTSIDE, Model
 from netsim.network.path.reachability import (
-    can_publish_ports,
     UnreachableError,
+    can_publish_ports,
     is_on_host_network,
     resolve_target,
     shared_networks,
@@ -43,7 +43,11 @@ def network_selector(model: Model, src: str, target: str) -> NetworkSelector:
     if src not in model.tasks or name == src:
         return NetworkSelector.FIXED
     endpoint = strip_tasks_prefix(model, name)
-    if name == OUTSIDE or name in model.nodes or is_on_host_network(model, model.tasks[src], endpoint):
+    if (
+        name == OUTSIDE
+        or name in model.nodes
+        or is_on_host_network(model, model.tasks[src], endpoint)
+    ):
         return NetworkSelector.DEFAULT_ROUTE if src in model.containers else NetworkSelector.FIXED
     return NetworkSelector.DNS_NAME
 
@@ -63,7 +67,10 @@ def candidate_networks(model: Model, src: str, target: str) -> tuple[str, ...]:
         UnreachableError: The source cannot reach the target.
     """
     first = resolve_target(model, src, target).network
-    if not any(operation.connect or operation.disconnect or operation.new_networks() for operation in model.scenario.operations):
+    if not any(
+        operation.connect or operation.disconnect or operation.new_networks()
+        for operation in model.scenario.operations
+    ):
         return (first,)
     selector = network_selector(model, src, target)
     if selector == NetworkSelector.DNS_NAME:
@@ -72,7 +79,9 @@ def candidate_networks(model: Model, src: str, target: str) -> tuple[str, ...]:
         )
     elif selector == NetworkSelector.DEFAULT_ROUTE:
         networks = _default_routes(model, src)
-    elif selector == NetworkSelector.PUBLISHED_PORT and model.networks[first].driver.publishes_ports:
+    elif (
+        selector == NetworkSelector.PUBLISHED_PORT and model.networks[first].driver.publishes_ports
+    ):
         networks = (
             n
             for n in _default_routes(model, target.partition(":")[0])
@@ -102,7 +111,9 @@ def _default_routes(model: Model, container: str) -> list[str]:
     attached = initial_networks(model, container)
     routes = [default_route(model, container, attached)]
     for operation in sorted(model.scenario.operations, key=lambda operation: operation.at):
-        attached |= {network for name, network in (operation.connect or {}).items() if name == container}
+        attached |= {
+            network for name, network in (operation.connect or {}).items() if name == container
+        }
         attached -= {
             network for name, network in (operation.disconnect or {}).items() if name == container
         }

@@ -1,11 +1,10 @@
 """Decides whether a source can reach a target, and through which network and load balancer."""
 
 from __future__ import annotations
-from netsim.core.errors import NetsimError
 
-from collections.abc import Iterable
 from dataclasses import dataclass, replace
 
+from netsim.core.errors import NetsimError
 from netsim.network.drivers.gateway import dns_search_order
 from netsim.network.model.entities import (
     OUTSIDE,
@@ -66,7 +65,9 @@ def strip_tasks_prefix(model: Model, name: str) -> str:
     return short if name not in model.services and short in model.services else name
 
 
-def resolve_target(model: Model, src: str, target: str, requested_network: str | None = None) -> Reachability:
+def resolve_target(
+    model: Model, src: str, target: str, requested_network: str | None = None
+) -> Reachability:
     """Find out how a source reaches a target.
 
     Args:
@@ -80,7 +81,11 @@ def resolve_target(model: Model, src: str, target: str, requested_network: str |
         UnreachableError: There is no path, or a name is unknown.
     """
     reachability = _resolve(model, src, target, requested_network)
-    return reachability if requested_network is None else replace(reachability, requested_network=requested_network)
+    return (
+        reachability
+        if requested_network is None
+        else replace(reachability, requested_network=requested_network)
+    )
 
 
 def _resolve(model: Model, src: str, target: str, requested_network: str | None) -> Reachability:
@@ -106,7 +111,9 @@ def _resolve(model: Model, src: str, target: str, requested_network: str | None)
     _require_known_name(model, endpoint)
     if name == src:
         return Reachability("loopback", None, (src,))
-    return _through_shared_network(model, source, endpoint, requested_network, use_vip=endpoint == name)
+    return _through_shared_network(
+        model, source, endpoint, requested_network, use_vip=endpoint == name
+    )
 
 
 def _to_node_port(
@@ -117,13 +124,22 @@ def _to_node_port(
     local = [task for task in tasks if task.node.name == node]
     if published is None or (published.mode == "host" and not local):
         raise UnreachableError(f"port {port} is not published on {node}")
-    egress = _to_underlay(model, model.tasks[src], node, requested_network) if src in model.tasks else None
+    egress = (
+        _to_underlay(model, model.tasks[src], node, requested_network)
+        if src in model.tasks
+        else None
+    )
     egress_network = HOST if egress is None else egress.network
     is_own_node = node in (src, model.tasks[src].node.name if src in model.tasks else "")
     if published.mode == "ingress":
         kind, entry_nodes = ("vip", ()) if is_own_node else ("ingress", (node,))
         return Reachability(
-            kind, "ipvs", _newest_first(tasks), entry_nodes, model.ingress_network, egress_network=egress_network
+            kind,
+            "ipvs",
+            _newest_first(tasks),
+            entry_nodes,
+            model.ingress_network,
+            egress_network=egress_network,
         )
     network, names = (
         _publishing_network(model, local, requested_network if src == OUTSIDE else None),
@@ -132,11 +148,17 @@ def _to_node_port(
     if network is None:
         raise _no_publishing_network_error(name)
     if is_own_node and network == HOST:
-        return Reachability("loopback" if egress is None else egress.kind, None, names, (), egress_network)
-    return Reachability("own" if is_own_node else "host", None, names, (), network, egress_network=egress_network)
+        return Reachability(
+            "loopback" if egress is None else egress.kind, None, names, (), egress_network
+        )
+    return Reachability(
+        "own" if is_own_node else "host", None, names, (), network, egress_network=egress_network
+    )
 
 
-def _from_outside(model: Model, name: str, port: str, requested_network: str | None = None) -> Reachability:
+def _from_outside(
+    model: Model, name: str, port: str, requested_network: str | None = None
+) -> Reachability:
     if name in model.nodes:
         return Reachability("direct", None, (name,))
     if name == OUTSIDE:
@@ -157,7 +179,9 @@ def _from_outside(model: Model, name: str, port: str, requested_network: str | N
         else _exposed_network(model, tasks)
     )
     if network is None:
-        raise _no_publishing_network_error(name) if reachability else _unpublished_error(model, name)
+        raise (
+            _no_publishing_network_error(name) if reachability else _unpublished_error(model, name)
+        )
     plan = model.networks[network]
     # A macvlan or ipvlan address is reachable on any node, a published port only on entry nodes.
     entries = set(
@@ -180,15 +204,21 @@ def _from_outside(model: Model, name: str, port: str, requested_network: str | N
 
 def uses_node_address(model: Model, reachability: Reachability) -> bool:
     """Return whether clients connect to a node's address, which sends RST if nothing listens."""
-    publishes = reachability.network != HOST and model.networks[reachability.network].driver.publishes_ports
-    return reachability.kind in ("host", "own", "proxy") and (reachability.network == HOST or publishes)
+    publishes = (
+        reachability.network != HOST and model.networks[reachability.network].driver.publishes_ports
+    )
+    return reachability.kind in ("host", "own", "proxy") and (
+        reachability.network == HOST or publishes
+    )
 
 
 def _find_published_port(model: Model, endpoint: str, port: str) -> PublishedPort | None:
     return next((p for p in model.ports_of(endpoint) if not port or str(p.published) == port), None)
 
 
-def _publishing_network(model: Model, tasks: list[Task], requested_network: str | None = None) -> str | None:
+def _publishing_network(
+    model: Model, tasks: list[Task], requested_network: str | None = None
+) -> str | None:
     """Return the network that forwards the tasks' host-mode ports, if there is one.
 
     Docker uses the network of the default route (updateExternalConnectivity in
@@ -250,7 +280,9 @@ def _from_node(model: Model, src: str, name: str, port: str) -> Reachability:
             else _node_to_published(model, local)
         )
     network = (
-        _publishing_network(model, tasks) if reachability is not None else _exposed_network(model, tasks)
+        _publishing_network(model, tasks)
+        if reachability is not None
+        else _exposed_network(model, tasks)
     )
     if network is not None:
         return Reachability("host", None, tuple(task.name for task in tasks), (), network)
@@ -311,7 +343,9 @@ def _node_to_localhost(model: Model, src: str, port: str) -> Reachability:
     )
 
 
-def _to_underlay(model: Model, source: Task, name: str, requested_network: str | None = None) -> Reachability:
+def _to_underlay(
+    model: Model, source: Task, name: str, requested_network: str | None = None
+) -> Reachability:
     """Resolve the path from a container to a node or external host, along its default route."""
     gateway = requested_network or source.gateway_network
     if gateway is None and name == source.node.name:
@@ -415,7 +449,9 @@ def shared_networks(model: Model, source: Task, name: str) -> list[str]:
     """Return the networks that a task ever shares with a task or service, in DNS search order."""
     known, swarm = model.networks, model.scenario.cluster_store is None
     target_networks = _networks_of(model, name)
-    attachments = [(n, known[n].spec, get_gateway_priority(n)) for n in source.networks if n in target_networks]
+    attachments = [
+        (n, known[n].spec, get_gateway_priority(n)) for n in source.networks if n in target_networks
+    ]
     if len(attachments) < 2:
         return [network for network, _, _ in attachments]
     return dns_search_order(attachments, is_swarm_mode=swarm)

@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from netsim.network.drivers.base import Stages
-
 from collections.abc import Mapping
 from dataclasses import replace
 
+from netsim.network.drivers.base import Stages
 from netsim.network.drivers.ingress import IngressDriver
 from netsim.network.linux.qdisc import queues
 from netsim.network.linux.sysctl import tunnels_tell
@@ -22,10 +21,9 @@ from netsim.network.model.entities import (
 from netsim.network.model.fabric import fabric_ports
 from netsim.network.model.mtu_checks import pmtu_black_hole_bytes
 from netsim.network.path.builder import TCP_IP_HEADER_BYTES, PathBuilder
-from netsim.network.path.reachability import HOST, Reachability, UnreachableError, resolve_target
+from netsim.network.path.reachability import HOST, Reachability
 from netsim.network.path.stage import LinkSpec, PacketPath, StageContext
 from netsim.scenario.schema.nodes import NicSpec
-
 
 INTERNET_MTU_BYTES = 1500
 #: The limit of fq_codel, the qdisc in front of the transmit ring (net/sched/sch_fq_codel.c).
@@ -214,7 +212,9 @@ def _add_mesh_request(
     if entry is server:
         stages = driver.local_stages(network)
     else:
-        builder.add_cpu_stages(entry, StageContext.SOFTIRQ, *driver.transmit_stages(network), "nic.xmit")
+        builder.add_cpu_stages(
+            entry, StageContext.SOFTIRQ, *driver.transmit_stages(network), "nic.xmit"
+        )
         builder.cross_network(entry, server)
         stages = ("nic.rx", *driver.receive_stages(network))
     builder.receive(server, *stages, *driver.redirect_stages(is_new=is_new)).deliver(server)
@@ -236,7 +236,9 @@ def _add_mesh_reply(
     else:
         transmit, receive = driver.transmit_stages(network), driver.receive_stages(network)
         builder.send(server, *redirect, *transmit, "nic.xmit").cross_network(server, entry)
-        builder.add_cpu_stages(entry, StageContext.SOFTIRQ, "nic.rx", *receive, *sandbox, "nic.xmit")
+        builder.add_cpu_stages(
+            entry, StageContext.SOFTIRQ, "nic.rx", *receive, *sandbox, "nic.xmit"
+        )
     _add_wire(builder, entry, client)
     if client is not None:
         builder.receive(client, "nic.rx", *client_stages).deliver(client)

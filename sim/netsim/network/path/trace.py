@@ -45,8 +45,12 @@ def trace(
     entry_node = reachability.entry_nodes[0] if reachability.entry_nodes else None
     target = reachability.candidates[0]
     links = link_specs(model)
-    request = _stage_rows(links, request_path(model, reachability, src, target, entry_node), payload_bytes)
-    reply = _stage_rows(links, reply_path(model, reachability, src, target, entry_node), payload_bytes)
+    request = _stage_rows(
+        links, request_path(model, reachability, src, target, entry_node), payload_bytes
+    )
+    reply = _stage_rows(
+        links, reply_path(model, reachability, src, target, entry_node), payload_bytes
+    )
     return {
         "from": src,
         "to": dst,
@@ -61,7 +65,9 @@ def trace(
     }
 
 
-def _lookup_rows(model: Model, reachability: Reachability, src: str, dst: str) -> list[dict[str, Any]]:
+def _lookup_rows(
+    model: Model, reachability: Reachability, src: str, dst: str
+) -> list[dict[str, Any]]:
     """Return the stages of the DNS lookup that precedes a new connection."""
     lookup = plan_lookup(model, reachability, src, dst)
     if lookup is None:

@@ -43,5 +43,7 @@ def largest_datagram_bytes(model: Model, source: str, target: str) -> int | None
                 )
                 if (nodes, entry_node) not in seen:
                     seen.add((nodes, entry_node))
-                    sizes_bytes.append(request_path(model, reachability, src, dst, entry_node, udp=True).mss_bytes)
+                    sizes_bytes.append(
+                        request_path(model, reachability, src, dst, entry_node, udp=True).mss_bytes
+                    )
     return min(sizes_bytes, default=None)

@@ -10,9 +10,14 @@ from collections.abc import Iterator, Sequence
 from operator import itemgetter
 
 from netsim.network.model.entities import Model
-from netsim.network.path.reachability import can_publish_ports
-from netsim.network.path.network_choices import NetworkSelector, candidate_networks, default_route, initial_networks, network_selector
-from netsim.network.path.reachability import strip_tasks_prefix
+from netsim.network.path.network_choices import (
+    NetworkSelector,
+    candidate_networks,
+    default_route,
+    initial_networks,
+    network_selector,
+)
+from netsim.network.path.reachability import can_publish_ports, strip_tasks_prefix
 from netsim.scenario.call_graph import iter_calls
 from netsim.simulation.dataplane.commands import NEVER_PS, Change, What
 

@@ -11,7 +11,7 @@ import numpy as np
 import pytest
 
 from netsim.testing.ipvs import main, replay
-from netsim.testing.ipvs_tables import Node
+from netsim.testing.ipvs_tables import TimedReplay
 from tests.network.linux.conformance import uml
 
 HERE = Path(__file__).parent
@@ -42,7 +42,7 @@ def test_entries_are_dropped_at_random_as_fast_as_the_kernel_does() -> None:
     asked = [i for i, op in enumerate(trace["ops"]) if op[0] == "entries"]
     runs = []
     for seed in range(40):
-        found = list(Node(trace, seed=seed).run())
+        found = list(TimedReplay(trace, seed=seed).run())
         runs.append([found[i] for i in asked])
     for i, counts in zip(asked, np.transpose(runs), strict=True):
         assert abs(trace["results"][i] - counts.mean()) <= 4 * counts.std(ddof=1) + 400 / 64, (
@@ -101,5 +101,7 @@ def test_fresh_traces_are_reproduced(tmp_path: Path) -> None:
         )
     assert traces.exists(), told
     found = json.loads(traces.read_text())
-    wrong = [(i, r.first) for i, r in enumerate(map(replay, found)) if not r.same]
+    wrong = [
+        (i, r.first_difference) for i, r in enumerate(map(replay, found)) if not r.is_identical
+    ]
     assert not wrong, f"NETSIM_SEED={seed}: {wrong}"

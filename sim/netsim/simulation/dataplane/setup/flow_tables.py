@@ -16,8 +16,7 @@ from netsim.network.linux.conntrack.table import FlowTable, PersistenceSettings
 from netsim.network.linux.ipvs.layout import BY_PORT, FALLBACK
 from netsim.network.linux.ipvs.plugin_abi import collect_plugin_warnings
 from netsim.network.model.entities import OUTSIDE, Model
-from netsim.network.path.reachability import strip_tasks_prefix
-from netsim.network.path.reachability import Reachability
+from netsim.network.path.reachability import Reachability, strip_tasks_prefix
 from netsim.network.path.stage import PacketPath
 from netsim.scenario.schema.services import ServiceSpec
 from netsim.scenario.schema.work import DISCOVER_ONCE
