@@ -23,8 +23,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from netsim.network.linux.ipvs.dispatch import SCHEDULER_NAMES
 from netsim.core.errors import NetsimError
+from netsim.network.linux.ipvs.dispatch import SCHEDULER_NAMES
 from netsim.network.linux.ipvs.layout import BY_PORT, FALLBACK
 from netsim.testing.ipvs_service import VirtualService
 from netsim.testing.ipvs_tables import TimedReplay, is_same_result, is_timed, parse_trace_address

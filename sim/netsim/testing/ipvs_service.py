@@ -23,7 +23,11 @@ from netsim.network.linux.ipvs.plugin_abi import count_scheduler_cells, init_vir
 
 _START, _ADD, _CHANGE, _REMOVE, _BIND, _TURN, _UNBIND, _SCHEDULE = range(8)
 #: Offsets into the memory: the packet, the service, and the scheduler's state. Backends follow.
-PACKET_OFFSET, SERVICE_OFFSET, SCHEDULER_DATA_OFFSET = 0, FirstPacket.WIDTH, FirstPacket.WIDTH + Row.WIDTH
+PACKET_OFFSET, SERVICE_OFFSET, SCHEDULER_DATA_OFFSET = (
+    0,
+    FirstPacket.WIDTH,
+    FirstPacket.WIDTH + Row.WIDTH,
+)
 
 
 @entry_point
@@ -65,7 +69,9 @@ class VirtualService:
         )
         self._next_offset = SCHEDULER_DATA_OFFSET + state_cells
         self._offsets: dict[int, int] = {}
-        init_virtual_service(self.memory, SERVICE_OFFSET, scheduler, flags, SCHEDULER_DATA_OFFSET, state_cells)
+        init_virtual_service(
+            self.memory, SERVICE_OFFSET, scheduler, flags, SCHEDULER_DATA_OFFSET, state_cells
+        )
         self._run_operation(_START)
 
     def copy(self) -> VirtualService:

@@ -110,7 +110,9 @@ class TimedReplay:
             return self._open_connection(*op[1:])
         if verb in ("close", "hang_up"):
             if op[1] in self.open_connections:
-                table.end_connection(self.open_connections.pop(op[1]), self.now_ps, by_server=verb == "hang_up")
+                table.end_connection(
+                    self.open_connections.pop(op[1]), self.now_ps, by_server=verb == "hang_up"
+                )
         elif verb == "templates":
             return self.templates()
         elif verb == "entries":
@@ -154,7 +156,9 @@ class TimedReplay:
         while template_id >= 0:
             template = y.template_at(memory, template_id)
             number = dest_at(memory, template.dest_id).addr & 255
-            rows.append([template.client & 255, number, (template.due_ps - self.now_ps) // PS_PER_S])
+            rows.append(
+                [template.client & 255, number, (template.due_ps - self.now_ps) // PS_PER_S]
+            )
             template_id = template.next
         return sorted(rows)
 

@@ -14,7 +14,14 @@ from importlib import resources
 from typing import Any, TypeGuard
 
 from netsim.core.data_files import load_data_table
-from netsim.network.linux.sysctl import RANGES, WRITTEN, Version, in_version, numbers, settings
+from netsim.network.linux.sysctl import (
+    SETTING_RANGES,
+    VERSION_PATTERN,
+    KernelVersion,
+    change_kernel_version,
+    load_default_settings,
+    parse_kernel_version,
+)
 from netsim.scenario.problems import (
     Problem,
     ScenarioError,
@@ -105,7 +112,7 @@ class HostProfile:
     description: str
     quantum_ps: int
     stages: Mapping[str, StageCost]
-    kernel: Mapping[str, float] = field(default_factory=settings)
+    kernel: Mapping[str, float] = field(default_factory=load_default_settings)
     speed: float = 1.0
 
     def cost(self, stage: str) -> StageCost:
@@ -236,26 +243,26 @@ class _ProfileParser:
     def parse_kernel(self, base: Mapping[str, float], given: object) -> Mapping[str, float]:
         """Apply the given kernel version, and then the given sysctls, to the base settings."""
         values = dict(base)
-        if self.check_mapping(given, ("kernel",), RANGES):
+        if self.check_mapping(given, ("kernel",), SETTING_RANGES):
             for name, value in sorted(given.items(), key=lambda item: item[0] != "version"):
                 if name == "version":
-                    values = in_version(values, self.parse_version(value))
-                elif name in RANGES:
-                    values[name] = self.parse_number(("kernel", name), value, *RANGES[name])
+                    values = change_kernel_version(values, self.parse_version(value))
+                elif name in SETTING_RANGES:
+                    values[name] = self.parse_number(("kernel", name), value, *SETTING_RANGES[name])
         return values
 
-    def parse_version(self, value: object) -> Version:
+    def parse_version(self, value: object) -> KernelVersion:
         """Read the kernel version from the source text, because YAML parses 5.10 as 5.1."""
         kernel = self.tree.child("kernel")
         node = None if kernel is None else kernel.child("version")
         text = str(value) if isinstance(value, str) or node is None or not node.text else node.text
-        path, (low, high) = ("kernel", "version"), RANGES["version"]
-        if isinstance(value, bool) or not WRITTEN.fullmatch(text):
+        path, (low, high) = ("kernel", "version"), SETTING_RANGES["version"]
+        if isinstance(value, bool) or not VERSION_PATTERN.fullmatch(text):
             self.report_mismatch(path, "BAD_VALUE", "a version such as 6.1 or 6.1.46", value)
-            return Version(low)
-        if not low <= numbers(Version(text))[0] <= high:
+            return KernelVersion(low)
+        if not low <= parse_kernel_version(KernelVersion(text))[0] <= high:
             self.report_mismatch(path, "OUT_OF_RANGE", f"a version from {low:g} to {high:g}", value)
-        return Version(text)
+        return KernelVersion(text)
 
     def parse_quantum_ps(self, value: object) -> int:
         path = ("quantum",)

@@ -11,7 +11,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from netsim.network.linux.sysctl import RIGHT_CHECKSUM, tells_in_vain, tunnels_tell
+from netsim.network.linux.sysctl import (
+    PMTU_CHECKSUM_FIXED_IN,
+    has_pmtu_checksum_bug,
+    has_tunnel_pmtu_discovery,
+)
 from netsim.network.model.entities import Model, NetworkPlan, SwarmNode
 from netsim.network.model.problems import ModelProblems
 
@@ -43,7 +47,7 @@ def pmtu_black_hole_bytes(plan: NetworkPlan, node: SwarmNode) -> int | None:
     """
     driver, network = plan.driver, plan.spec
     relies_on_icmp = driver.reports_path_mtu(network) and driver.can_fragment(network)
-    if not relies_on_icmp or not tells_in_vain(node.profile.kernel["version"]):
+    if not relies_on_icmp or not has_pmtu_checksum_bug(node.profile.kernel["version"]):
         return None
     max_bytes = driver.reported_mtu(network, node.nic.mtu)
     return max_bytes if driver.mtu(network, node.nic.mtu) > max_bytes else None
@@ -58,7 +62,9 @@ def fragmented_packets(model: Model) -> Iterator[LargestPacket]:
         for node in nodes:
             inner, nic_mtu = driver.mtu(network, node.nic.mtu), node.nic.mtu
             overhead = driver.underlay_mtu(network, nic_mtu) - inner
-            if driver.reports_path_mtu(network) and tunnels_tell(node.profile.kernel["version"]):
+            if driver.reports_path_mtu(network) and has_tunnel_pmtu_discovery(
+                node.profile.kernel["version"]
+            ):
                 inner = min(inner, driver.reported_mtu(network, nic_mtu))
             if inner + overhead > nic_mtu:
                 packets.append(LargestPacket(plan, node, inner + overhead))
@@ -110,7 +116,8 @@ def check_packet_sizes(model: Model, problems: ModelProblems) -> None:
             help = f"set networks.{name}.mtu: {largest_fitting_mtu(packet)}"
             if pmtu_black_hole_bytes(packet.plan, node) is not None:
                 fixed = ", ".join(
-                    f"{major}.{minor}.{patch}" for (major, minor), patch in RIGHT_CHECKSUM.items()
+                    f"{major}.{minor}.{patch}"
+                    for (major, minor), patch in PMTU_CHECKSUM_FIXED_IN.items()
                 )
                 help += (
                     f", or upgrade from Linux {node.profile.kernel['version']}, where path MTU "

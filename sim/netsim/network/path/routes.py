@@ -7,9 +7,9 @@ from dataclasses import replace
 
 from netsim.network.drivers.base import Stages
 from netsim.network.drivers.ingress import IngressDriver
-from netsim.network.linux.qdisc import queues
-from netsim.network.linux.sysctl import tunnels_tell
-from netsim.network.linux.tcp import tcp_table
+from netsim.network.linux.qdisc import count_flow_queues
+from netsim.network.linux.sysctl import has_tunnel_pmtu_discovery
+from netsim.network.linux.tcp import load_tcp_constants
 from netsim.network.model.entities import (
     OUTSIDE,
     Model,
@@ -269,7 +269,7 @@ def _path_mtu_bytes(
     driver, network = plan.driver, plan.spec
     if kind == "loopback" or (kind == "direct" and driver.name == HOST and sender is receiver):
         # The loopback MTU of 65,536 bytes is larger than any GSO skb.
-        return tcp_table().unit_bytes + TCP_IP_HEADER_BYTES
+        return load_tcp_constants().unit_bytes + TCP_IP_HEADER_BYTES
     nodes = [node for node in (sender, receiver, entry) if node is not None]
     mtus = [driver.mtu(network, node.nic.mtu) for node in nodes]
     if sender is None or receiver is None:
@@ -284,7 +284,7 @@ def _path_mtu_bytes(
         sender, receiver = (sender or entry), (receiver or entry)
     if sender is not None and sender is not receiver and driver.reports_path_mtu(network):
         kernel = sender.profile.kernel["version"]
-        is_reported = not driver.can_fragment(network) or tunnels_tell(kernel)
+        is_reported = not driver.can_fragment(network) or has_tunnel_pmtu_discovery(kernel)
         if is_reported and (udp or pmtu_black_hole_bytes(plan, sender) is None):
             mtus.append(driver.reported_mtu(network, sender.nic.mtu))
     return min(mtus)
@@ -321,6 +321,6 @@ def _nic_link_specs(model: Model, nic: NicSpec) -> tuple[LinkSpec, LinkSpec]:
         link = replace(link, baseline_bps=nic.burst.baseline, credit_bytes=nic.burst.credit)
     ring_packets = nic.ring + QDISC_LIMIT_PACKETS
     return (
-        replace(link, ring_packets=ring_packets, flow_queue_count=queues(nic.qdisc)),
+        replace(link, ring_packets=ring_packets, flow_queue_count=count_flow_queues(nic.qdisc)),
         replace(link, buffer_bytes=model.fabric.buffer),
     )
