@@ -21,7 +21,7 @@ from netsim.results.schema.summary import Summary
 from netsim.results.thresholds.evaluate import check_threshold_resources
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.runner.run import catch_interrupt, prepare_runs, run_replications
-from netsim.simulation.runner.stopping import rounds
+from netsim.simulation.runner.stopping import build_stopping_rule
 
 #: The fraction of the total time that the runs take if advice trials follow them.
 RUN_TIME_FRACTION = 0.5
@@ -116,22 +116,26 @@ def run(
     model = scenario if isinstance(scenario, Model) else build_model(scenario)
     scenario = model.scenario
     seed = scenario.seed if seed is None else seed
-    rule = rounds(scenario, runs, stopping.precision, stopping.max_runs, stopping.max_time_s)
+    rule = build_stopping_rule(
+        scenario, runs, stopping.precision, stopping.max_runs, stopping.max_time_s
+    )
     check_threshold_resources(model)
     local_jobs = 0 if execution.dask_address else execution.jobs
-    work, cost = prepare_runs(model, engine, seed, rule.total, local_jobs, progress.on_compile)
+    work, cost = prepare_runs(
+        model, engine, seed, rule.planned_runs, local_jobs, progress.on_compile
+    )
 
     run_fraction = 1.0 if level == "none" else RUN_TIME_FRACTION
     on_progress = progress.on_progress or (lambda fraction: None)
     if progress.on_forecast is not None:
-        progress.on_forecast(cost.total_time_s(rule.total, execution.jobs) / run_fraction)
+        progress.on_forecast(cost.total_time_s(rule.planned_runs, execution.jobs) / run_fraction)
     records, interrupted = run_replications(
         work,
         rule,
         execution.dask_address or execution.jobs,
         progress.on_progress and (lambda fraction: on_progress(fraction * run_fraction)),
     )
-    wall_s = time.perf_counter() - rule.began
+    wall_s = time.perf_counter() - rule.started_at_s
     engine_used = work.engine.removesuffix("-swarm")
     result = build_result(model, records, engine_used, wall_s, baseline=baseline)
     summary, is_summary_complete = _summarize(
@@ -143,7 +147,7 @@ def run(
     warnings = list(result.warnings)
     if interrupted:
         warnings.insert(
-            0, message("run_warning.interrupted", completed=len(records), planned=rule.total)
+            0, message("run_warning.interrupted", completed=len(records), planned=rule.planned_runs)
         )
     else:
         on_progress(1.0)
@@ -156,7 +160,7 @@ def run(
         add=dict(overrides.add),
         load=None if overrides.load == 1 else f"{overrides.load:.9g}x",
         seed=seed,
-        runs=rule.total if interrupted else len(records),
+        runs=rule.planned_runs if interrupted else len(records),
         engine=engine_used if engine == "auto" and scenario.load else engine,
         advice=level,
         ignore_limits=scenario.tolerant,

@@ -1,17 +1,15 @@
-"""Replications until the precision is reached: how many, why no more, and the same bytes for any number of jobs."""
+"""Adding replications until a target precision or a budget is reached."""
 
 from __future__ import annotations
 
 import json
-from collections.abc import Callable
 from itertools import count
-from typing import Any
 
 import pytest
 
 import netsim
 from netsim.analysis.loading import loads
-from netsim.results.result import Result
+from netsim.results.records.run_record import RunRecord
 from netsim.simulation.runner import run as runner
 from netsim.simulation.runner import stopping
 from tests.helpers import ROOT, S
@@ -19,85 +17,80 @@ from tests.results.fake_results import SCENARIO_TEXT, make_run_record
 
 
 @pytest.fixture
-def engine(monkeypatch: pytest.MonkeyPatch) -> list[int]:
-    """An engine that answers at once; the numbers of the replications that it was asked for."""
-    asked: list[int] = []
+def simulated_indices(monkeypatch: pytest.MonkeyPatch) -> list[int]:
+    """Replace the engine with an instant one, and collect the replications that it is asked for."""
+    indices: list[int] = []
 
-    def simulate(s: Any, m: Any, seed: int, k: int, told: Any, stop: Callable[[], bool]) -> Any:
-        asked.append(k)
-        return make_run_record(k)
+    def simulate(scenario: object, model: object, seed: int, index: int, *_: object) -> RunRecord:
+        indices.append(index)
+        return make_run_record(index)
 
     monkeypatch.setattr(runner, "get_simulator", lambda name: simulate)
-    return asked
+    return indices
 
 
-def told(result: Result) -> dict[str, Any]:
-    return dict(result.to_dict()["manifest"]["precision"])
+def test_runs_stop_when_all_metrics_reach_precision(simulated_indices: list[int]) -> None:
+    result = netsim.run(loads(SCENARIO_TEXT), stopping=netsim.Stopping(precision=0.02))
+    report = result.manifest.precision
+    assert report.stopped_by == "precision"
+    assert report.achieved <= report.target == 0.02
+    assert report.runs_at_checks[0] == 5
+    assert len(report.runs_at_checks) > 1
+    assert simulated_indices == list(range(report.runs_at_checks[-1]))
+    users = result.workload_metrics["users"]
+    for metric in (users.throughput_per_s, users.latency_s["mean"], users.latency_s["p99"]):
+        assert (metric.high - metric.low) / 2 <= 0.02 * metric.value * (1 + 1e-9)
+    fixed = netsim.run(loads(SCENARIO_TEXT), runs=result.manifest.runs)
+    assert fixed.workload_metrics == result.workload_metrics
 
 
-def test_it_stops_when_every_number_is_known(engine: list[int]) -> None:
-    found = netsim.run(loads(SCENARIO_TEXT), stopping=netsim.Stopping(precision=0.02))
-    said = told(found)
-    assert said["stopped_by"] == "precision"
-    assert said["achieved"] <= 0.02
-    assert said["target"] == 0.02
-    assert engine == list(range(said["runs_at_checks"][-1]))
-    assert said["runs_at_checks"][0] == 5
-    assert len(said["runs_at_checks"]) > 1
-    users = found.to_dict()["workloads"]["users"]
-    for number in (
-        users["throughput_per_s"],
-        users["latency_s"]["mean"],
-        users["latency_s"]["p99"],
-    ):
-        assert (number["high"] - number["low"]) / 2 <= 0.02 * number["value"] * (1 + 1e-9)
-    same = netsim.run(loads(SCENARIO_TEXT), runs=said["runs_at_checks"][-1])
-    assert same.to_dict()["workloads"] == found.to_dict()["workloads"]
+@pytest.mark.usefixtures("simulated_indices")
+def test_scenario_sets_precision_and_max_runs() -> None:
+    report = netsim.run(loads(SCENARIO_TEXT + "precision: 0.1%\nmax_runs: 12\n")).manifest.precision
+    assert report.stopped_by == "max_runs"
+    assert list(report.runs_at_checks) == [5, 12]
 
 
-def test_words_of_the_scenario_and_a_fixed_number(engine: list[int]) -> None:
-    text = SCENARIO_TEXT + "precision: 0.1%\nmax_replications: 12\n"
-    found = netsim.run(loads(text))
-    assert (told(found)["stopped_by"], told(found)["runs_at_checks"]) == (
-        "max_replications",
-        [5, 12],
-    )
-    exactly = netsim.run(loads(text), runs=3)
-    assert exactly.to_dict()["manifest"]["runs"] == 3
-    assert exactly.manifest.precision is None
+@pytest.mark.usefixtures("simulated_indices")
+def test_explicit_runs_override_scenario_precision() -> None:
+    manifest = netsim.run(loads(SCENARIO_TEXT + "precision: 0.1%\n"), runs=3).manifest
+    assert manifest.runs == 3
+    assert manifest.precision is None
 
 
-def test_the_budget_of_time(engine: list[int], monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.usefixtures("simulated_indices")
+def test_time_budget_stops_runs_mid_batch(monkeypatch: pytest.MonkeyPatch) -> None:
     clock = count()
     monkeypatch.setattr(stopping.time, "perf_counter", lambda: float(next(clock)))
-    found = netsim.run(
+    result = netsim.run(
         loads(SCENARIO_TEXT), stopping=netsim.Stopping(precision=0.0001, max_time_s=8.0)
     )
-    said = told(found)
-    assert said["stopped_by"] == "max_time"
-    assert not found.interrupted
-    assert 5 <= found.to_dict()["manifest"]["runs"] == said["runs_at_checks"][-1] < 20
+    report = result.manifest.precision
+    assert report.stopped_by == "max_time"
+    assert not result.interrupted
+    assert 5 <= result.manifest.runs == report.runs_at_checks[-1] < 20
 
 
-def test_nothing_to_measure(engine: list[int]) -> None:
-    found = netsim.run(
+@pytest.mark.usefixtures("simulated_indices")
+def test_scenario_without_load_stops_for_lack_of_data() -> None:
+    result = netsim.run(
         loads(SCENARIO_TEXT.split("load:")[0]), stopping=netsim.Stopping(precision=0.05)
     )
-    assert told(found)["stopped_by"] == "nothing to measure"
-    assert told(found)["achieved"] is None
+    assert result.manifest.precision.stopped_by == "no_data"
+    assert result.manifest.precision.achieved is None
 
 
-@pytest.mark.parametrize("bad", [0.0, 1.0, -0.1])
-def test_no_precision(bad: float) -> None:
-    with pytest.raises(ValueError, match="a precision between 0 and 1"):
-        netsim.run(loads(SCENARIO_TEXT), stopping=netsim.Stopping(precision=bad))
+@pytest.mark.parametrize("precision", [0.0, 1.0, -0.1])
+def test_precision_out_of_range_is_rejected(precision: float) -> None:
+    with pytest.raises(netsim.EngineError, match="precision"):
+        netsim.run(loads(SCENARIO_TEXT), stopping=netsim.Stopping(precision=precision))
 
 
-def test_any_number_of_jobs_gives_the_same_bytes() -> None:
+def test_sequential_stopping_does_not_depend_on_number_of_jobs() -> None:
     scenario = netsim.load(ROOT / "scenarios" / "single-host-bridge.yaml")
     scenario = scenario.model_copy(update={"duration": S // 2, "warmup": S // 10})
 
-    def numbers(jobs: int) -> str:
+    def simulate_to_json(jobs: int) -> str:
         data = netsim.run(
             scenario,
             stopping=netsim.Stopping(precision=0.003, max_runs=12),
@@ -107,4 +100,4 @@ def test_any_number_of_jobs_gives_the_same_bytes() -> None:
         assert len(data["manifest"]["precision"]["runs_at_checks"]) > 1
         return json.dumps(data)
 
-    assert numbers(1) == numbers(2)
+    assert simulate_to_json(1) == simulate_to_json(2)

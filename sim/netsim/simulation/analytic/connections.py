@@ -31,7 +31,7 @@ class BulkFlow:
         size_bytes: Amount of data to send.
         requested_at_ps: Time at which the client starts to connect.
         handshake_end_ps: Time at which the connection opened or failed, or -1 if it did neither.
-        failure: Outcome of a connection that failed to open, as an index into `FATES`.
+        failure: The `RequestOutcome` of a connection that failed to open.
         routes: Routes of the data and of the ACKs. None if the connection did not open.
         flow_hash: Hash that selects receive queues and ECMP paths.
         sender_node: Node of the sending task. None for an external client.
@@ -115,7 +115,7 @@ class ConnectionOpener:
             reach = client.reach(network)
             server_id = run.ways[connection.ways].server
             backend = self._task_names.get(server_id, reach.candidates[connection.candidate])
-            ingress_node = reach.vias[connection.via] if reach.vias else None
+            ingress_node = reach.entry_nodes[connection.via] if reach.entry_nodes else None
             self._routes_by_row[connection.ways] = Ways(
                 self._world.model, reach, client.source, backend, ingress_node
             )

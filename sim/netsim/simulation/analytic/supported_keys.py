@@ -49,7 +49,9 @@ SUPPORTED_FIELDS: dict[type, str] = {
         "update_config rollback_config healthcheck stop_grace_period software image work calls "
         "routes"
     ),
-    services.ContainerSpec: "node networks links ports resources memory restart software image work",
+    services.ContainerSpec: (
+        "node networks links ports resources memory restart software image work"
+    ),
     services.Ipvs: "scheduler flags persistence persistence_prefix",
     services.Placement: "constraints preferences max_replicas_per_node",
     services.Resources: "limits reservations",

@@ -135,7 +135,7 @@ def precompile_engine(
 
 
 def _compile_control_plane() -> None:
-    """Compile the control plane's loops by running them. Their argument types are its own tables."""
+    """Compile the control plane's loops by running them, which reveals their argument types."""
     scenario = parse_scenario(NODE_CRASH_SCENARIO, driver_checks=DriverFacts)
     simulate(scenario, build_model(scenario), 1, 0)
 

@@ -26,7 +26,7 @@ from netsim.simulation.dataplane.engine import DataPlane, plain_plane, simulate
 from netsim.simulation.runner.cost_model import RunCost, check_memory, estimate_cost
 from netsim.simulation.runner.executor import WorkerPool, worker_channel
 from netsim.simulation.runner.precompile import precompile_engine
-from netsim.simulation.runner.stopping import Rounds
+from netsim.simulation.runner.stopping import StoppingRule
 from netsim.simulation.runner.workload_size import estimate_workload_size
 
 #: Receives the fraction of the work that is done, from 0 to 1.
@@ -165,7 +165,7 @@ def prepare_runs(
 
 
 def run_replications(
-    job: SimulationJob, rule: Rounds, workers: int | str, on_progress: ProgressCallback | None
+    job: SimulationJob, rule: StoppingRule, workers: int | str, on_progress: ProgressCallback | None
 ) -> tuple[list[RunRecord], bool]:
     """Simulate replications until the stopping rule is satisfied or the user presses Ctrl-C.
 
@@ -182,35 +182,35 @@ def run_replications(
         Interrupted: The user interrupted the first replication.
         EngineError: A worker died, or the Dask cluster cannot be used.
     """
-    rule.began = time.perf_counter()
+    rule.started_at_s = time.perf_counter()
     scenario = job.model.scenario
     records: list[RunRecord] = []
-    if rule.total == 1 and isinstance(workers, int):
+    if rule.planned_runs == 1 and isinstance(workers, int):
         workers = 1
 
     def report_progress(replications_done: float) -> None:
         if on_progress is not None:
-            on_progress((len(records) + replications_done) / rule.total)
+            on_progress((len(records) + replications_done) / rule.planned_runs)
 
     with catch_interrupt() as interrupt, WorkerPool(workers) as pool:
         while True:
             records += simulate_batch(
                 job,
-                range(len(records), rule.total),
+                range(len(records), rule.planned_runs),
                 pool,
-                lambda: interrupt.is_set() or rule.over(),
+                lambda: interrupt.is_set() or rule.is_out_of_time(),
                 report_progress,
             )
-            if len(records) < rule.total:
+            if len(records) < rule.planned_runs:
                 break
-            if not rule.more(scenario, records):
+            if not rule.plan_next_batch(scenario, records):
                 return records, False
     if not records:
         raise Interrupted
     if not interrupt.is_set():
         # The time budget ran out. Keeping replications after a gap would favor the quick ones.
         records = [record for k, record in enumerate(records) if record.replication == k]
-        rule.cut(scenario, records)
+        rule.stop_mid_batch(scenario, records)
     return records, interrupt.is_set()
 
 

@@ -1,132 +1,143 @@
-"""When a run has replications enough: a fixed number, or as many as a precision asks for, within a budget."""
+"""Decides how many replications to run: a fixed number, or until a precision is reached."""
 
 from __future__ import annotations
 
 import time
 from collections.abc import Sequence
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING
 
+from netsim.core.errors import EngineError
 from netsim.core.stats.sequential import INITIAL_REPLICATIONS, find_least_precise, plan_next_total
 from netsim.core.time_units import PS_PER_S
 from netsim.results.metrics.workloads import compute_workload_samples
+from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.manifest import PrecisionReport
+from netsim.scenario.schema.root import Scenario
 
-if TYPE_CHECKING:
-    from netsim.results.records.run_record import RunRecord
-    from netsim.scenario.schema.root import Scenario
-
-#: The numbers of every workload that a precision is about; bulk transfers have goodput only.
-ABOUT = ("throughput_per_s", "latency_s.mean", "latency_s.p99")
-ABOUT_BULK = ("goodput_bps",)
-MAX_REPLICATIONS = 100
-MOST = 10_000
-
-REACHED = "precision"
-BY_COUNT = "max_runs"
-BY_TIME = "max_time"
-NOTHING = "no_data"
+#: The metrics of each workload to which a target precision applies.
+REQUEST_METRICS = ("throughput_per_s", "latency_s.mean", "latency_s.p99")
+BULK_METRICS = ("goodput_bps",)
+DEFAULT_MAX_RUNS = 100
+HARD_MAX_RUNS = 10_000
 
 
 @dataclass(slots=True)
-class Rounds:
-    """Replications in rounds. Their sizes follow from the numbers alone, so they are the same for any ``jobs``; only
-    the budget of time depends on the machine, and the result says when it was that."""
+class StoppingRule:
+    """Plans replications in batches, with a check of the precision after each.
 
-    total: int
+    Batch sizes depend only on the results, so they are the same for any number of workers. Only
+    the time budget depends on the machine.
+
+    Attributes:
+        planned_runs: The total number of replications at the end of the current batch.
+        precision: The target relative half-width, or None for a fixed number of replications.
+        max_runs: The limit on `planned_runs`.
+        max_time_s: The budget of wall-clock time, or None for no limit.
+        started_at_s: The `time.perf_counter` value at which the budget started.
+        runs_at_checks: The number of replications at each check so far.
+        least_precise: The path and relative half-width of the worst metric at the last check.
+        stopped_by: `precision`, `max_runs`, `max_time` or `no_data`, once the rule has stopped.
+    """
+
+    planned_runs: int
     precision: float | None = None
-    most: int = MAX_REPLICATIONS
-    max_s: float | None = None
-    began: float = field(default_factory=lambda: time.perf_counter())
-    looks: list[int] = field(default_factory=list)
-    worst: tuple[str, float] | None = None
-    stopped: str = ""
+    max_runs: int = DEFAULT_MAX_RUNS
+    max_time_s: float | None = None
+    started_at_s: float = 0.0
+    runs_at_checks: list[int] = field(default_factory=list)
+    least_precise: tuple[str, float] | None = None
+    stopped_by: str = ""
 
-    def over(self) -> bool:
-        """Whether the time is over; the first round always ends."""
+    def is_out_of_time(self) -> bool:
+        """Return whether the time budget is used up. It never cuts the first batch short."""
         return (
-            bool(self.looks)
-            and self.max_s is not None
-            and time.perf_counter() - self.began >= self.max_s
+            bool(self.runs_at_checks)
+            and self.max_time_s is not None
+            and time.perf_counter() - self.started_at_s >= self.max_time_s
         )
 
-    def more(self, scenario: Scenario, records: Sequence[RunRecord]) -> bool:
-        """Whether there is another round after ``records``; it goes up to ``total``."""
+    def plan_next_batch(self, scenario: Scenario, records: Sequence[RunRecord]) -> bool:
+        """Check the precision. If more replications are needed, plan them and return True."""
         if self.precision is None:
             return False
-        self.looks.append(len(records))
-        self.worst = find_least_precise(_measured(scenario, records))
-        if self.worst is None:
-            self.stopped = NOTHING
-        elif self.worst[1] <= self.precision:
-            self.stopped = REACHED
-        elif len(records) >= self.most:
-            self.stopped = BY_COUNT
-        elif self.over():
-            self.stopped = BY_TIME
+        self._check_precision(scenario, records)
+        if self.least_precise is None:
+            self.stopped_by = "no_data"
+        elif self.least_precise[1] <= self.precision:
+            self.stopped_by = "precision"
+        elif len(records) >= self.max_runs:
+            self.stopped_by = "max_runs"
+        elif self.is_out_of_time():
+            self.stopped_by = "max_time"
         else:
-            self.total = min(
-                self.most, plan_next_total(len(records), self.worst[1], self.precision)
-            )
-            return True
-        return False
+            needed = plan_next_total(len(records), self.least_precise[1], self.precision)
+            self.planned_runs = min(self.max_runs, needed)
+        return not self.stopped_by
 
-    def cut(self, scenario: Scenario, records: Sequence[RunRecord]) -> None:
-        """The time was over in the middle of a round: what is complete counts."""
-        self.looks.append(len(records))
-        self.worst, self.stopped = find_least_precise(_measured(scenario, records)), BY_TIME
+    def stop_mid_batch(self, scenario: Scenario, records: Sequence[RunRecord]) -> None:
+        """Record that the time budget ran out during a batch, leaving these replications."""
+        self._check_precision(scenario, records)
+        self.stopped_by = "max_time"
+
+    def _check_precision(self, scenario: Scenario, records: Sequence[RunRecord]) -> None:
+        samples_by_path = {}
+        for name, load in scenario.load.items():
+            workloads = [record.workloads[name] for record in records]
+            samples = compute_workload_samples(workloads, records[0].duration_ps)
+            for metric in REQUEST_METRICS if load.bulk is None else BULK_METRICS:
+                if None not in samples[metric]:
+                    samples_by_path[f"workloads.{name}.{metric}"] = samples[metric]
+        self.runs_at_checks.append(len(records))
+        self.least_precise = find_least_precise(samples_by_path)
 
     def build_report(self) -> PrecisionReport | None:
         """Return the precision that was reached, or None if no precision was requested."""
         if self.precision is None:
             return None
-        metric, achieved = self.worst or (None, None)
+        metric, achieved = self.least_precise or (None, None)
         return PrecisionReport.model_validate(
             {
                 "target": self.precision,
                 "achieved": achieved,
                 "metric": metric,
-                "stopped_by": self.stopped,
-                "runs_at_checks": self.looks,
+                "stopped_by": self.stopped_by,
+                "runs_at_checks": self.runs_at_checks,
             }
         )
 
 
-def rounds(
+def build_stopping_rule(
     scenario: Scenario,
-    replications: int | None,
+    runs: int | None,
     precision: float | None,
-    max_replications: int | None,
+    max_runs: int | None,
     max_time_s: float | None,
-) -> Rounds:
-    """What to run; arguments replace the scenario's words. ``replications`` without a precision are exactly those.
+) -> StoppingRule:
+    """Create the stopping rule. An argument that is None defaults to the scenario's setting.
 
-    Raises ``ValueError`` for what is out of range.
+    Args:
+        scenario: The scenario.
+        runs: The number of replications. Without a `precision` argument it is exact, even if the
+            scenario sets a precision. With one, it is the minimum.
+        precision: The target half-width of the confidence intervals, as a fraction of the value.
+        max_runs: The maximum number of replications to spend on reaching the precision.
+        max_time_s: The maximum wall-clock time to spend on it.
+
+    Raises:
+        EngineError: `runs` or `precision` is out of range.
     """
-    count = scenario.runs if replications is None else replications
-    if not 1 <= count <= MOST:
-        raise ValueError(f"expected 1 to {MOST} replications, got {count}")
-    if precision is None and replications is None:
-        precision = scenario.precision
+    if runs is None:
+        runs, precision = scenario.runs, scenario.precision if precision is None else precision
+    if not 1 <= runs <= HARD_MAX_RUNS:
+        raise EngineError(f"the number of runs must be from 1 to {HARD_MAX_RUNS}, not {runs}")
     if precision is None:
-        return Rounds(count)
+        return StoppingRule(runs)
     if not 0 < precision < 1:
-        raise ValueError(f"expected a precision between 0 and 1, got {precision}")
-    if max_replications is None:
-        max_replications = scenario.max_runs or MAX_REPLICATIONS
+        raise EngineError(f"the precision must be a fraction between 0 and 1, not {precision}")
+    if max_runs is None:
+        max_runs = scenario.max_runs or DEFAULT_MAX_RUNS
     if max_time_s is None and scenario.max_time is not None:
         max_time_s = scenario.max_time / PS_PER_S
-    most = min(max_replications, MOST)
-    return Rounds(min(max(count, INITIAL_REPLICATIONS), most), precision, most, max_time_s)
-
-
-def _measured(scenario: Scenario, records: Sequence[RunRecord]) -> dict[str, list[float | None]]:
-    samples_by_key = {}
-    for name, load in scenario.load.items():
-        samples = compute_workload_samples(
-            [record.workloads[name] for record in records], records[0].duration_ps
-        )
-        for key in ABOUT if load.bulk is None else ABOUT_BULK:
-            if None not in samples[key]:
-                samples_by_key[f"workloads.{name}.{key}"] = samples[key]
-    return samples_by_key
+    max_runs = min(max_runs, HARD_MAX_RUNS)
+    first_batch = min(max(runs, INITIAL_REPLICATIONS), max_runs)
+    return StoppingRule(first_batch, precision, max_runs, max_time_s)

@@ -1,12 +1,15 @@
-"""What one replication of a scenario asks of an engine, counted without simulating: what is set up, and what happens. Losses, retries and queues that pile up are
-not foreseen. `netsim.simulation.runner.cost_model` has what each of these costs."""
+"""Counts the work in one replication of a scenario, without simulating it.
+
+`cost_model` turns the counts into time and memory. Packet loss, retries and growing queues are not
+predicted.
+"""
 
 from __future__ import annotations
 
 import math
 from collections import defaultdict
 from collections.abc import Iterator
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import Any, NamedTuple
 
 import numpy as np
 
@@ -15,111 +18,117 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.limits.connections import find_exhausted_table
 from netsim.network.linux.sysctl import load_conntrack_timeouts_ps
 from netsim.network.linux.tcp import load_tcp_constants
+from netsim.network.model.entities import Model
 from netsim.network.model.fabric import resolve_fault_target
 from netsim.network.path.reachability import UnreachableError, resolve_target
 from netsim.network.path.routes import request_path
 from netsim.network.path.trace import trace
 from netsim.scenario.call_graph import RequestFanOut, resolve_endpoint
+from netsim.scenario.schema.load import ArrivalRate, WorkloadSpec
+from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.work import ConnectionPolicy
 
-if TYPE_CHECKING:
-    from netsim.network.model.entities import Model
-    from netsim.scenario.schema.load import ArrivalRate, WorkloadSpec
-    from netsim.scenario.schema.root import Scenario
-
 NS_PER_S = 1_000_000_000
-PACKET_BYTES = 1448  # of data in a packet of 1500 B (IP and TCP with time stamps)
+#: The payload of a 1,500-byte packet, after IP and TCP headers with timestamps.
+MSS_BYTES = 1448
 
-#: How many there are of each thing that ``data/run_costs.yaml`` has a cost for; 0 of what is not named.
+#: The count of each cost item in `data/run_costs.yaml`. Missing items read as 0.
 WorkloadSize = dict[str, float]
 
 
 def load_unit_costs() -> dict[str, float]:
-    """The shipped costs of the engines, by name (seconds, bytes, or counts)."""
+    """Return the values in `data/run_costs.yaml`, by name."""
     return {name: float(row["value"]) for name, row in load_data_table("run_costs.yaml").items()}
 
 
-class _Calls(NamedTuple):
-    """Requests of one workload from one party to another: how many, and what each is."""
+class _CallGroup(NamedTuple):
+    """All requests of one workload from one endpoint to another."""
 
     source: str
     target: str
     requests: float
-    sizes: tuple[int, int]
+    sizes_bytes: tuple[int, int]  # Request and response.
     connection: ConnectionPolicy
-    datagram: bool = False
+    is_datagram: bool = False
 
 
 def estimate_workload_size(model: Model) -> WorkloadSize:
-    """Of the model's scenario."""
-
-    scenario, started, clients = model.scenario, _started(model), defaultdict[str, float](float)
-    counts = defaultdict(float, _control_plane(model, sum(started.values())), task=len(model.tasks))
+    """Count the objects and events of one replication of the model's scenario."""
+    scenario, started, clients = (
+        model.scenario,
+        _count_started_tasks(model),
+        defaultdict[str, float](float),
+    )
+    counts = defaultdict(
+        float, _count_control_plane_work(model, sum(started.values())), task=len(model.tasks)
+    )
     if scenario.load:
-        counts["dataplane"], counts["simulated_second"] = 1, _span_s(scenario)
+        counts["dataplane"], counts["simulated_second"] = 1, _simulated_time_s(scenario)
         counts["resource"] = len(model.tasks) + sum(
             node.cores + node.rx_queues + 2 for node in model.nodes.values()
         )
-    for name, load in scenario.load.items():
-        per_s = rate_per_s(scenario, model, name)
-        requests, visits = per_s * _span_s(scenario), 0.0
-        for calls in _calls(scenario, load, requests):
-            visits += calls.requests * _message(model, calls)
-            _add(counts, connections := _connections(model, calls))
+    for load in scenario.load.values():
+        rate = _estimate_request_rate(model, load)
+        requests, events = rate * _simulated_time_s(scenario), 0.0
+        for calls in _list_call_groups(scenario, load, requests):
+            events += calls.requests * _count_events_per_request(model, calls)
+            _add_counts(counts, connections := _count_connections(model, calls))
             clients[resolve_endpoint(scenario, calls.target, calls.source)] += connections["client"]
-        _add(counts, {"request": requests, "event": visits})
-    # Each node on which somebody asks for a service has a list of its tasks, which keeps every change until it is next used.
-    lists = {name: min(len(model.nodes), count) for name, count in clients.items()}
-    counts["backend_change"] = sum(count * started[name] for name, count in lists.items())
-    # From where rows no longer fit the processor's cache to where hardly any is there, by the logarithm.
-    cached, cold = (
+        _add_counts(counts, {"request": requests, "event": events})
+    # Each node that calls a service has its own backend list, which buffers every task change.
+    backend_lists = {name: min(len(model.nodes), count) for name, count in clients.items()}
+    counts["backend_change"] = sum(count * started[name] for name, count in backend_lists.items())
+    # The cache miss rate is assumed to grow with the logarithm of the model's size.
+    cached, uncached = (
         load_unit_costs()["max_cached_resources"],
         load_unit_costs()["min_uncached_resources"],
     )
-    missed = min(1.0, math.log(max(1.0, counts["resource"] / cached)) / math.log(cold / cached))
-    counts["cache_miss_event"] = missed * counts["event"]
+    miss_rate = min(
+        1.0, math.log(max(1.0, counts["resource"] / cached)) / math.log(uncached / cached)
+    )
+    counts["cache_miss_event"] = miss_rate * counts["event"]
     if any(service.autoscale is not None for service in scenario.services.values()):
-        counts["repeated_event"] = counts["event"]  # each decision is a pass
-    if (full := find_exhausted_table(model)) is not None and full.id == "snat-ports":
+        counts["repeated_event"] = counts["event"]  # Each scaling decision repeats the run.
+    if (exhausted := find_exhausted_table(model)) is not None and exhausted.id == "snat-ports":
         counts["port_search"] = counts["request"]
     return counts
 
 
-def _add(counts: WorkloadSize, more: WorkloadSize) -> None:
-    for name, count in more.items():
+def _add_counts(counts: WorkloadSize, extra: WorkloadSize) -> None:
+    for name, count in extra.items():
         counts[name] += count
 
 
-def _span_s(scenario: Scenario) -> float:
+def _simulated_time_s(scenario: Scenario) -> float:
     return (scenario.duration + scenario.warmup_ps) / PS_PER_S
 
 
-def _calls(scenario: Scenario, load: WorkloadSpec, requests: float) -> Iterator[_Calls]:
-    """A workload's requests, and all calls that they lead to."""
-    if (
-        load.bulk is not None
-    ):  # what its connection costs to open is nothing beside its bytes, which lead to no calls
-        yield _Calls(load.from_, load.to, requests, (0, 0), ConnectionPolicy("pool"))
+def _list_call_groups(
+    scenario: Scenario, load: WorkloadSpec, requests: float
+) -> Iterator[_CallGroup]:
+    """Yield a workload's own requests and all the service calls that they cause."""
+    if load.bulk is not None:  # Each skb counts as a request. Transfers cause no calls.
+        yield _CallGroup(load.from_, load.to, requests, (0, 0), ConnectionPolicy("pool"))
         return
-    yield _Calls(
+    yield _CallGroup(
         load.from_, load.to, requests, load.sizes, load.connection, load.datagram is not None
     )
-    for made in RequestFanOut(scenario, load.to, load.from_, load.route).made():
-        call = made.call
-        yield _Calls(
-            made.party,
+    for caused in RequestFanOut(scenario, load.to, load.from_, load.route).made():
+        call = caused.call
+        yield _CallGroup(
+            caused.party,
             call.to,
-            made.times * requests,
+            caused.times * requests,
             (call.request_size, call.response_size),
             call.connection,
         )
 
 
-def _connections(model: Model, calls: _Calls) -> WorkloadSize:
-    """Clients with their lists of back ends, connections that the tables know at a time, and pairs between which a connection goes."""
+def _count_connections(model: Model, calls: _CallGroup) -> WorkloadSize:
+    """Count the clients, the connections tracked at one time and the distinct routes."""
     scenario = model.scenario
     tasks = len(model.services.get(calls.source, ())) or 1
-    ends = (
+    clients = (
         tasks
         if calls.source in model.services or calls.source in model.containers
         else len(model.nodes)
@@ -127,88 +136,95 @@ def _connections(model: Model, calls: _Calls) -> WorkloadSize:
     backends = (
         len(model.services.get(resolve_endpoint(scenario, calls.target, calls.source), ())) or 1
     )
-    new = calls.connection.kind == "new" and not calls.datagram
-    opened = calls.requests if new else min(calls.requests, tasks * calls.connection.pool)
+    is_short_lived = calls.connection.kind == "new" and not calls.is_datagram
+    opened = (
+        calls.requests if is_short_lived else min(calls.requests, tasks * calls.connection.pool)
+    )
     tracked = (
-        opened * min(1.0, load_conntrack_timeouts_ps()["time_wait"] / PS_PER_S / _span_s(scenario))
-        if new
+        opened
+        * min(
+            1.0, load_conntrack_timeouts_ps()["time_wait"] / PS_PER_S / _simulated_time_s(scenario)
+        )
+        if is_short_lived
         else opened
     )
     return {
-        "client": ends,
+        "client": clients,
         "connection": tracked,
-        "route": min(opened, ends * backends),
+        "route": min(opened, clients * backends),
     }
 
 
-def _control_plane(model: Model, started: float) -> WorkloadSize:
-    """Where something happens to the swarm: its tasks, seconds of each node, news that each node hears, tasks that are started anew, and their rows at each node."""
+def _count_control_plane_work(model: Model, started: float) -> WorkloadSize:
+    """Count the control plane's work, which is zero if the swarm never changes."""
     scenario, nodes = model.scenario, len(model.nodes)
     if not scenario.changes:
         return {}
-    news = len(scenario.faults) + len(scenario.operations)
+    changes = len(scenario.faults) + len(scenario.operations)
     return {
         "control_plane": 1,
         "managed_task": len(model.tasks),
-        "node_second": nodes * _span_s(scenario),
-        "gossip_update": nodes * news,
+        "node_second": nodes * _simulated_time_s(scenario),
+        "gossip_update": nodes * changes,
         "started_task": started,
         "task_notification": nodes * started,
     }
 
 
-def _started(model: Model) -> WorkloadSize:
-    """Tasks that are started while the clock runs, by service or container; under the empty name one for each fault that takes no node away."""
-    scenario, started, emptied = model.scenario, defaultdict[str, float](float), 0
+def _count_started_tasks(model: Model) -> WorkloadSize:
+    """Count the tasks that start during the run, by service or container.
+
+    Each fault that takes no node down counts as one task, under the empty name.
+    """
+    scenario, started, emptied_nodes = model.scenario, defaultdict[str, float](float), 0
     for fault in scenario.faults:
-        if away := fault.down_target:
-            emptied += len(resolve_fault_target(model, away)) or 1
+        if target := fault.down_target:
+            emptied_nodes += len(resolve_fault_target(model, target)) or 1
         else:
             started[""] += 1
     for operation in scenario.operations:
-        left_s = max(0, scenario.duration - operation.at) / PS_PER_S
-        emptied += bool(operation.drain)
+        remaining_s = max(0, scenario.duration - operation.at) / PS_PER_S
+        emptied_nodes += bool(operation.drain)
         for name, replicas in (operation.scale or {}).items():
             started[name] += abs(replicas - len(model.services.get(name, ())))
         for name in operation.update or ([operation.rollback] if operation.rollback else ()):
-            at_once = scenario.services[name].update_config.parallelism or math.inf
+            parallelism = scenario.services[name].update_config.parallelism or math.inf
             started[name] += min(
                 len(model.services.get(name, ())),
-                at_once * (1 + left_s / load_unit_costs()["task_update_s"]),
+                parallelism * (1 + remaining_s / load_unit_costs()["task_update_s"]),
             )
     for name in scenario.parties:
-        started[name] += emptied * len(model.tasks_of(name)) / len(model.nodes)
+        started[name] += emptied_nodes * len(model.tasks_of(name)) / len(model.nodes)
     return started
 
 
-def rate_per_s(scenario: Scenario, model: Model, name: str) -> float:
-    """Requests per second of a workload, or what a bulk transfer has of skbs; users find nobody in their way."""
-
-    load = scenario.load[name]
+def _estimate_request_rate(model: Model, load: WorkloadSpec) -> float:
+    """Return a workload's requests per second, or a bulk transfer's skbs per second."""
+    scenario = model.scenario
     if load.bulk is not None:
-        cards = (
-            sum(node.nic.rate for node in model.nodes.values()) / 8
-        )  # at most what all of them send
-        return min(load.bulk / _span_s(scenario), cards) / _unit_bytes(model, load)
+        all_nics_bytes_per_s = sum(node.nic.rate for node in model.nodes.values()) / 8
+        return min(
+            load.bulk / _simulated_time_s(scenario), all_nics_bytes_per_s
+        ) / _estimate_skb_bytes(model, load)
     if load.rate is not None:
-        return mean_rate(load.rate, -scenario.warmup_ps, scenario.duration)
+        return _compute_mean_rate(load.rate, -scenario.warmup_ps, scenario.duration)
     try:
         traced = trace(model, load.from_, load.to, max(load.request_size, load.response_size))
     except UnreachableError:
         return 0.0
-    idle_s = (_work_ps(scenario, load) + load.think_time.mean) / PS_PER_S + traced[
-        "total_ns"
-    ] / NS_PER_S
-    # Users without a pause fill what an answer takes longest at.
-    each_ns: dict[str, float] = {}
-    for line in traced["reply"]:
-        each_ns[line["station"]] = each_ns.get(line["station"], 0.0) + line["ns"]
-    most = max([ns for station, ns in each_ns.items() if station not in (None, "-")], default=0.0)
-    back_ends = max(1, len(model.services.get(resolve_endpoint(scenario, load.to, load.from_), ())))
-    return float(min((load.users or 0) / max(idle_s, 1e-9), back_ends * NS_PER_S / max(most, 1e-3)))
+    # Closed-loop users are assumed not to queue, up to the rate that saturates the response path.
+    work_ps = RequestFanOut(scenario, load.to, load.from_, load.route).work_ps()
+    cycle_s = (work_ps + load.think_time.mean) / PS_PER_S + traced["total_ns"] / NS_PER_S
+    ns_by_resource = defaultdict[str, float](float)
+    for stage in traced["reply"]:
+        if stage["station"] not in (None, "-"):
+            ns_by_resource[stage["station"]] += stage["ns"]
+    backends = len(model.services.get(resolve_endpoint(scenario, load.to, load.from_), ())) or 1
+    max_rate = backends * NS_PER_S / max([1e-3, *ns_by_resource.values()])
+    return float(min((load.users or 0) / max(cycle_s, 1e-9), max_rate))
 
 
-def mean_rate(arrivals: ArrivalRate, start_ps: int, end_ps: int) -> float:
+def _compute_mean_rate(arrivals: ArrivalRate, start_ps: int, end_ps: int) -> float:
     """Return the mean of a piecewise-linear arrival rate over an interval, in req/s."""
     times_ps, rates = zip(*arrivals.points, strict=True)
     edges_ps = np.unique(np.clip([start_ps, end_ps, *times_ps], start_ps, end_ps))
@@ -216,9 +232,8 @@ def mean_rate(arrivals: ArrivalRate, start_ps: int, end_ps: int) -> float:
     return float(np.average(np.interp(middles_ps, times_ps, rates), weights=np.diff(edges_ps)))
 
 
-def _unit_bytes(model: Model, load: WorkloadSpec) -> float:
-    """Of a bulk transfer: a few packets where its receiver does not merge them."""
-
+def _estimate_skb_bytes(model: Model, load: WorkloadSpec) -> float:
+    """Return the size of a bulk transfer's skbs. They are smaller if the receiver has no GRO."""
     source = model.services[load.from_][0].name if model.services.get(load.from_) else load.from_
     try:
         reached = resolve_target(model, source, load.to)
@@ -229,41 +244,35 @@ def _unit_bytes(model: Model, load: WorkloadSpec) -> float:
     return float(path.packets_per_rx_batch * path.mss_bytes or load_tcp_constants().unit_bytes)
 
 
-def _work_ps(scenario: Scenario, load: WorkloadSpec) -> float:
-    """Work and pauses of a request with its calls, one after the other."""
-
-    return RequestFanOut(scenario, load.to, load.from_, load.route).work_ps()
-
-
-def _message(model: Model, calls: _Calls) -> float:
-    """Visits to stations of a request and its answer, over the routes to the first back end: with the worker and the thread's work between them, and the handshake
-    if it is new."""
-    src, dst, _, size, connection, datagram = calls
-
+def _count_events_per_request(model: Model, calls: _CallGroup) -> float:
+    """Count the events of one request and its response, on the route to the first backend."""
+    src, dst, _, sizes_bytes, connection, datagram = calls
     try:
         traced = trace(model, src, dst)
     except UnreachableError:
         return 0.0
-    ways = [_stations(traced["request"]), _stations(traced["reply"])]
-    whole = [bytes_ / load_tcp_constants().unit_bytes for bytes_ in size]
-    units = [
-        1 if share <= 1 else math.ceil(share * load_unit_costs()["skbs_per_full_skb"])
-        for share in whole
+    hops = [_count_hops(traced["request"]), _count_hops(traced["reply"])]
+    full_skbs = [bytes_ / load_tcp_constants().unit_bytes for bytes_ in sizes_bytes]
+    skbs = [
+        1 if count <= 1 else math.ceil(count * load_unit_costs()["skbs_per_full_skb"])
+        for count in full_skbs
     ]
-    if connection.kind == "new":  # a window of its own each round trip, which doubles
-        first = load_tcp_constants().initial_window_packets * PACKET_BYTES
-        units = [max(k, math.ceil(math.log2(size[i] / first + 1))) for i, k in enumerate(units)]
-    if datagram:  # nobody answers, and the thread that its way ends at is the worker's
-        return ways[0] * units[0] + 1.0
-    # Of a message of several units all but the last are acknowledged while the sender waits, where its window has not yet grown
-    # to the message; 2: worker and its core.
-    acks = [units[1] - 1, units[0] - 1] if connection.kind == "new" else [0, 0]
-    total = ways[0] * (units[0] + acks[0]) + ways[1] * (units[1] + acks[1]) + 2.0
-    # A SYN and its answer, and the FIN of either end, meet no thread at their ends.
-    return total + (2 * (ways[0] + ways[1] - 2) if connection.kind == "new" else 0)
+    if connection.kind == "new":  # Slow start sends at least one skb in each round trip.
+        initial_window_bytes = load_tcp_constants().initial_window_packets * MSS_BYTES
+        skbs = [
+            max(k, math.ceil(math.log2(sizes_bytes[i] / initial_window_bytes + 1)))
+            for i, k in enumerate(skbs)
+        ]
+    if datagram:  # There is no response, and one event is the receiving thread's.
+        return hops[0] * skbs[0] + 1.0
+    # In slow start, each skb but the last gets its own ACK. The 2 are the worker and its CPU.
+    acks = [skbs[1] - 1, skbs[0] - 1] if connection.kind == "new" else [0, 0]
+    total = hops[0] * (skbs[0] + acks[0]) + hops[1] * (skbs[1] + acks[1]) + 2.0
+    # The handshake and the close each take a round trip that involves no application thread.
+    return total + (2 * (hops[0] + hops[1] - 2) if connection.kind == "new" else 0)
 
 
-def _stations(lines: list[dict[str, Any]]) -> int:
-    """Consecutive stages at one station are one visit; what has no station is none."""
-    names = [line["station"] for line in lines if line["station"] not in (None, "-")]
+def _count_hops(stages: list[dict[str, Any]]) -> int:
+    """Count the hops of a traced path. Consecutive stages at one resource are one hop."""
+    names = [stage["station"] for stage in stages if stage["station"] not in (None, "-")]
     return sum(1 for k, name in enumerate(names) if k == 0 or names[k - 1] != name)
