@@ -1,8 +1,8 @@
-"""Small swarms described by numbers: as a scenario in YAML, and as what the laws of operational analysis say of them.
+"""Describes small swarms by numbers and applies the utilization law to them.
 
-The utilisation law: what a thing has to do per second over what it can do per second. The thing for which this is
-largest is the limit, and it is reached at one over its utilisation times the present load. Nothing here knows netsim
-but the words of its scenarios.
+A resource's utilization is its demand divided by its capacity. The resource with the highest
+utilization is the bottleneck, and it saturates at the current load divided by that utilization.
+This module is an independent oracle: it shares only the scenario language with netsim.
 """
 
 from __future__ import annotations
@@ -13,167 +13,183 @@ from typing import Any
 
 import yaml
 
-#: The one in C is ten times as fast.
+# The C implementation is ten times as fast.
 DUMPER = getattr(yaml, "CSafeDumper", yaml.SafeDumper)
-#: Connections to each service that a task keeps that says nothing of them (docs/scenario.md).
+# The default size of the connection pool of a call.
 DEFAULT_POOL = 64
-#: Round trip between two idle nodes with its wake-ups, for the time that a connection or a worker is held (ms).
-INNER_MS = 0.3
-#: Bytes on the wire for a byte of payload: packets of 1398 B with 52 B of TCP/IP, 38 B of Ethernet, and 50 B of VXLAN.
-OUTER_WIRE, OVERLAY_WIRE = 1488 / 1398, 1538 / 1398
+# The round-trip time between two idle nodes, including CPU wake-ups.
+INTERNAL_RTT_MS = 0.3
+# Wire bytes per payload byte: 1398 B plus 52 B of TCP/IP, 38 B of Ethernet and 50 B of VXLAN.
+EXTERNAL_WIRE_RATIO, OVERLAY_WIRE_RATIO = 1488 / 1398, 1538 / 1398
 
 
 @dataclass(frozen=True)
-class Nodes:
-    """A group of equal machines; ``more`` is written as it stands."""
+class NodesPlan:
+    """A group of identical nodes. `extra_keys` are added to its YAML unchanged."""
 
     count: int = 1
     cores: int = 4
-    gbit: float = 10
+    nic_gbit: float = 10
     role: str = "worker"
-    more: Mapping[str, Any] = field(default_factory=dict)
+    extra_keys: Mapping[str, Any] = field(default_factory=dict)
 
 
 @dataclass(frozen=True)
-class Service:
-    """A service whose tasks spread evenly over one group of nodes. ``replicas`` None: global; ``workers`` None: not
-    written, and then no limit; ``cpus``: processor limit of a task; ``calls``: how often it calls whom for one request."""
+class ServicePlan:
+    """A service whose tasks are spread evenly over the node group `group`.
 
-    on: str
+    It is global if `replicas` is None and has unlimited workers if `workers` is None. `cpus` is the
+    CPU limit of a task, and `calls` has the number of calls per request by callee.
+    """
+
+    group: str
     cpu_ms: float
     replicas: int | None = None
     wait_ms: float = 0
     workers: int | None = None
     cpus: float | None = None
     calls: Mapping[str, int] = field(default_factory=dict)
-    call: Mapping[str, Any] = field(default_factory=dict)
-    spread: str = "exponential"
-    work: Mapping[str, Any] = field(default_factory=dict)
-    more: Mapping[str, Any] = field(default_factory=dict)
+    call_keys: Mapping[str, Any] = field(default_factory=dict)
+    distribution: str = "exponential"
+    work_keys: Mapping[str, Any] = field(default_factory=dict)
+    extra_keys: Mapping[str, Any] = field(default_factory=dict)
 
 
 @dataclass(frozen=True)
-class Load:
-    """Requests by Poisson's law; ``pool`` None: a new connection for each."""
+class LoadPlan:
+    """A workload with Poisson arrivals. Without a pool, each request opens a connection."""
 
     to: str
-    per_s: float
+    rps: float
     source: str = "outside"
     pool: int | None = None
     response_kib: float = 4
-    more: Mapping[str, Any] = field(default_factory=dict)
+    extra_keys: Mapping[str, Any] = field(default_factory=dict)
 
 
 @dataclass(frozen=True)
-class Limit:
-    """Something that a load fills: cause code, its place in words, and the share of it that the present load takes."""
+class ResourceDemand:
+    """The utilization of one resource at the current load, with the cause code that it has."""
 
     code: str
     where: str
-    used: float
-    sentence: str
+    utilization: float
+    calculation: str
 
 
 @dataclass(frozen=True)
-class Swarm:
-    """All of a scenario."""
+class SwarmPlan:
+    """The nodes, services and workloads of a scenario."""
 
-    nodes: Mapping[str, Nodes]
-    services: Mapping[str, Service]
-    load: Mapping[str, Load]
+    nodes: Mapping[str, NodesPlan]
+    services: Mapping[str, ServicePlan]
+    load: Mapping[str, LoadPlan]
     duration_s: int = 20
-    more: Mapping[str, Any] = field(default_factory=dict)
+    extra_keys: Mapping[str, Any] = field(default_factory=dict)
 
-    def per_s(self) -> dict[str, float]:
-        """Requests that come to each service in a second, from outside and from each other."""
+    def compute_service_rps(self) -> dict[str, float]:
+        """Return the requests per second that reach each service, including calls."""
         rates = dict.fromkeys(self.services, 0.0)
 
-        def visit(name: str, rate: float) -> None:
+        def add_requests(name: str, rate: float) -> None:
             rates[name] += rate
             for callee, count in self.services[name].calls.items():
-                visit(callee, rate * count)
+                add_requests(callee, rate * count)
 
         for load in self.load.values():
-            visit(load.to, load.per_s)
+            add_requests(load.to, load.rps)
         return rates
 
-    def tasks(self, name: str) -> int:
-        """How many tasks a service has."""
+    def count_tasks(self, name: str) -> int:
+        """Return the number of tasks of a service."""
         service = self.services[name]
-        return self.nodes[service.on].count if service.replicas is None else service.replicas
+        return self.nodes[service.group].count if service.replicas is None else service.replicas
 
-    def held_ms(self, name: str) -> float:
-        """How long a request holds a worker where nothing waits for anything."""
+    def compute_busy_ms(self, name: str) -> float:
+        """Return how long a request occupies a worker if there is no queueing."""
         service = self.services[name]
-        behind = sum(
-            count * (self.held_ms(callee) + INNER_MS) for callee, count in service.calls.items()
+        calls_ms = sum(
+            count * (self.compute_busy_ms(callee) + INTERNAL_RTT_MS)
+            for callee, count in service.calls.items()
         )
         return (
-            service.cpu_ms + service.wait_ms + (behind if service.work.get("blocking", True) else 0)
+            service.cpu_ms
+            + service.wait_ms
+            + (calls_ms if service.work_keys.get("blocking", True) else 0)
         )
 
-    def limits(self) -> list[Limit]:
-        """Everything that the load could fill, the fullest first."""
-        found = [*self._cores(), *self._tasks(), *self._pools()]
-        return sorted(found, key=lambda limit: -limit.used)
+    def list_demands(self) -> list[ResourceDemand]:
+        """Return the demand on every resource, by decreasing utilization."""
+        demands = [
+            *self._list_cpu_demands(),
+            *self._list_task_demands(),
+            *self._list_pool_demands(),
+        ]
+        return sorted(demands, key=lambda demand: -demand.utilization)
 
-    def _cores(self) -> list[Limit]:
-        rates, found = self.per_s(), []
+    def _list_cpu_demands(self) -> list[ResourceDemand]:
+        rates, demands = self.compute_service_rps(), []
         for group, nodes in self.nodes.items():
-            works = {
-                n: s.cpu_ms * rates[n] / 1e3 for n, s in self.services.items() if s.on == group
+            cpus = {
+                n: s.cpu_ms * rates[n] / 1e3 for n, s in self.services.items() if s.group == group
             }
-            have = nodes.count * nodes.cores
+            available = nodes.count * nodes.cores
             terms = " + ".join(
-                f"{rates[n]:g}/s x {self.services[n].cpu_ms:g} ms of {n}" for n in works
+                f"{rates[n]:g}/s x {self.services[n].cpu_ms:g} ms of {n}" for n in cpus
             )
-            text = f"{terms} = {sum(works.values()):.3g} cores of {have} of {group}"
-            found.append(Limit("cpu", group, sum(works.values()) / have, text))
-        return found
+            text = f"{terms} = {sum(cpus.values()):.3g} cores of {available} of {group}"
+            demands.append(ResourceDemand("cpu", group, sum(cpus.values()) / available, text))
+        return demands
 
-    def _tasks(self) -> list[Limit]:
-        rates, found = self.per_s(), []
+    def _list_task_demands(self) -> list[ResourceDemand]:
+        rates, demands = self.compute_service_rps(), []
         for name, service in self.services.items():
-            tasks, rate = self.tasks(name), rates[name]
+            tasks, rate = self.count_tasks(name), rates[name]
             if service.cpus is not None:
-                used, have = rate * service.cpu_ms / 1e3, tasks * service.cpus
-                text = f"{rate:g}/s x {service.cpu_ms:g} ms = {used:.3g} cores of {have:g} that {tasks} tasks of {name} may use"
-                found.append(Limit("cpu_limit", name, used / have, text))
+                used, available = rate * service.cpu_ms / 1e3, tasks * service.cpus
+                text = f"{rate:g}/s x {service.cpu_ms:g} ms = {used:.3g} of {available:g} CPUs"
+                demands.append(ResourceDemand("cpu_limit", name, used / available, text))
             if service.workers is None:
                 continue
-            held, workers = self.held_ms(name), tasks * service.workers
-            text = f"{rate:g}/s x {held:.3g} ms = {rate * held / 1e3:.3g} workers of {workers} of {name}"
-            found.append(Limit("workers", name, rate * held / 1e3 / workers, text))
-        return found
+            busy_ms, workers = self.compute_busy_ms(name), tasks * service.workers
+            text = f"{rate:g}/s x {busy_ms:.3g} ms on {workers} workers"
+            demands.append(ResourceDemand("workers", name, rate * busy_ms / 1e3 / workers, text))
+        return demands
 
-    def _pools(self) -> list[Limit]:
-        """Connections that callers keep: of workloads over all clients, of services for each task."""
-        rates, found = self.per_s(), []
-        rtt = float(str(self.more.get("outside", {}).get("rtt", "20ms")).removesuffix("ms"))
+    def _list_pool_demands(self) -> list[ResourceDemand]:
+        """Return the demand on the pools of workloads and on those of calling tasks."""
+        rates, demands = self.compute_service_rps(), []
+        rtt = float(str(self.extra_keys.get("outside", {}).get("rtt", "20ms")).removesuffix("ms"))
         for name, load in self.load.items():
             if load.pool is not None:
-                held = self.held_ms(load.to) + (rtt if load.source == "outside" else INNER_MS)
-                text = f"{load.per_s:g}/s x {held:.3g} ms = {load.per_s * held / 1e3:.3g} connections of {load.pool} of {name}"
-                found.append(Limit("client_pool", name, load.per_s * held / 1e3 / load.pool, text))
+                busy_ms = self.compute_busy_ms(load.to) + (
+                    rtt if load.source == "outside" else INTERNAL_RTT_MS
+                )
+                text = f"{load.rps:g}/s x {busy_ms:.3g} ms on {load.pool} connections"
+                demands.append(
+                    ResourceDemand("client_pool", name, load.rps * busy_ms / 1e3 / load.pool, text)
+                )
         for name, service in self.services.items():
-            kept = service.call.get("connection", {"pool": DEFAULT_POOL})
-            if kept == "new":
+            connection = service.call_keys.get("connection", {"pool": DEFAULT_POOL})
+            if connection == "new":
                 continue
-            pool = kept["pool"] * self.tasks(name)
+            pool = connection["pool"] * self.count_tasks(name)
             for callee, count in service.calls.items():
-                rate, held = rates[name] * count, self.held_ms(callee) + INNER_MS
-                text = f"{rate:g}/s x {held:.3g} ms = {rate * held / 1e3:.3g} connections of {pool} from {name} to {callee}"
-                found.append(Limit("client_pool", name, rate * held / 1e3 / pool, text))
-        return found
+                rate, busy_ms = rates[name] * count, self.compute_busy_ms(callee) + INTERNAL_RTT_MS
+                text = f"{rate:g}/s x {busy_ms:.3g} ms on {pool} connections to {callee}"
+                demands.append(
+                    ResourceDemand("client_pool", name, rate * busy_ms / 1e3 / pool, text)
+                )
+        return demands
 
     def to_yaml(self, name: str) -> str:
-        """The scenario as a user would write it."""
-        nodes = {n: self._nodes(n) for n in self.nodes}
+        """Return the scenario as YAML."""
+        nodes = {n: self._format_nodes(n) for n in self.nodes}
         if all(group.role == "worker" for group in self.nodes.values()):
             nodes = {"manager": {"role": "manager", "count": 3, "cores": 2}, **nodes}
-        entries = {load.to for load in self.load.values() if load.source == "outside"}
-        services = {n: self._service(n, n in entries) for n in self.services}
-        loads = {n: self._load(n) for n in self.load}
+        published = {load.to for load in self.load.values() if load.source == "outside"}
+        services = {n: self._format_service(n, is_published=n in published) for n in self.services}
+        loads = {n: self._format_load(n) for n in self.load}
         head = {
             "netsim": 1,
             "name": name,
@@ -188,73 +204,79 @@ class Swarm:
             "load": loads,
         }
         return yaml.dump(
-            {**head, **body, **self.more},
+            {**head, **body, **self.extra_keys},
             Dumper=DUMPER,
             sort_keys=False,
             default_flow_style=None,
             width=140,
         )
 
-    def _service(self, name: str, published: bool) -> dict[str, Any]:
+    def _format_service(self, name: str, *, is_published: bool) -> dict[str, Any]:
         service = self.services[name]
-        written: dict[str, Any] = {"networks": ["shop"]}
-        written |= (
-            {"mode": "global"} if service.replicas is None else {"replicas": service.replicas}
-        )
-        if published:
-            written["ports"] = [f"{self.port(name)}:80"]
-        alone = f"node.role == {self.nodes[service.on].role}"
-        labelled = f"node.labels.tier == {service.on}"
-        written["placement"] = {"constraints": [labelled if len(self.nodes) > 1 else alone]}
+        spec: dict[str, Any] = {"networks": ["shop"]}
+        spec |= {"mode": "global"} if service.replicas is None else {"replicas": service.replicas}
+        if is_published:
+            spec["ports"] = [f"{self.get_port(name)}:80"]
+        by_role = f"node.role == {self.nodes[service.group].role}"
+        by_label = f"node.labels.tier == {service.group}"
+        spec["placement"] = {"constraints": [by_label if len(self.nodes) > 1 else by_role]}
         if service.cpus is not None:
-            written["resources"] = {"limits": {"cpus": service.cpus}}
-        work = {"cpu": _duration(service.cpu_ms, service.spread)} if service.cpu_ms else {}
+            spec["resources"] = {"limits": {"cpus": service.cpus}}
+        work = (
+            {"cpu": _format_distribution(service.cpu_ms, service.distribution)}
+            if service.cpu_ms
+            else {}
+        )
         if service.wait_ms:
-            work["io_wait"] = _duration(service.wait_ms, service.spread)
+            work["io_wait"] = _format_distribution(service.wait_ms, service.distribution)
         if service.workers is not None:
             work["workers"] = service.workers
-        if work or service.work:
-            written["work"] = {**work, **service.work}
+        if work or service.work_keys:
+            spec["work"] = {**work, **service.work_keys}
         if service.calls:
             counts = {
                 callee: {"count": count} if count > 1 else {}
                 for callee, count in service.calls.items()
             }
-            written["calls"] = [
-                {"to": callee, **count, **service.call} for callee, count in counts.items()
+            spec["calls"] = [
+                {"to": callee, **count, **service.call_keys} for callee, count in counts.items()
             ]
-        return {**written, **service.more}
+        return {**spec, **service.extra_keys}
 
-    def port(self, name: str) -> int:
-        """The published port of a service."""
+    def get_port(self, name: str) -> int:
+        """Return the published port of a service."""
         return 8080 + list(self.services).index(name)
 
-    def _nodes(self, name: str) -> dict[str, Any]:
+    def _format_nodes(self, name: str) -> dict[str, Any]:
         nodes = self.nodes[name]
-        written: dict[str, Any] = {"role": nodes.role, "count": nodes.count, "cores": nodes.cores}
-        written["nic"] = {
-            "rate": f"{nodes.gbit:g}Gbit" if nodes.gbit >= 1 else f"{nodes.gbit * 1e3:g}Mbit"
+        spec: dict[str, Any] = {"role": nodes.role, "count": nodes.count, "cores": nodes.cores}
+        spec["nic"] = {
+            "rate": f"{nodes.nic_gbit:g}Gbit"
+            if nodes.nic_gbit >= 1
+            else f"{nodes.nic_gbit * 1e3:g}Mbit"
         }
         if len(self.nodes) > 1:
-            written["labels"] = {"tier": name}
-        return {**written, **nodes.more}
+            spec["labels"] = {"tier": name}
+        return {**spec, **nodes.extra_keys}
 
-    def _load(self, name: str) -> dict[str, Any]:
+    def _format_load(self, name: str) -> dict[str, Any]:
         load = self.load[name]
-        to = f"{load.to}:{self.port(load.to)}" if load.source == "outside" else load.to
-        written: dict[str, Any] = {"from": load.source, "to": to}
-        if "users" not in load.more:
-            written["rate"] = {"poisson": f"{load.per_s:g}/s"}
+        to = f"{load.to}:{self.get_port(load.to)}" if load.source == "outside" else load.to
+        spec: dict[str, Any] = {"from": load.source, "to": to}
+        if "users" not in load.extra_keys:
+            spec["rate"] = {"poisson": f"{load.rps:g}/s"}
         if load.response_kib != 4:
-            written["response_size"] = f"{load.response_kib:g}KiB"
+            spec["response_size"] = f"{load.response_kib:g}KiB"
         if load.pool is not None:
-            written["connection"] = {"pool": load.pool}
-        return {**written, **load.more}
+            spec["connection"] = {"pool": load.pool}
+        return {**spec, **load.extra_keys}
 
 
-def _duration(mean_ms: float, spread: str) -> Any:
-    """A distribution in the words of a scenario."""
+def _format_distribution(mean_ms: float, distribution: str) -> Any:
+    """Return a distribution of durations in the scenario language."""
     text = f"{mean_ms:g}ms"
-    if spread == "constant":
+    if distribution == "constant":
         return text
-    return {spread: {"mean": text, "cv": 1} if spread == "lognormal" else {"mean": text}}
+    return {
+        distribution: {"mean": text, "cv": 1} if distribution == "lognormal" else {"mean": text}
+    }

@@ -1,4 +1,4 @@
-# A web shop behind a proxy on its managers; a database that is tied to a host.
+# A web shop behind a proxy that runs on the managers. The database is pinned to one node.
 netsim: 1
 name: shop
 duration: 45s

@@ -1,4 +1,4 @@
-# An application behind Traefik, whose list of tasks is up to 15 s old.
+# An application behind Traefik, which polls the task list every 15 s.
 netsim: 1
 duration: 50s
 warmup: 6s

@@ -253,7 +253,7 @@ class _SummaryBuilder:
         if fields["load_status"] != "ok" or self.level == "full":
             experiment = CapacityExperiment(steady, search, objectives, user_tester, len(records))
             if current_cause and current_cause.candidate.is_load_generator:
-                # More client connections are no fix while the swarm has a bottleneck of its own.
+                # More client connections are no fix while the bottleneck is in the swarm.
                 is_swarm_limited = bottleneck and not bottleneck.candidate.is_load_generator
                 current_cause = None if is_swarm_limited else current_cause
             changes = _propose_changes(search, current_cause, bottleneck)

@@ -15,7 +15,7 @@ from netsim.scenario.assumptions import Assumption
 from netsim.scenario.problems import ScenarioError, format_key_path
 from netsim.scenario.schema.root import Scenario
 
-# An input matters if its worst value leaves less than this fraction of the maximum load.
+# An input matters if the worst value leaves less than this fraction of the maximum load.
 MIN_REMAINING_CAPACITY = 0.8
 MAX_INFLUENTIAL_INPUTS = 3
 MAX_TRIALS_PER_ESTIMATE = 4
@@ -107,7 +107,7 @@ def _is_failing(tester: LoadTester, scenario: Scenario | None, factor: float) ->
 
 
 def _estimate_capacity(tester: LoadTester, scenario: Scenario | None, factor: float) -> float:
-    """Estimate the maximum load roughly from the utilization in a few trials, starting at `factor`."""
+    """Estimate the maximum load from the utilization in a few trials, starting at `factor`."""
     if scenario is None:
         return factor
     estimate = None

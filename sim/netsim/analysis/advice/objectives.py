@@ -40,7 +40,7 @@ class Objectives(NamedTuple):
         return [threshold.text for threshold in self.thresholds]
 
     def apply_to(self, scenario: Scenario) -> Scenario:
-        """Return a copy of the scenario with these thresholds instead of its own."""
+        """Return a copy of the scenario with these thresholds in place of the original ones."""
         return scenario.model_copy(update={"thresholds": tuple(self.texts)})
 
     def list_violated(self, estimates: Sequence[Estimate]) -> list[Threshold]:

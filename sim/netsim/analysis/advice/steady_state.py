@@ -151,7 +151,7 @@ class TrialLength:
         return self.set_duration(scaled, factor)
 
     def set_duration(self, scenario: Scenario, factor: float) -> Scenario:
-        """Return the scenario, whose load is already scaled by `factor`, with a trial's duration."""
+        """Give a trial's duration to a scenario whose load is already scaled by `factor`."""
         total_rps = sum(self.rps_by_workload.values()) * factor
         duration_s = self.requests / total_rps if total_rps else 0.0
         rarest_rps = min(filter(None, self.rps_by_workload.values()), default=0.0) * factor

@@ -172,7 +172,7 @@ def explain_failure(outcome: TrialOutcome) -> Message | None:
         "overload.hard_limit",
         workload=name,
         errors=errors,
-        limit=limit.id,
+        limit=limit.title,
         where=limit.where,
         used=limit.used,
         maximum=limit.max,

@@ -2,8 +2,8 @@
 threshold: threshold {{ threshold }} is not met
 errors: requests of workload "{{ workload }}" fail ({{ errors | join(", ") }})
 hard_limit: >-
-  requests of workload "{{ workload }}" fail ({{ errors | join(", ") }}) because limit {{ limit }} is
-  exceeded at {{ where }}: {{ used | number }} of {{ maximum | number }}
+  requests of workload "{{ workload }}" fail ({{ errors | join(", ") }}) because a limit is exceeded at
+  {{ where }} ({{ limit }}: {{ used | number }} of {{ maximum | number }})
 nothing_completed: >-
   no request of workload "{{ workload }}" succeeds{% if errors %} ({{ errors | join(", ") }}){% endif %}
 saturated: the {{ resource }} is saturated

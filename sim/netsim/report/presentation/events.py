@@ -93,11 +93,13 @@ def _describe_node_failure(result: Result, failure: NodeFailure) -> EventsView:
         text, tone = "down until the node returns", "bad"
         cause = f"No other node can run {format_list(failure.stranded_services)}."
     elif failure.outcome is None or (failure.cause and failure.cause.code == "unserved"):
-        # The observation is too short to tell whether the swarm recovers.
+        # The observation is too short to show whether the swarm recovers.
         text, cause = "tasks not replaced yet", ""
         if failure.replaced_s is not None:
             text = f"tasks replaced after {format_seconds(failure.replaced_s)}"
-        notes.append("The observation ended before recovery was complete. To see the rest, add:")
+        notes.append(
+            "The swarm had not recovered yet when the observation ended. To observe longer, add:"
+        )
         crash = f"faults=[{{at: {failure.at_s:g}s, crash: {node}}}]"
         flags = f"--set duration={RECOVERY_DURATION_S}s --set {shlex.quote(crash)}"
     has_local_data = {

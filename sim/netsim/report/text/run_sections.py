@@ -118,7 +118,9 @@ def build_sections(result: Result, view: RunView, *, verbose: bool) -> list[Text
             "Workloads", "including faults and operations" if has_events else "", workloads
         ),
         TextSection("Jobs, autoscaling and queues", "per run", list(list_service_tables(result))),
-        *([_build_events_section(view.events, limit)] if view.events else []),
+        _build_events_section(view.events, limit)
+        if view.events
+        else TextSection("Node failure", "", list(_explain_missing_node_failure(result))),
         TextSection(
             "Recovery timeline",
             "time after the event",
@@ -306,7 +308,13 @@ def _list_findings(findings: Sequence[FindingRow], *, verbose: bool) -> Iterator
     shown = shown[: None if verbose else MAX_FINDINGS]
     for row in shown:
         details = [row.problem, *([f"Fix: {row.fix}"] if row.fix else [])]
-        yield ListEntry("", f"{row.severity}[{row.code}] {row.location}".strip(), details)
+        similar = 0 if verbose else sum(each.code == row.code for each in findings) - 1
+        parts = (
+            f"{row.severity}[{row.code}]",
+            row.location,
+            f"(+{similar} similar)" if similar else "",
+        )
+        yield ListEntry("", " ".join(filter(None, parts)), details)
     yield from _cut_table((), [], hidden=len(findings) - len(shown) if shown else 0)
 
 

@@ -1,4 +1,4 @@
-"""Swarms in which one thing is the limit by construction, and arithmetic says which and at what multiple of the load."""
+"""All bottleneck cases, with and without a fault."""
 
 from __future__ import annotations
 
@@ -6,11 +6,11 @@ import re
 from dataclasses import replace
 from functools import cache
 
-from tests.analysis.advice import limits_of_networks, limits_of_services
-from tests.analysis.advice.limit_case import LimitCase
+from tests.analysis.advice import network_cases, service_cases
+from tests.analysis.advice.bottleneck_case import BottleneckCase
 
-#: What happens in the middle of a run, by the case that it is added to; what fits in normal times stays as it is.
-FAULTS = {
+# A fault in the middle of a run must not change the reported capacity.
+FAULT_BY_CASE = {
     "web-nearly-idle": "crash: worker-2",
     "limit-of-api": "crash: worker-3",
     "gunicorn-waits-for-a-partner": "crash: worker-1",
@@ -30,29 +30,29 @@ FAULTS = {
     "one-host-for-all": "kill_task: mysql.1",
     "web-alone": "link_down: worker-2, for: 3s",
     "reports-from-within": "link_down: data-1, for: 2s",
-    "downloads-from-two-small-lines": "link_down: worker-1, for: 3s",
-    "line-between-two-sites": "link_down: branch-2, for: 4s",
+    "downloads-from-two-small-links": "link_down: worker-1, for: 3s",
+    "link-between-two-sites": "link_down: branch-2, for: 4s",
     "cpu-at-3-of-4": "link_down: search-1, for: 3s",
     "web-overloaded": "link_down: worker-1, for: 2s",
 }
 
 
-def with_fault(case: LimitCase, fault: str) -> LimitCase:
-    """The case with something that breaks; after a crash it lasts until the lost tasks are placed elsewhere."""
-    crash = fault.startswith("crash")
-    text = re.sub(r"(?m)^duration: \S+", f"duration: {40 if crash else 20}s", case.text)
-    text += f"faults:\n- {{at: {10 if crash else 8}s, {fault}}}\n"
+def add_fault(case: BottleneckCase, fault: str) -> BottleneckCase:
+    """Add a fault to a case. After a crash, the run is long enough to replace the tasks."""
+    is_crash = fault.startswith("crash")
+    text = re.sub(r"(?m)^duration: \S+", f"duration: {40 if is_crash else 20}s", case.text)
+    text += f"faults:\n- {{at: {10 if is_crash else 8}s, {fault}}}\n"
     return replace(case, name=f"{case.name}-{fault.partition(':')[0]}", text=text)
 
 
 @cache
-def calm() -> tuple[LimitCase, ...]:
-    """The cases in which nothing breaks."""
-    return (*limits_of_services.cases(), *limits_of_networks.cases())
+def list_steady_cases() -> tuple[BottleneckCase, ...]:
+    """Return the cases without faults."""
+    return (*service_cases.list_cases(), *network_cases.list_cases())
 
 
 @cache
-def troubled() -> tuple[LimitCase, ...]:
-    """A third of them once more, with a fault."""
-    named = {case.name: case for case in calm()}
-    return tuple(with_fault(named[name], fault) for name, fault in FAULTS.items())
+def list_fault_cases() -> tuple[BottleneckCase, ...]:
+    """Return a third of the cases again, each with a fault."""
+    cases = {case.name: case for case in list_steady_cases()}
+    return tuple(add_fault(cases[name], fault) for name, fault in FAULT_BY_CASE.items())

@@ -1,0 +1,130 @@
+"""Tests the boundary search on exact and noisy functions whose boundary is known."""
+
+from __future__ import annotations
+
+import math
+
+import numpy as np
+import pytest
+
+from netsim.analysis.advice.bisection import (
+    CHECKPOINT_CONFIDENCE,
+    MAX_CHECKPOINTS,
+    SearchSample,
+    SearchSpace,
+    find_boundary,
+)
+from netsim.core.stats.intervals import t_quantile
+
+LOADS = SearchSpace(low=1e-3, high=1e6, larger_is_worse=True, is_integer=False, tolerance=0.02)
+NODE_COUNTS = SearchSpace(low=1, high=1000, larger_is_worse=False, is_integer=True, tolerance=0.0)
+# The half-width of a confidence interval in standard deviations, by the runs at each checkpoint.
+HALF_WIDTHS = {
+    runs: t_quantile((1 + CHECKPOINT_CONFIDENCE) / 2, runs - 1) / math.sqrt(runs)
+    for runs in (5 * 2**k for k in range(MAX_CHECKPOINTS))
+}
+
+
+def make_exact_evaluator(boundary: float, *, larger_is_worse: bool = True):
+    """Return an evaluator without noise, for which the boundary itself passes."""
+
+    def evaluate(x: float) -> SearchSample:
+        distance = math.log(x / boundary) if larger_is_worse else math.log(boundary / x)
+        return SearchSample("fail" if distance > 0 else "pass", distance)
+
+    return evaluate
+
+
+def make_noisy_evaluator(boundary: float, noise: float, correlation: float, seed: int):
+    """Return an evaluator with normal noise that is partly shared by all points."""
+    shared = math.sqrt(correlation) * np.random.default_rng([seed, 0]).normal(size=40)
+
+    def evaluate(x: float) -> SearchSample:
+        rng = np.random.default_rng([seed, *divmod(int(x * 1e9), 2**32)])
+        errors = shared + math.sqrt(1 - correlation) * rng.normal(size=40)
+        distances = (math.log(x / boundary) + noise * errors).tolist()
+        for runs, half_width in HALF_WIDTHS.items():
+            mean = math.fsum(distances[:runs]) / runs
+            variance = math.fsum((each - mean) ** 2 for each in distances[:runs]) / (runs - 1)
+            if abs(mean) > half_width * math.sqrt(variance):
+                return SearchSample("fail" if mean > 0 else "pass", mean)
+        return SearchSample("inconclusive", mean)
+
+    return evaluate
+
+
+@pytest.mark.parametrize("boundary", [0.013, 0.9, 1.0, 1.37, 77.7, 12_345.6])
+def test_exact_boundary_is_bracketed_within_the_tolerance(boundary: float) -> None:
+    result = find_boundary(make_exact_evaluator(boundary), LOADS, start=1.0)
+
+    assert result.ending == "found"
+    assert result.passing <= boundary <= result.failing
+    assert result.failing / result.passing <= 1.02 * (1 + 1e-9)
+    assert result.value == pytest.approx(boundary, rel=1e-6)
+    assert not result.contradictions
+
+
+@pytest.mark.parametrize("boundary", [1, 2, 3, 7, 8, 9, 31, 500, 999])
+@pytest.mark.parametrize("start", [1, 8, 700])
+def test_integer_search_finds_the_smallest_passing_count(boundary: int, start: int) -> None:
+    evaluate = make_exact_evaluator(boundary, larger_is_worse=False)
+
+    result = find_boundary(evaluate, NODE_COUNTS, start)
+
+    assert (result.passing, result.failing) == (boundary, boundary - 1 or None)
+    assert result.ending == ("found" if boundary > 1 else "all_pass")
+
+
+@pytest.mark.parametrize(("boundary", "ending"), [(1e9, "all_pass"), (1e-9, "all_fail")])
+def test_boundary_outside_the_space_is_reported(boundary: float, ending: str) -> None:
+    assert find_boundary(make_exact_evaluator(boundary), LOADS, 1.0).ending == ending
+
+
+def test_monotonicity_check_finds_failures_below_the_boundary() -> None:
+    def evaluate(x: float) -> SearchSample:
+        return SearchSample("fail", 1.0) if x > 10 or 4 < x < 6 else SearchSample("pass", -1.0)
+
+    contradictions = find_boundary(evaluate, LOADS, 7.0).contradictions
+
+    assert contradictions
+    assert all(passing > failing for passing, failing in contradictions)
+    assert not find_boundary(evaluate, LOADS, 7.0, check_monotonic=False).contradictions
+
+
+@pytest.mark.parametrize("correlation", [0.0, 0.8])
+@pytest.mark.parametrize("noise", [0.02, 0.2])
+def test_bracket_has_95_percent_coverage(noise: float, correlation: float) -> None:
+    """Measured coverage is 96 to 99%. At a true 95%, less than 93% occurs once in 30 times."""
+    searches, covered, narrow = 400, 0, 0
+    for seed in range(searches):
+        boundary = 100 * math.exp(np.random.default_rng([seed, 1]).uniform(-1, 1))
+        evaluate = make_noisy_evaluator(boundary, noise, correlation, seed)
+        result = find_boundary(evaluate, LOADS, 100.0, check_monotonic=False)
+        covered += result.passing <= boundary <= result.failing
+        narrow += result.ending == "found"
+
+    assert covered / searches >= 0.93
+    # 40 runs reach the tolerance of 2% with 2% noise, but not with 20%.
+    assert (narrow / searches > 0.9) == (noise == 0.02)
+
+
+def test_each_point_is_evaluated_once() -> None:
+    points: list[float] = []
+
+    find_boundary(lambda x: points.append(x) or make_exact_evaluator(3.3)(x), LOADS, 1.0)
+
+    assert len(points) == len(set(points)) <= 16
+
+
+def test_search_ends_when_stop_returns_true() -> None:
+    points: list[float] = []
+
+    result = find_boundary(
+        lambda x: points.append(x) or make_exact_evaluator(3.3)(x),
+        LOADS,
+        1.0,
+        stop=lambda: len(points) >= 5,
+    )
+
+    assert result.ending == "stopped"
+    assert len(points) == 5

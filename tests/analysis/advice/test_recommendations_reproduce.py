@@ -1,0 +1,78 @@
+"""A user who applies a recommendation gets the figures that it promised."""
+
+from __future__ import annotations
+
+import os
+from pathlib import Path
+from statistics import fmean
+
+import pytest
+
+import netsim
+from netsim.results.schema.summary import Recommendation
+
+SCENARIOS = Path(__file__).parents[3] / "scenarios"
+# Shipped scenarios that get a recommendation, with the advice level that finds it. Every fifth has
+# a different kind of recommendation and is the fastest of its kind.
+ADVICE_LEVELS = {
+    "quickstart": "quick",
+    "node-crash": "quick",
+    "cloud-burst": "quick",
+    "hypervisor": "quick",
+    "keepalived": "quick",
+    "vlan-macvlan": "quick",
+    "time-wait-ceiling": "quick",
+    "session-affinity": "quick",
+    "long-connections": "quick",
+    "two-sites": "full",
+    "rack-loss": "quick",
+    "conntrack-full": "quick",
+    "batch-beside-web": "full",
+    "dnsrr-crash": "full",
+    "flapping-link": "quick",
+    "nat-egress": "full",
+    "udp-stream": "quick",
+    "multi-homed": "full",
+    "east-west": "full",
+    "port-reuse": "full",
+}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", list(ADVICE_LEVELS)[:: int(os.environ.get("NETSIM_EVERY", "5"))])
+def test_applying_a_recommendation_gives_its_figures(name: str) -> None:
+    """Checks every fifth scenario, or all of them with NETSIM_EVERY=1."""
+    file = SCENARIOS / f"{name}.yaml"
+    summary = netsim.run(file, advice=ADVICE_LEVELS[name]).summary
+
+    assert summary.recommendations
+    for recommendation in summary.recommendations:
+        check = check_fault_remedy if recommendation.goal == "fault" else check_capacity_change
+        check(file, recommendation, summary.workload)
+
+
+def check_capacity_change(file: Path, recommendation: Recommendation, workload: str) -> None:
+    promised = recommendation.after
+    result = netsim.run(netsim.load(file, recommendation.set), advice="quick")
+    factor = result.summary.capacity.factor
+
+    if promised.factor.value is None:
+        assert factor.value is None
+        assert factor.low == pytest.approx(promised.factor.low, rel=0.1)
+    else:
+        assert promised.factor.low <= factor.value <= promised.factor.high
+    if promised.p99_s is not None:
+        metrics = result.workload_metrics[workload]
+        assert metrics.latency_s["p99"].value == pytest.approx(promised.p99_s)
+        assert metrics.error_rate.value == pytest.approx(promised.error_rate)
+
+
+def check_fault_remedy(file: Path, recommendation: Recommendation, workload: str) -> None:
+    overrides = dict(recommendation.set)
+    if recommendation.duration_s is not None:
+        overrides["duration"] = f"{recommendation.duration_s:g}s"
+    result = netsim.run(netsim.load(file, overrides), advice="none")
+    error_rates = result.samples[f"workloads.{workload}.error_rate"][: recommendation.runs]
+
+    assert recommendation.after.outcome in [event.outcome for event in result.failovers]
+    assert recommendation.after.error_rate == pytest.approx(fmean(error_rates), abs=1e-6)

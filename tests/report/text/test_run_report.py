@@ -1,0 +1,128 @@
+"""Checks what a run's report must get right, whatever its wording."""
+
+from __future__ import annotations
+
+import re
+import shlex
+
+import pytest
+
+from netsim.core.stats.intervals import Estimate
+from netsim.report.ci.annotations import format_github_command, render_sarif
+from netsim.report.hostnames import with_hostnames
+from netsim.report.presentation import present
+from netsim.report.text.layout import format_table
+from netsim.report.text.markdown import render_run_markdown
+from netsim.report.text.terminal import render_run
+from tests.report.text import sample_results as samples
+from tests.report.text.sample_results import make_result, make_threshold
+
+
+@pytest.fixture(autouse=True)
+def _fix_terminal_width(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("COLUMNS", "100")
+
+
+@pytest.mark.parametrize("status", ["pass", "fail", "inconclusive"])
+def test_last_line_starts_with_the_status_that_sets_the_exit_code(status: str) -> None:
+    result = make_result(thresholds=[make_threshold("users.errors < 1%", status, 0.01)])
+
+    assert render_run(result).splitlines()[-1].split()[0] == result.status.upper()
+
+
+def test_interrupted_run_is_not_reported_as_a_pass() -> None:
+    assert present(make_result(manifest={"interrupted": True})).verdict.word == "INTERRUPTED"
+
+
+def test_stack_file_alone_is_an_estimate() -> None:
+    assert present(samples.make_stack_estimate()).verdict.word == "ESTIMATE"
+
+
+def test_pass_without_thresholds_warns_of_failing_requests() -> None:
+    verdict = present(samples.make_overloaded(thresholds=[])).verdict
+
+    assert (verdict.word, verdict.tone) == ("PASS", "warning")
+    assert "80%" in verdict.sentence
+
+
+def test_report_like_the_quickstart_fits_40_lines_of_100_columns() -> None:
+    lines = render_run(samples.make_near_capacity(), "out/report.html").splitlines()
+
+    assert len(lines) <= 40
+    assert max(map(len, lines)) <= 100
+
+
+def test_request_rates_add_up_under_overload() -> None:
+    lines = render_run(samples.make_overloaded()).splitlines()
+    (row,) = (line for line in lines if line.startswith("  users "))
+
+    offered, *parts = (int(n.replace(",", "")) for n in re.findall(r"([\d,]+) req/s", row))
+
+    assert offered == sum(parts) == 2250
+
+
+@pytest.mark.parametrize(
+    ("rps", "shown"),
+    [(Estimate(1600, 1550, 1710), "1,600 req/s"), (Estimate(None, 9000, None), "9,000 req/s")],
+)
+def test_max_load_is_given_in_requests_per_second(rps: Estimate, shown: str) -> None:
+    result = make_result({"capacity": samples.make_capacity(rps.value and 0.711, rps=rps)})
+
+    assert present(result).max_load.value.endswith(shown)
+
+
+@pytest.mark.parametrize("render", [render_run, render_run_markdown, render_sarif])
+def test_nodes_have_their_hostnames(render) -> None:
+    text = render(samples.make_near_capacity(hostnames={"worker-3": "vm3"}))
+
+    assert "vm3" in text
+    assert "worker-3" not in text
+
+
+def test_hostname_does_not_replace_the_start_of_a_longer_name() -> None:
+    result = make_result(
+        {"hostnames": {"worker-3": "vm3"}},
+        failovers=[samples.make_failover("partition worker-3, worker-30", None)],
+    )
+
+    assert with_hostnames(result).failovers[0].fault == "partition vm3, worker-30"
+
+
+def test_worst_event_comes_first() -> None:
+    rows = present(samples.make_with_faults()).events.rows
+
+    assert [row.tone for row in rows] == ["bad", "good"]
+
+
+def test_unfinished_node_failure_offers_a_longer_simulation() -> None:
+    events = present(samples.make_near_capacity()).events
+
+    assert "crash: worker-3" in events.flags
+    assert events.rows[0].tone != "bad"
+
+
+def test_flags_of_a_recommendation_survive_the_shell() -> None:
+    result = samples.make_near_capacity()
+    overrides = result.summary.node_failure.recommendation.set
+
+    arguments = shlex.split(present(result).recommendations[0].flags)
+
+    assert arguments[1::2] == [f"{key}={value}" for key, value in overrides.items()]
+
+
+def test_recommendation_omits_a_cost_that_does_not_change() -> None:
+    effects = present(samples.make_near_capacity()).recommendations[1].effects
+
+    assert [effect.label for effect in effects] == ["Max load", "p99"]
+
+
+def test_github_command_escapes_separators() -> None:
+    line = format_github_command("error", "5%\nmore", "a, b: c", "x.yaml", 3)
+
+    assert line == "::error file=x.yaml,line=3,title=a%2C b%3A c::5%25%0Amore"
+
+
+def test_table_wraps_its_last_column_below_itself() -> None:
+    first, second = format_table([("label", "word " * 30)]).splitlines()
+
+    assert first.index("word") == second.index("word")
