@@ -63,5 +63,5 @@ def test_requests_that_are_refused_for_it_say_so() -> None:
     )
     load = "duration: 2s\nload: {users: {from: outside, to: 'web:80', rate: {constant: 1000/s}}}\n"
     text = text.replace("replicas: 5,", "replicas: 5, ports: ['80:80'],", 1) + load
-    answer = netsim.run(loads(text), runs=1).to_dict()["answer"]["text"]
-    assert "refused; a task of db: 210 of 100 connections that its callers keep open" in answer
+    reason = netsim.run(loads(text), runs=1).summary.overload_reason
+    assert (reason.params["used"], reason.params["maximum"]) == (210, 100)

@@ -184,9 +184,7 @@ def list_failing_workloads(outcome: TrialOutcome, objectives: Objectives) -> lis
     if outcome.trial is None:
         return []
     violated = [
-        threshold.name
-        for threshold, estimate in zip(objectives.thresholds, outcome.estimates, strict=False)
-        if threshold.kind == "workload" and Objectives((threshold,), 0).list_violated([estimate])
+        each.name for each in objectives.list_violated(outcome.estimates) if each.kind == "workload"
     ]
     return [
         name

@@ -258,16 +258,28 @@ def _build_events_section(events: EventsView, limit: int | None) -> TextSection:
     return TextSection(events.title, events.scope, blocks)
 
 
+def _explain_missing_node_failure(result: Result) -> Iterator[Block]:
+    """Yield why a run with a capacity search has no simulated node failure."""
+    if result.summary.capacity is None:
+        return
+    if sum(group.count for group in result.setup.nodes) == 1:
+        yield "There is only one node, so its failure takes everything down."
+    elif result.summary.load_status in ("overloaded", "failing"):
+        yield "Not simulated, because the load is not sustained even with all nodes up."
+    else:
+        yield 'Not simulated automatically for this scenario. Add a crash under "faults".'
+
+
 def _list_milestones(result: Result, limit: int | None) -> Iterator[Block]:
+    rows = []
     for event in result.failovers[:limit]:
+        name = f"{event.fault} at {format_duration(event.at_s)}"
         times = ((label, getattr(event, field)) for field, label in MILESTONES.items())
-        reached = sorted(
-            ((label, time) for label, time in times if time and time.value is not None),
-            key=lambda milestone: milestone[1].value,
-        )
-        if reached:
-            rows = [(label, _format_milestone(time)) for label, time in reached]
-            yield TextTable((f"{event.fault} at {format_duration(event.at_s)}", ""), rows)
+        reached = [(label, time) for label, time in times if time and time.value is not None]
+        for label, time in sorted(reached, key=lambda milestone: milestone[1].value):
+            rows.append((name, label, _format_milestone(time)))
+            name = ""
+    yield from _cut_table(("Event", "Milestone", "Mean (range)"), rows)
 
 
 def _format_milestone(time_s: SampledEstimate) -> str:

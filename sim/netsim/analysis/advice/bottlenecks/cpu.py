@@ -163,7 +163,13 @@ def _scale_nodes(
 
 
 def _scale_cores(cores: int, scale: float) -> int:
-    """Scale a CPU count by at least 1.25, rounding up to the even sizes that are sold."""Yield the CPU limit (`resources.limits.cpus`) of each service, for its busiest task."""
+    """Scale a CPU count by at least 1.25, rounding up to the even sizes that are sold."""
+    count = math.ceil(cores * max(scale, 1.25))
+    return count + count % 2
+
+
+def find_cpu_limits(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
+    """Yield the CPU limit (`resources.limits.cpus`) of each service, for its busiest task."""
     for name, service in trial.scenario.services.items():
         cpus, tasks = service.resources.limits.cpus, trial.model.services.get(name, [])
         if cpus is None or not tasks:

@@ -67,7 +67,33 @@ def _describe_timeout(path: PathTuple, timeout_ps: int, callee: str | None) -> B
 
 
 def find_lost_dns_queries(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
-    """Yield the calls without a DNS cache, if lost queries can delay them by seconds."""Yield the networks whose full-size packets exceed the MTU of a NIC or of the fabric."""
+    """Yield the calls without a DNS cache, if lost queries can delay them by seconds."""
+    has_race = any(node.profile.kernel["insert_race"] for node in trial.model.nodes.values())
+    has_retries = any(
+        workload.parts[:, COMPONENT_INDEX["dns.retry"]].any()
+        for record in trial.records
+        for workload in record.workloads.values()
+    )
+    if not (has_race or has_retries or _has_errors(trial, "dns")):
+        return
+    paths: list[PathTuple] = [
+        ("services", name, *call_path, "dns")
+        for name, service in trial.scenario.services.items()
+        for call_path, call in iter_calls(service)
+        if not call.dns.cache
+    ]
+    if paths:
+        services = list(dict.fromkeys(str(path[1]) for path in paths))
+        step = message("change.dns_cache", services=services)
+        change = ScenarioChange.set_keys(paths, DnsSpec(cache=True), step, "{cache: true}")
+        description = message("bottleneck.dns", services=services)
+        yield BottleneckCandidate(
+            "dns", services[0], description, NOMINAL_UTILIZATION, change.values, [change]
+        )
+
+
+def find_oversized_packets(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
+    """Yield the networks whose full-size packets exceed the MTU of a NIC or of the fabric."""
     scenario = trial.scenario
     for packet in largest_packets(trial.model):
         if not packet.is_oversize:
