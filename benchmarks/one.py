@@ -40,7 +40,7 @@ def requests(scenario: Scenario, engine: str) -> dict[str, float]:
     record = get_simulator(engine)(scenario, build_model(scenario), 1, 0)
     wall = time.perf_counter() - began
     done = sum(workload.completed_in_period for workload in record.workloads.values())
-    return {"work": done, "visits": record.visits, "wall_s": wall}
+    return {"work": done, "visits": record.events, "wall_s": wall}
 
 
 def fluid(hosts: int, count: int, ends: str = "") -> dict[str, float]:

@@ -48,7 +48,7 @@ def test_one_flow_keeps_to_one_cable(tmp_path: Path) -> None:
     record = run(
         tmp_path, ", bond: {links: 4}", "copy: {from: web, to: outside, bulk: 1GiB, flows: 1}"
     )
-    used = [record.stations[f"m-1/eth0.tx{k}"].bytes_sent for k in range(1, 5)]
+    used = [record.resources[f"m-1/eth0.tx{k}"].bytes_sent for k in range(1, 5)]
     assert sorted(used)[:3] == [0, 0, 0]
 
 
@@ -68,7 +68,7 @@ def test_a_pulled_cable_is_felt_until_the_next_look(
     assert 4 < looked <= 6
     log = record.workloads["users"].log
     start, took = log.start_ps / 1e12, (log.finish_ps - log.start_ps) / 1e12
-    assert {REQUEST_OUTCOMES[int(fate)] for fate in log.fate} == {"completed"}
+    assert {REQUEST_OUTCOMES[int(fate)] for fate in log.outcome} == {"completed"}
     late = took > 0.5
     between = (start > 4) & (start < looked - 0.01)
     assert not late[(start < 3.99) | (start > looked)].any()

@@ -219,7 +219,7 @@ def test_incast_collapses_and_a_larger_buffer_cures_it(tmp_path: Path) -> None:
             .workloads["copy"]
             .log
         )
-        assert (log.fate == 0).all()
+        assert (log.outcome == 0).all()
         took[buffer] = (log.finish_ps.max() - log.start_ps.min()) / 1e12
     small, large = took.values()
     assert ideal < large < 1.05 * ideal + 0.001
@@ -261,6 +261,6 @@ def test_bbr_fills_a_link_and_not_its_buffer(tmp_path: Path) -> None:
             seconds=seconds,
         )
         assert goodput(record, seconds) * 8 > 0.95 * rate * MSS / WIRE
-        port = record.stations["switch/b-1"]
+        port = record.resources["switch/b-1"]
         waits[control] = port.wait_sum_ps / port.waits
     assert waits["bbr"] < product_ps < 3 * product_ps < waits["cubic"]

@@ -34,7 +34,7 @@ load:
 
 def counts(record: RunRecord, name: str) -> dict[str, int]:
     """Datagrams by what became of them."""
-    found = record.workloads[name].fates.sum(axis=0)
+    found = record.workloads[name].outcome_counts.sum(axis=0)
     return {cause: int(n) for cause, n in zip((*REQUEST_OUTCOMES, "open"), found, strict=True) if n}
 
 
@@ -106,8 +106,8 @@ def test_jitter_is_the_mean_difference_of_what_arrives(tmp_path: Path) -> None:
     text = ONE_QUEUE.format(work="{exponential: {mean: 200us}}", workers=60, buffer=0, rate=500)
     text = text.replace("cores: 2", "cores: 60").replace("poisson", "constant")
     found = [run(scenario_from(text, tmp_path), k).workloads["stream"] for k in range(REPLICATIONS)]
-    means = [one.jitter_sum_ps / one.jitters / 1e12 for one in found]
-    assert all(one.jitters == 149 for one in found)
+    means = [one.jitter_sum_ps / one.jitter_count / 1e12 for one in found]
+    assert all(one.jitter_count == 149 for one in found)
     assert abs(fmean(means) - MEAN_S) < T_99_9 * stdev(means) / math.sqrt(REPLICATIONS)
     still = run(scenario_from(text.replace("{exponential: {mean: 200us}}", "200us"), tmp_path))
     assert still.workloads["stream"].jitter_sum_ps == 0
@@ -147,7 +147,7 @@ def test_every_datagram_is_received_or_lost_at_a_place_that_counts_it(tmp_path: 
             by_cause[cause] = by_cause.get(cause, 0) + n
     assert {"buffer_full", "ring_full", "queue_full", "ports_exhausted"} <= set(by_cause)
     at: dict[str, int] = {}
-    for station in record.stations.values():
+    for station in record.resources.values():
         at[station.kind] = at.get(station.kind, 0) + station.dropped
     assert by_cause["ring_full"] == at["nic_rx"]
     assert by_cause["queue_full"] == at["switch"] + at["nic_tx"]

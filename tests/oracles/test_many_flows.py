@@ -55,7 +55,7 @@ def measured(
     record = run_out(DataPlane(World(scenario, build_model(scenario), 1, 0, keep_requests=True)))
     gbits = record.workloads["copy"].goodput_bytes_in_period * 8 / SECONDS / 1e9
     busy = [
-        sum(s.busy_ps for n, s in record.stations.items() if n.startswith(f"{node}-1/cpu"))
+        sum(s.busy_ps for n, s in record.resources.items() if n.startswith(f"{node}-1/cpu"))
         / (SECONDS * PS_PER_S)
         for node in "ab"
     ]

@@ -61,7 +61,7 @@ def test_tandem_of_exponential_queues(tmp_path: Path, load: float) -> None:
                 )
             )
         )
-        used.append(record.stations["host-3/cpu0"].busy_ps / record.duration_ps)
+        used.append(record.resources["host-3/cpu0"].busy_ps / record.duration_ps)
     low, high = interval(means)
     assert low <= 2 * 0.01 / (1 - load) <= high
     low, high = interval(used)
@@ -95,7 +95,7 @@ def test_closed_network_against_mean_value_analysis(tmp_path: Path, users: int) 
         jobs = record.workloads["jobs"]
         rates.append(jobs.completed_in_period / 200)
         times.append(float(np.mean((jobs.log.finish_ps - jobs.log.start_ps) / 1e12)))
-        used.append(record.stations["host-2/cpu0"].busy_ps / record.duration_ps)
+        used.append(record.resources["host-2/cpu0"].busy_ps / record.duration_ps)
     wire_s = 4 * 2e-5  # two messages each way over links and switch, bounded from above
     throughput, response = mva(users, 0.1, [0.010, 0.006])
     for found, theory, slack in (
@@ -128,7 +128,7 @@ def test_a_saturated_link_gives_the_goodput_of_header_arithmetic(
         "flows: 4", "flows: 4, start: 0s"
     )
     record = run(scenario_from(text, tmp_path))
-    station = record.stations["host-1/eth0.tx"]
+    station = record.resources["host-1/eth0.tx"]
     # From the first full window on: the slices after the start-up.
     goodput = record.workloads["copy"].goodput_bytes_in_period * 8 / 1e9
     busy = station.busy_ps / record.duration_ps

@@ -60,7 +60,7 @@ def goodput(record: RunRecord) -> float:
 
 def cores(record: RunRecord, node: str) -> float:
     """How many of a node's cores were busy, in the mean."""
-    return sum(s.busy_ps for n, s in record.stations.items() if n.startswith(f"{node}/cpu")) / (
+    return sum(s.busy_ps for n, s in record.resources.items() if n.startswith(f"{node}/cpu")) / (
         SECONDS * PS_PER_S
     )
 
@@ -80,7 +80,7 @@ def test_the_rows_that_were_fitted_are_full_where_the_real_ones_are(tmp_path: Pa
         assert goodput(record) == pytest.approx(measured, rel=0.05)
         busy = sorted(
             s.busy_ps / (SECONDS * PS_PER_S)
-            for n, s in record.stations.items()
+            for n, s in record.resources.items()
             if n.startswith("b-1/cpu")
         )
         assert busy[-1] > 0.99

@@ -34,7 +34,7 @@ def means(
         record = run(scenario, replication)
         split = record.workloads["jobs"].log.split
         times.append(np.mean([(s.get("queue:cpu", 0) + s["app.work"]) / 1e12 for s in split]))
-        used.append(record.stations["host-2/cpu0"].busy_ps / record.duration_ps)
+        used.append(record.resources["host-2/cpu0"].busy_ps / record.duration_ps)
     return np.array(times), np.array(used)
 
 

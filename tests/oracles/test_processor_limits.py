@@ -30,8 +30,8 @@ load:
 def waits_s(folder: Path, busy: int) -> np.ndarray:
     """How long each request waits for a core; none is lost."""
     log = run(scenario_from(TEXT.format(busy=busy), folder), 0).workloads["asks"].log
-    assert (log.fate == 0).all()
-    assert len(log.fate) > 5500
+    assert (log.outcome == 0).all()
+    assert len(log.outcome) > 5500
     return np.array([s.get("queue:cpu", 0) / 1e12 for s in log.split])
 
 

@@ -52,8 +52,8 @@ def test_as_recorded(event: str, name: str, tmp_path: Path) -> None:
     took_s = (log.finish_ps - log.start_ps) / S
     found = RECORD["found"][event][name]
     others = np.array(found["others"]).reshape(-1, 3)
-    assert len(log.fate) == pytest.approx(found["sent"], abs=1)
-    failed, recorded = log.fate != 0, others[:, 1] != 200
+    assert len(log.outcome) == pytest.approx(found["sent"], abs=1)
+    failed, recorded = log.outcome != 0, others[:, 1] != 200
     assert failed.sum() == pytest.approx(recorded.sum(), rel=0.2, abs=8)
     slow, really = waited(took_s, found["usual_s"]), waited(others[:, 2], found["usual_s"])
     assert len(slow) == pytest.approx(len(really), rel=0.2, abs=8)

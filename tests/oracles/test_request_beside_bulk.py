@@ -70,7 +70,9 @@ def waits(
         world.tcp = replace(world.tcp, unit_bytes=unit_packets * 1448)
     record = run_out(DataPlane(world))
     log = record.workloads["mice"].log
-    took = (log.finish_ps - log.start_ps)[(log.fate == 0) & (log.start_ps > WARM_S * 10**12)] / 1e12
+    took = (log.finish_ps - log.start_ps)[
+        (log.outcome == 0) & (log.start_ps > WARM_S * 10**12)
+    ] / 1e12
     found = took - (rtt + (190 + 84) * 8 / rate * 1.1)  # less what it takes alone
     carried = sum(record.workloads[f"f{k}"].goodput_bytes_in_period for k in range(flows)) * 8
     kept = found[found < float(row["buffer_bytes"]) * 8 / rate + 0.001]

@@ -97,7 +97,9 @@ def both(scenario: Scenario, model: Model, replication: int) -> tuple[RunRecord,
     asked = {}
     for name, load in scenario.load.items():
         log = record.workloads[name].log
-        known = (log.fate == 0).all() and not any(task.spec.calls for task in model.tasks.values())
+        known = (log.outcome == 0).all() and not any(
+            task.spec.calls for task in model.tasks.values()
+        )
         works = (
             [split.get("app.work", 0) for split in log.split]
             if known
@@ -112,7 +114,7 @@ def both(scenario: Scenario, model: Model, replication: int) -> tuple[RunRecord,
 
 def differences_ps(log: RequestLog, found: Requests) -> np.ndarray:
     """By how much each request took longer than the oracle says; 1 s for those that only one of the two gave up."""
-    done = log.fate == 0
+    done = log.outcome == 0
     times = dict(
         zip(log.start_ps[done].tolist(), (log.finish_ps - log.start_ps)[done].tolist(), strict=True)
     )
@@ -240,11 +242,11 @@ def pairs(scenario: Scenario) -> tuple[np.ndarray, np.ndarray]:
     for replication in range(PAIRS):
         record, oracle = both(scenario, model, replication)
         log, found = record.workloads["asks"].log, oracle.found["asks"]
-        done = log.fate == 0
+        done = log.outcome == 0
         busy = [
             sum(
                 row.busy_ps
-                for name, row in record.stations.items()
+                for name, row in record.resources.items()
                 if name.startswith(f"{node.name}/cpu")
             )
             / node.cores

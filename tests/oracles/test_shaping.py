@@ -167,11 +167,11 @@ load: {{copy: {{from: web, to: outside, bulk: 4GiB, flows: 4}}}}
 def test_a_transfer_uses_the_credit_and_then_the_baseline(tmp_path: Path) -> None:
     """In 4 s pass the credit of 50 MB and four seconds of 200 Mbit/s, less what one queue holds."""
     record = run(BULK.format(cap="burst: {baseline: 200Mbit, credit: 50MB}"), tmp_path)
-    station = record.stations["m-1/eth0.tx"]
+    station = record.resources["m-1/eth0.tx"]
     assert station.bytes_sent == pytest.approx(50e6 + 4 * 25e6, rel=0.005)
-    assert station.credit_out_ps is not None
+    assert station.credit_exhausted_at_ps is not None
     assert (station.credit_left_bytes or 0) < 72_000
-    assert station.credit_out_ps / S == pytest.approx(
+    assert station.credit_exhausted_at_ps / S == pytest.approx(
         50e6 * 8 / 0.8e9, rel=0.03
     )  # slow start lasts some round trips
 

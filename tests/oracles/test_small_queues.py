@@ -45,7 +45,7 @@ def beside(
     record = run_out(DataPlane(World(scenario, build_model(scenario), 1, 0, keep_requests=True)))
     log = record.workloads["asks"].log
     return record, float(
-        np.median((log.finish_ps - log.start_ps)[(log.fate == 0) & (log.start_ps > 0)]) / 1e12
+        np.median((log.finish_ps - log.start_ps)[(log.outcome == 0) & (log.start_ps > 0)]) / 1e12
     )
 
 
@@ -58,7 +58,7 @@ def test_a_request_waits_for_three_units_of_each_flow(flows: int, tmp_path: Path
     assert 2 * flows * one < took < 3 * flows * one + 1e-4
     carried = record.workloads["copy"].goodput_bytes_in_period * 8 / 2
     assert carried == pytest.approx(1e9 * MSS / FRAME, rel=0.01)
-    assert record.stations["a-1/eth0.tx"].drops == 0
+    assert record.resources["a-1/eth0.tx"].drops == 0
 
 
 @pytest.mark.parametrize("flows", [4, 16, 64])
@@ -78,7 +78,7 @@ def test_where_flows_take_turns_a_request_waits_for_what_the_card_has(
     assert late.mean() < 3 * flows / 1024 + 0.02
     carried = record.workloads["copy"].goodput_bytes_in_period * 8 / 2
     assert carried == pytest.approx(1e9 * MSS / FRAME, rel=0.01)
-    assert record.stations["a-1/eth0.tx"].busy_ps / 2e12 == pytest.approx(1, abs=0.01)
+    assert record.resources["a-1/eth0.tx"].busy_ps / 2e12 == pytest.approx(1, abs=0.01)
 
 
 def test_far_flows_fill_a_few_milliseconds_however_many_they_are(tmp_path: Path) -> None:

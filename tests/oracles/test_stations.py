@@ -54,7 +54,7 @@ def interval(found: list[float]) -> tuple[float, float]:
 
 def waits_s(found: list[RunRecord]) -> list[float]:
     """The mean wait for a worker in each run."""
-    stations = [record.stations["web.1/workers"] for record in found]
+    stations = [record.resources["web.1/workers"] for record in found]
     return [station.wait_sum_ps / station.waits / PS_PER_S for station in stations]
 
 
@@ -67,7 +67,7 @@ def test_one_worker(load: float, tmp_path: Path) -> None:
     )
     mean, half = interval(waits_s(found))
     assert abs(mean - load / (1 - load) * 0.010) < half
-    used, half = interval([r.stations["web.1/workers"].busy_ps / r.duration_ps for r in found])
+    used, half = interval([r.resources["web.1/workers"].busy_ps / r.duration_ps for r in found])
     assert abs(used - load) < half
 
 
@@ -111,9 +111,10 @@ def test_threads_share_a_core_like_processor_sharing(tmp_path: Path) -> None:
     found = runs(tmp_path, "cpu: {lognormal: {mean: 300ms, cv: 2}}", load / mean_s, 1200)
     times = []
     for record in found:
-        total_s, rest_ps, _ = record.workloads["users"].latency.sum(axis=0).tolist()
+        total_s, rest_ps, _ = record.workloads["users"].latency_totals.sum(axis=0).tolist()
         times.append(
-            (total_s + rest_ps / PS_PER_S) / record.workloads["users"].fates[:, 0].sum() - 0.001
+            (total_s + rest_ps / PS_PER_S) / record.workloads["users"].outcome_counts[:, 0].sum()
+            - 0.001
         )
     mean, half = interval(times)
     assert abs(mean - mean_s / (1 - load)) < half + 0.003  # the 3 ms time slice is not zero

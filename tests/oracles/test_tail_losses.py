@@ -32,7 +32,7 @@ def latency_ms(folder: Path, packets: int, room: float, connection: str = "new")
     """Of a request that fills so many packets, over a port with room for ``room`` of them besides the one that it sends."""
     text = TEXT.format(buffer=round(room * FRAME), size=packets * MSS, connection=connection)
     log = run(scenario_from(text, folder)).workloads["one"].log
-    assert (log.fate == 0).all()
+    assert (log.outcome == 0).all()
     return float((log.finish_ps[0] - log.start_ps[0]) / MS)
 
 

@@ -44,7 +44,7 @@ def waits_ms(folder: Path, busy: int, cpu_us: int, rate: float) -> np.ndarray:
     (folder / "turns.yaml").write_text(PROFILE)
     text = TEXT.format(busy=busy, cpu_us=cpu_us, rate=rate)
     log = run(scenario_from(text, folder), 0).workloads["asks"].log
-    assert (log.fate == 0).all()
+    assert (log.outcome == 0).all()
     return np.array([s.get("queue:cpu", 0) / 1e9 for s in log.split])
 
 

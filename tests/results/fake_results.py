@@ -149,10 +149,10 @@ def make_run_record(
         duration_ps=10 * S,
         complete=True,
         simulated_ps=16 * S,
-        visits=5000,
+        events=5000,
         slice_ps=S // 4,
         workloads={"users": _make_users(replication, errors, count)},
-        stations={resource.name: resource for resource in resources},
+        resources={resource.name: resource for resource in resources},
         conntrack_peak={"worker-1": 40 + replication},
     )
 

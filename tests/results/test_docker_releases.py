@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from netsim.analysis.loading import loads
-from netsim.analysis.sweep.spec import read
+from netsim.analysis.sweep.spec import read_sweep_file
 from netsim.network.build import build_model
 from netsim.network.limits.open_files import check_open_files
 from netsim.report.messages import render
@@ -144,4 +144,7 @@ def test_unquoted_release_in_a_sweep_keeps_its_trailing_zero(tmp_path: Path) -> 
     sweep = tmp_path / "sweep.yaml"
     sweep.write_text("sweep: {scenario: s.yaml, vary: {swarm.engine: [20.10, 29.7]}}\n")
 
-    assert [point["swarm.engine"] for point in read(sweep).points()] == ["20.10", "29.7"]
+    assert [point["swarm.engine"] for point in read_sweep_file(sweep).list_points()] == [
+        "20.10",
+        "29.7",
+    ]

@@ -31,7 +31,7 @@ NO_QUORUM = Cause(code="no_majority", where="managers", message=Message(code="a.
 RECOVERED = RecoveryOutcome("recovered")
 MISSED = frozenset({"replaced_s", "recovered_s"})
 PINNED = RecoveryOutcome("not_recovered", NO_NODE, MISSED)
-PINNED_FOREVER = replace(PINNED, stands=True)
+PINNED_FOREVER = replace(PINNED, is_permanent=True)
 LEADERLESS = replace(PINNED, cause=NO_QUORUM)
 UNEXPLAINED = replace(PINNED, cause=None)
 
@@ -41,7 +41,9 @@ def make_crash_run(outcome: RecoveryOutcome, replication: int = 0) -> RunRecord:
     event = dict.fromkeys(FAILOVER_MILESTONES) | {"fault": "crash worker-4", "at_s": 4.0}
     if outcome is RECOVERED:
         event |= {"replaced_s": 2.0, "recovered_s": 2.2}
-    return replace(make_run_record(replication), failovers=[event], outcomes=[outcome], views=[{}])
+    return replace(
+        make_run_record(replication), failovers=[event], outcomes=[outcome], removed_by_node_s=[{}]
+    )
 
 
 def make_crash_result(outcomes: list[RecoveryOutcome], *thresholds: str) -> netsim.Result:

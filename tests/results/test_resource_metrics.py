@@ -52,14 +52,14 @@ def test_bottleneck_points_to_the_scenario_line_that_sizes_it() -> None:
 def test_idle_resources_are_no_bottleneck() -> None:
     idle = {"a/eth0.tx": make_resource_record("a/eth0.tx", "nic_tx", "a", 0.0)}
 
-    result = make_result_from([replace(make_run_record(), stations=idle)])
+    result = make_result_from([replace(make_run_record(), resources=idle)])
 
     assert result.bottleneck.resource is None
 
 
 @pytest.mark.parametrize("runs", [1, 2])
 def test_runs_without_resources_give_an_empty_table(runs: int) -> None:
-    result = make_result_from([replace(make_run_record(), stations={})] * runs)
+    result = make_result_from([replace(make_run_record(), resources={})] * runs)
 
     assert len(result.all_resources) == 0
     assert result.bottleneck.resource is None
@@ -68,7 +68,7 @@ def test_runs_without_resources_give_an_empty_table(runs: int) -> None:
 def test_resource_that_exists_in_one_run_counts_as_idle_in_the_other() -> None:
     second = make_run_record(1)
     replacement = make_resource_record("web.3/workers", "workers", "worker-2", 0.4)
-    second = replace(second, stations={**second.stations, replacement.name: replacement})
+    second = replace(second, resources={**second.resources, replacement.name: replacement})
 
     resource = make_result_from([make_run_record(0), second]).all_resources["web.3/workers"]
 
@@ -98,7 +98,7 @@ def test_resource_has_waits_utilization_and_the_drops_of_all_runs() -> None:
 def test_resources_with_too_few_waits_share_one_null_reason() -> None:
     records = [make_run_record(run) for run in range(3)]
     for record in records:
-        for resource in record.stations.values():
+        for resource in record.resources.values():
             resource.waits = 7
 
     explanation = make_result_from(records).null_reasons["resources.*.wait_s.p99"]

@@ -68,7 +68,7 @@ def test_requests_by_an_alias_are_those_by_the_own_name(tmp_path: Path) -> None:
         a, b = logs[0][name].log, logs[1][name].log
         assert len(a.finish_ps)
         assert np.array_equal(a.finish_ps, b.finish_ps)
-        assert not a.fate.any()
+        assert not a.outcome.any()
 
 
 @pytest.mark.parametrize(

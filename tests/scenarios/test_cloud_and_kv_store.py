@@ -7,7 +7,7 @@ from statistics import fmean
 import pytest
 
 import netsim
-from netsim.analysis.sweep.spec import read
+from netsim.analysis.sweep.spec import read_sweep_file
 from tests.helpers import ROOT
 from tests.scenarios.shipped_runs import get_first_run
 
@@ -46,9 +46,9 @@ def test_throughput_falls_to_the_baseline_rate_when_credit_runs_out() -> None:
 @pytest.fixture(scope="module")
 def store_results() -> dict[tuple[str, str], netsim.Result]:
     """Return one run for each point of the kv-stores sweep, by store and first fault."""
-    spec = read(ROOT / "scenarios" / "sweeps" / "kv-stores.yaml")
+    spec = read_sweep_file(ROOT / "scenarios" / "sweeps" / "kv-stores.yaml")
     results = {}
-    for values in spec.points():
+    for values in spec.list_points():
         result = netsim.run(netsim.load(spec.scenario, values), runs=1)
         results[values["cluster_store.kind"], result.failovers[0].fault] = result
     return results

@@ -71,11 +71,11 @@ def test_every_packet_and_request_is_accounted_for(name: str) -> None:
 
     record = simulate(scenario, build_model(scenario), 7, 3)
 
-    for resource in record.stations.values():
-        assert resource.arrived == resource.served + resource.dropped + resource.inside
+    for resource in record.resources.values():
+        assert resource.arrived == resource.served + resource.dropped + resource.in_progress
     for workload_name, workload in record.workloads.items():
-        assert workload.fates.sum() > 100 or scenario.load[workload_name].bulk is not None
-        assert workload.fates[:, -1].sum() == 0  # Every request ends once arrivals stop.
+        assert workload.outcome_counts.sum() > 100 or scenario.load[workload_name].bulk is not None
+        assert workload.outcome_counts[:, -1].sum() == 0  # Every request ends once arrivals stop.
 
 
 @pytest.mark.parametrize(("name", "limit"), EXCEEDED_LIMIT_BY_SCENARIO.items())

@@ -42,7 +42,7 @@ def measure_per_request(
 ) -> tuple[dict[str, float], dict[str, float]]:
     """Return the measured counterparts of `CALLS_PER_REQUEST` and `BUSY_PER_REQUEST_S`."""
     calls, busy_s = Counter(), Counter()
-    for name, pool in record.stations.items():
+    for name, pool in record.resources.items():
         if pool.kind == "workers":
             service = name.rpartition(".")[0]
             calls[service] += pool.waits / requests
@@ -61,9 +61,9 @@ def test_one_minute_matches_the_calculation_within_sampling_noise() -> None:
     record = simulate_shop("60s")
 
     users = record.workloads["users"]
-    sent = int(users.fates.sum())
+    sent = int(users.outcome_counts.sum())
     calls, busy_s = measure_per_request(record, sent)
-    routes = {name: int(route.fates.sum()) / sent for name, route in users.routes.items()}
+    routes = {name: int(route.outcome_counts.sum()) / sent for name, route in users.routes.items()}
     assert routes == pytest.approx({"/": 0.7, "/search": 0.25, "/order": 0.05}, rel=0.1)
     assert calls == pytest.approx(CALLS_PER_REQUEST, rel=0.1)
     assert calls["db"] == pytest.approx(CALLS_PER_REQUEST["db"], rel=0.04)
@@ -76,7 +76,7 @@ def test_half_an_hour_matches_the_calculation_within_two_percent() -> None:
     record, requests = simulate_shop("30m"), LOAD_RPS * 1800
 
     calls, busy_s = measure_per_request(record, requests)
-    cpu_ms = sum(cpu.busy_ps for cpu in record.stations.values() if cpu.kind == "cpu") / 1e9
+    cpu_ms = sum(cpu.busy_ps for cpu in record.resources.values() if cpu.kind == "cpu") / 1e9
 
     assert calls == pytest.approx(CALLS_PER_REQUEST, rel=0.02)
     assert busy_s == pytest.approx(BUSY_PER_REQUEST_S, rel=0.02)

@@ -90,7 +90,7 @@ def build_result(
             versions=get_versions(),
             wall_s=wall_s,
             simulated_s=sum(record.simulated_ps for record in records) / PS_PER_S,
-            events=sum(record.visits for record in records),
+            events=sum(record.events for record in records),
             warnings=_deduplicate(warnings),
             confidence_level=CONFIDENCE_LEVEL,
             interval_method="t_interval" if len(records) > 1 else "batch_means",

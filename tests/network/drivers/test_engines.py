@@ -50,6 +50,6 @@ def test_a_process_of_a_driver_wakes_up_without_using_a_core() -> None:
         ("m-2", StageContext.DELAY, None),
         ("m-2", StageContext.DELAY, None),
     ]
-    assert len(log.fate) > 100
-    assert not log.fate.any()
+    assert len(log.outcome) > 100
+    assert not log.outcome.any()
     assert {split["core.wake"] for split in log.split}.isdisjoint({0})

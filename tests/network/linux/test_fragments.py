@@ -167,9 +167,9 @@ def run(card: int, folder: Path, encrypted: bool) -> RunRecord:
 def test_the_wire_carries_the_headers_of_fragments(encrypted: bool, folder: Path) -> None:
     whole, cut = (run(card, folder, encrypted) for card in (1500, 1400))
     for workload in cut.workloads.values():
-        assert len(workload.log.fate)
-        assert not workload.log.fate.any()
-    sent, more = (found.stations["m-1/eth0.tx"].bytes_sent for found in (whole, cut))
+        assert len(workload.log.outcome)
+        assert not workload.log.outcome.any()
+    sent, more = (found.resources["m-1/eth0.tx"].bytes_sent for found in (whole, cut))
     packets = -(-5_000_000 // (1372 if encrypted else 1398))
     # Beside bulk a sends nothing that is cut; the last packet of each unit may count as cut though it is not.
     assert 58 * packets * 0.95 <= more - sent <= 58 * packets * 1.05
@@ -188,7 +188,7 @@ def test_a_packet_is_lost_with_any_of_its_fragments(folder: Path) -> None:
     plane.apply([Change(What.LINK, "m-2", -(10**11), link=LinkState(loss=p, direction="receives"))])
     found = run_out(plane).workloads
     for name, share in (("whole", p), ("cut", 1 - (1 - p) ** 2)):
-        fates = found[name].log.fate
+        fates = found[name].log.outcome
         assert np.mean(fates != 0) == pytest.approx(
             share, abs=4 * (share * (1 - share) / len(fates)) ** 0.5
         )

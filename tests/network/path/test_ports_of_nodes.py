@@ -89,9 +89,13 @@ def test_requests_reach_a_port_of_a_node(src: str, tmp_path: Path) -> None:
     text = f"{TEXT}load: {{x: {{{load}, to: 'vm-3:8080'}}, y: {{{load}, to: 'vm-2:81'}}}}\n"
     found = run(scenario_from(text, tmp_path))
     for name in ("x", "y"):
-        assert found.workloads[name].fates.sum() == found.workloads[name].fates[:, 0].sum() == 9
-    assert found.stations["vm-3/eth0.tx"].served > 0
-    assert (found.stations["vm-1/eth0.tx"].served > 0) == (src != "outside")
+        assert (
+            found.workloads[name].outcome_counts.sum()
+            == found.workloads[name].outcome_counts[:, 0].sum()
+            == 9
+        )
+    assert found.resources["vm-3/eth0.tx"].served > 0
+    assert (found.resources["vm-1/eth0.tx"].served > 0) == (src != "outside")
 
 
 @pytest.mark.parametrize(("src", "taken"), [("a", False), ("vm-1", False), ("outside", True)])

@@ -43,7 +43,7 @@ def test_requests_take_longer_while_a_job_computes(tmp_path: Path) -> None:
     assert 0.005 < before < 0.0065
     assert abs(after - before) < 0.0005
     assert beside - before == pytest.approx(0.00514, rel=0.2)
-    busy = np.array(record.stations["w-1/cpu0"].busy_by_slice_ps) / record.slice_ps
+    busy = np.array(record.resources["w-1/cpu0"].busy_by_slice_ps) / record.slice_ps
     seconds = busy.reshape(16, -1).mean(axis=1)
     assert seconds[6:9] == pytest.approx(1.0, abs=0.01)
     assert seconds[12:].max() < 0.4

@@ -55,7 +55,7 @@ def log(text: str, folder: Path) -> RequestLog:
 
 def failed(found: RequestLog) -> list[float]:
     """When the requests began that failed (s)."""
-    return [float(at) / S for at in found.start_ps[found.fate != 0]]
+    return [float(at) / S for at in found.start_ps[found.outcome != 0]]
 
 
 LINKS = (
@@ -99,10 +99,10 @@ def test_a_kept_connection_hears_that_its_back_end_was_removed_when_it_is_used_a
     """Nobody has a time-out. What was asked of the dead node is sent again after 0.2 s (a tail loss probe) and then by a
     timer that doubles, so after 0.4, 0.8, ... 12.8 s, and the first of these that finds the row gone from IPVS is answered with RST. On a real mesh that took 7 s."""
     found = record(KEPT, tmp_path)
-    ((gone,),) = [{view["m-1"] for view in found.views}]
+    ((gone,),) = [{view["m-1"] for view in found.removed_by_node_s}]
     asked = found.workloads["users"].log
-    wrong = asked.fate != 0
-    assert {REQUEST_OUTCOMES[int(fate)] for fate in asked.fate[wrong]} == {"reset"}
+    wrong = asked.outcome != 0
+    assert {REQUEST_OUTCOMES[int(fate)] for fate in asked.outcome[wrong]} == {"reset"}
     assert wrong.sum() == 2
     for begin, end in zip(asked.start_ps[wrong] / S, asked.finish_ps[wrong] / S, strict=True):
         tries = [begin + wait for wait in (0.2, 0.4, 0.8, 1.6, 3.2, 6.4, 12.8)]
@@ -139,7 +139,7 @@ def test_a_node_whose_cable_returns_soon_serves_again_and_nothing_is_moved(tmp_p
     assert min(wrong) >= 1.5
     assert 6 < max(wrong) < 10.5
     whole = record(events("{at: 19s, kill_daemon: m-1}"), tmp_path)
-    served = [r.stations["web.2/workers"].served for r in (found, whole)]
+    served = [r.resources["web.2/workers"].served for r in (found, whole)]
     # Of 20 s it is away for at most 10 and at least 8.
     assert 0.45 < served[0] / served[1] < 0.65
 
@@ -148,7 +148,7 @@ def test_a_node_whose_power_returns_serves_with_new_tasks(tmp_path: Path) -> Non
     """A global service: back after 1 s and 30 s of boot, the node runs a task again, and its card sends again."""
     text = events("{at: 2s, crash: w-2FOR}", duration=60).replace("replicas: 8", "mode: global")
     back, away = (record(text.replace("FOR", end), tmp_path) for end in (", for: 1s", ""))
-    sent = [r.stations["w-2/eth0.tx"].served for r in (back, away)]
+    sent = [r.resources["w-2/eth0.tx"].served for r in (back, away)]
     # Of 60 s it serves for 2, or for 2 and the last 25 or so.
     assert sent[0] > 6 * sent[1] > 0
     assert max(failed(back.workloads["users"].log)) < 12
@@ -181,7 +181,7 @@ def test_new_replicas_take_their_share(tmp_path: Path) -> None:
     assert replaced is not None
     assert failed(found.workloads["users"].log) == []
     before, after = 50 * (1 + 5 + float(replaced)), 50 * (40 - float(replaced))
-    old = sum(found.stations[f"web.{k}/workers"].served for k in (1, 2))
+    old = sum(found.resources[f"web.{k}/workers"].served for k in (1, 2))
     assert old == pytest.approx(before + after / 4, rel=0.02)
 
 
@@ -190,7 +190,7 @@ def test_scaling_to_nothing_leaves_nobody(tmp_path: Path) -> None:
     wrong = failed(found)
     # 1 s for the agent, then weight 0 everywhere: no destination is left.
     assert 6 < min(wrong) < 8
-    assert (found.fate[found.start_ps > 8 * S] != 0).all()
+    assert (found.outcome[found.start_ps > 8 * S] != 0).all()
 
 
 def test_a_container_that_the_outside_asks_joins_and_leaves_a_network(tmp_path: Path) -> None:
@@ -309,8 +309,8 @@ def test_when_the_only_entry_fails_everything_does(tmp_path: Path) -> None:
     during = (start > 5) & (
         start < 8.4
     )  # a SYN of 8.5 s would come again at 9.5 s, after its time-out
-    assert (found.fate[during] != 0).all()
-    assert (found.fate[start > 9] == 0).mean() > 0.95
+    assert (found.outcome[during] != 0).all()
+    assert (found.outcome[start > 9] == 0).mean() > 0.95
 
 
 JOINING = """netsim: 1
@@ -341,7 +341,7 @@ def test_a_container_joins_a_network_and_leaves_it(tmp_path: Path) -> None:
         ("disconnected", "box", "shop"),
     ]
     requests = found.workloads["users"].log
-    at, fate = requests.start_ps / S, requests.fate
+    at, fate = requests.start_ps / S, requests.outcome
     # Nobody knows the name before; its node knows it at once, the others after some gossip ticks of 200 ms.
     assert set(fate[at < 5].tolist()) == {REQUEST_OUTCOMES.index("dns")}
     assert not fate[(at > 7) & (at < 11.6)].any()
@@ -412,7 +412,7 @@ def test_an_update_of_the_senders_leaves_the_load_as_it_is(tmp_path: Path) -> No
     text = SENDING + "operations: [{at: 1s, update: {src: {image: new}}}]\n"
     found = record(text, tmp_path).workloads["sent"].log
     assert np.histogram(found.start_ps / S, np.arange(13))[0].tolist() == [60] * 12
-    assert not found.fate.any()
+    assert not found.outcome.any()
 
 
 def scaled_senders(tmp_path: Path, events: str) -> RunRecord:
@@ -433,7 +433,7 @@ def test_a_service_that_is_scaled_sends_what_is_said_of_all_its_tasks(
     found = scaled_senders(tmp_path, f"operations: [{{at: 3s, scale: {{src: {to}}}}}]")
     sent = found.workloads["sent"].log
     assert np.histogram(sent.start_ps / S, np.arange(13))[0].tolist() == [60] * 12
-    assert (sent.fate != 0).sum() <= 2  # what was open where a process ended
+    assert (sent.outcome != 0).sum() <= 2  # what was open where a process ended
     kept = found.workloads["kept"].log
     rate = np.histogram(kept.start_ps / S, np.arange(13))[0]
     assert rate[8:].mean() == pytest.approx(
@@ -512,8 +512,8 @@ def test_a_node_asks_its_own_port_in_mode_host_over_a_kill(tmp_path: Path, conne
     between = (starts > 4.05) & (starts < began - 0.5)
     assert 6 < began < 9
     assert between.sum() > 50
-    assert {REQUEST_OUTCOMES[fate] for fate in log.fate[between]} == {"refused"}
-    assert not log.fate[(starts < 3.99) | (starts > began)].any()
+    assert {REQUEST_OUTCOMES[fate] for fate in log.outcome[between]} == {"refused"}
+    assert not log.outcome[(starts < 3.99) | (starts > began)].any()
 
 
 def test_a_node_is_refused_by_its_own_port_when_the_task_has_moved_on(tmp_path: Path) -> None:
@@ -527,7 +527,7 @@ def test_a_node_is_refused_by_its_own_port_when_the_task_has_moved_on(tmp_path: 
     )
     log = record(text, tmp_path).workloads["own"].log
     starts = log.start_ps / S
-    assert {REQUEST_OUTCOMES[fate] for fate in log.fate[(starts > 6.5) & (starts < 8)]} == {
+    assert {REQUEST_OUTCOMES[fate] for fate in log.outcome[(starts > 6.5) & (starts < 8)]} == {
         "refused"
     }
-    assert not log.fate[(starts < 3) | (starts > 11)].any()
+    assert not log.outcome[(starts < 3) | (starts > 11)].any()

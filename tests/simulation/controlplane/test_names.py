@@ -59,18 +59,18 @@ def ports(event: str, replicas: int = 3, check: str = EVERY_2_S) -> str:
 
 def fates(log: RequestLog, since: float = 0, until: float = 1e9) -> set[str]:
     when = (log.start_ps >= since * S) & (log.start_ps < until * S)
-    return {REQUEST_OUTCOMES[int(fate)] for fate in log.fate[when]}
+    return {REQUEST_OUTCOMES[int(fate)] for fate in log.outcome[when]}
 
 
 def wrong(log: RequestLog, fate: str | None = None) -> list[float]:
     """When the requests began that failed (s)."""
-    bad = log.fate != 0 if fate is None else log.fate == REQUEST_OUTCOMES.index(fate)
+    bad = log.outcome != 0 if fate is None else log.outcome == REQUEST_OUTCOMES.index(fate)
     return [float(at) / S for at in log.start_ps[bad]]
 
 
 def test_who_looks_up_meets_the_dead_until_gossip_takes_their_addresses(tmp_path: Path) -> None:
     found = record(TEXT + "faults: [{at: 5s, crash: w-2}]\n", tmp_path)
-    (view,) = found.views
+    (view,) = found.removed_by_node_s
     gone = 5 + view["m-1"]  # both containers are on m-1
     for name, share in (("asks", 2 / 8), ("tasks", 1 / 4)):
         log = found.workloads[name].log
@@ -93,9 +93,9 @@ def test_who_keeps_an_answer_keeps_a_dead_address(tmp_path: Path) -> None:
         found = record(TEXT + "faults: [{at: 5s, crash: w-2}]\n", tmp_path, seed=seed)
         log = found.workloads["keeps"].log
         after = log.start_ps >= 5 * S
-        failing = int((log.fate[after] != 0).sum())
+        failing = int((log.outcome[after] != 0).sum())
         assert failing in (0, int(after.sum()))
-        served = {t: found.stations[f"rr.{t}/workers"].served for t in range(1, 9)}
+        served = {t: found.resources[f"rr.{t}/workers"].served for t in range(1, 9)}
         kept = max(
             served, key=lambda task: served[task]
         )  # it has its share of who looks up, and 50/s besides
@@ -180,7 +180,9 @@ def test_a_port_whose_task_is_killed_is_refused_until_the_entry_has_seen_it(tmp_
     assert 5 <= min(times) < 5.2
     assert 8.9 < max(times) < 9.1
     assert len(times) == pytest.approx(50 * (max(times) - 5) / 3, abs=3)
-    new = [name for name in found.stations if name.startswith("web.") and name.endswith("/workers")]
+    new = [
+        name for name in found.resources if name.startswith("web.") and name.endswith("/workers")
+    ]
     assert len(new) == 3  # later tasks have no station of their own
 
 

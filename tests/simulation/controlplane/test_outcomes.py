@@ -150,7 +150,7 @@ def test_never_with_its_cause_and_mended_without_it(
     assert found.state == "not_recovered"
     assert found.cause is not None
     assert (found.cause.code, found.cause.where, found.cause.text) == (code, where, text)
-    assert {"replaced_s", "recovered_s"} <= found.missed
+    assert {"replaced_s", "recovered_s"} <= found.missed_milestones
     assert remedy[0] in scenario
     mended = outcomes(scenario.replace(*remedy), duration="90s")[-1]
     assert (mended.state, mended.cause) == ("recovered", None)
@@ -228,7 +228,7 @@ faults: [{{at: 5s, {fault}}}]
 
 def test_a_node_that_is_back_before_anybody_missed_it_has_recovered() -> None:
     (found,) = outcomes(FAULTS.format(fault="link_down: worker-1, for: 2s"), duration="30s")
-    assert (found.state, found.cause, found.missed) == ("recovered", None, frozenset())
+    assert (found.state, found.cause, found.missed_milestones) == ("recovered", None, frozenset())
 
 
 def test_what_a_later_event_leaves_open_is_not_the_earlier_ones() -> None:
@@ -237,7 +237,7 @@ def test_what_a_later_event_leaves_open_is_not_the_earlier_ones() -> None:
     first, second = outcomes(
         text + "operations: [{at: 10s, update: {web: {image: two}}}]\n", duration="20s"
     )
-    assert (first.state, first.missed) == ("recovered", frozenset())
+    assert (first.state, first.missed_milestones) == ("recovered", frozenset())
     assert second.state is None
     assert second.cause is not None
     assert second.cause.code == "run_ended"
@@ -257,7 +257,7 @@ def test_a_run_that_ends_too_early_does_not_say_never() -> None:
     (found,) = outcomes(FAULTS.format(fault="crash: worker-1"), duration="10s")
     assert found.state is None
     assert found.cause is not None
-    assert not found.stands
+    assert not found.is_permanent
     assert found.cause.text == "web was not complete yet: the run ended 5 s after crash worker-1"
 
 

@@ -188,10 +188,10 @@ def test_a_load_that_nobody_feels_changes_nothing(
     plain = record(written, tmp_path)
     assert watched.timeline == plain.timeline
     assert watched.failovers == plain.failovers
-    assert watched.stations == plain.stations
+    assert watched.resources == plain.resources
     assert watched.warnings == plain.warnings
     a, b = watched.workloads["users"].log, plain.workloads["users"].log
-    assert np.array_equal(a.fate, b.fate)
+    assert np.array_equal(a.outcome, b.outcome)
     assert np.array_equal(a.finish_ps, b.finish_ps)
 
 

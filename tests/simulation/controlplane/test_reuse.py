@@ -69,7 +69,7 @@ def tenures(text: str, folder: Path) -> list[tuple[str, str, float, float]]:
 
 def fates(log: RequestLog, since: float, until: float) -> Counter[str]:
     when = (log.start_ps >= since * S) & (log.start_ps < until * S)
-    return Counter(REQUEST_OUTCOMES[int(fate)] for fate in log.fate[when])
+    return Counter(REQUEST_OUTCOMES[int(fate)] for fate in log.outcome[when])
 
 
 def test_another_service_behind_the_address_refuses(tmp_path: Path) -> None:

@@ -45,7 +45,7 @@ def record(event: str, folder: Path, text: str = TEXT) -> RunRecord:
 def losses(log: RequestLog, since: float = 0, until: float = 1e9) -> Counter[str]:
     when = (log.start_ps >= since * S) & (log.start_ps < until * S)
     return Counter(
-        REQUEST_OUTCOMES[int(fate)] if fate >= 0 else "open" for fate in log.fate[when] if fate
+        REQUEST_OUTCOMES[int(fate)] if fate >= 0 else "open" for fate in log.outcome[when] if fate
     )
 
 
@@ -56,7 +56,7 @@ def crash(tmp_path_factory: pytest.TempPathFactory) -> RunRecord:
 
 def test_a_flow_goes_on_to_a_dead_node_until_gossip_has_removed_its_row(crash: RunRecord) -> None:
     """A quarter of 20 flows, balanced by rr, that send 100/s together."""
-    [view] = crash.views
+    [view] = crash.removed_by_node_s
     gone = 5 + view["m-1"]
     assert 9 < gone < 15  # gossip's time-outs
     log = crash.workloads["vip"].log
@@ -68,7 +68,7 @@ def test_a_flow_goes_on_to_a_dead_node_until_gossip_has_removed_its_row(crash: R
 
 
 def test_without_expire_nodest_conn_the_flow_is_lost_as_long_as_it_sends(crash: RunRecord) -> None:
-    [view] = crash.views
+    [view] = crash.removed_by_node_s
     gone = 5 + view["k-1"]
     log = crash.workloads["kept"].log
     assert set(losses(log, 5.01, gone - 0.01)) == {"timeout"}
@@ -79,7 +79,7 @@ def test_who_looked_a_name_up_once_stays_with_the_dead_address(crash: RunRecord)
     log = crash.workloads["name"].log
     found = losses(log)
     assert set(found) == {"timeout"}
-    sockets = {number % 20 for number in np.flatnonzero(log.fate != 0)}
+    sockets = {number % 20 for number in np.flatnonzero(log.outcome != 0)}
     assert found["timeout"] == pytest.approx(5 * 35 * len(sockets), abs=len(sockets))
     assert (
         1 <= len(sockets) <= 12
@@ -92,7 +92,7 @@ def test_a_client_outside_goes_on_by_another_node_once_the_entry_has_left_one_ou
     """Its checks come every 2 s; the third that fails, a second later, leaves the node out: by then the rows may still be there."""
     log = crash.workloads["mesh"].log
     assert not losses(log, 0, 4.98)
-    [view] = crash.views
+    [view] = crash.removed_by_node_s
     last = 5 + max(view[f"w-{k}"] for k in (1, 3, 4))
     assert not losses(log, max(last, 12.0) + 0.01)
     # By the dead node a quarter of all came in; a quarter of the rest goes to its task.
@@ -105,7 +105,7 @@ def test_a_drain_does_not_move_open_flows_before_their_task_is_gone(tmp_path: Pa
     """SIGTERM comes 2 s after the weight is 0: all flows go on until then, and are told that the port is closed after that."""
     found = record("operations: [{at: 5s, drain: w-2}]\n", tmp_path)
     log = found.workloads["vip"].log
-    first = float(log.start_ps[log.fate != 0][0]) / S
+    first = float(log.start_ps[log.outcome != 0][0]) / S
     lost = losses(log)
     assert 7 < first < 9
     assert set(lost) <= {"refused", "timeout", "reset"}
@@ -113,7 +113,7 @@ def test_a_drain_does_not_move_open_flows_before_their_task_is_gone(tmp_path: Pa
     assert (
         10 <= lost["refused"] <= 60
     )  # a second of the quarter, until the process has ended, and as long as its sandbox stands
-    last = float(log.start_ps[log.fate != 0][-1]) / S
+    last = float(log.start_ps[log.outcome != 0][-1]) / S
     assert last < 15
 
 
@@ -127,8 +127,8 @@ def test_a_replaced_task_that_sends_has_a_socket_of_its_own(tmp_path: Path) -> N
     text += "  sends: {from: web, to: logs, rate: {constant: 60/s}, datagram: 200B, flows: 6}\n"
     log = record(event, tmp_path, text).workloads["sends"].log
     ended = log.start_ps >= 15 * S
-    assert len(log.fate[ended]) == 60  # both tasks send again
-    assert len(log.fate) < 16 * 60  # and did not while they were replaced
+    assert len(log.outcome[ended]) == 60  # both tasks send again
+    assert len(log.outcome) < 16 * 60  # and did not while they were replaced
 
 
 HELD = """netsim: 1
@@ -154,17 +154,17 @@ def test_what_waits_at_a_task_is_lost_with_it_and_the_books_close(
     done = run_out(plane)
     log = done.workloads["logs"].log
     after = log.start_ps >= S // 2
-    assert {REQUEST_OUTCOMES[int(f)] for f in log.fate[after]} == {
+    assert {REQUEST_OUTCOMES[int(f)] for f in log.outcome[after]} == {
         "refused" if what == What.TASK_GONE else "timeout"
     }
-    died = log.fate == REQUEST_OUTCOMES.index("reset")
+    died = log.outcome == REQUEST_OUTCOMES.index("reset")
     assert (log.finish_ps[died] == S // 2).all()
-    pool = done.stations["slow.1/workers"]
-    full = int((log.fate == REQUEST_OUTCOMES.index("buffer_full")).sum())
+    pool = done.resources["slow.1/workers"]
+    full = int((log.outcome == REQUEST_OUTCOMES.index("buffer_full")).sum())
     assert died.sum() == pool.arrived - pool.served - full > 80
-    assert pool.inside == 0
+    assert pool.in_progress == 0
     assert pool.arrived == pool.served + pool.dropped
-    assert (log.fate >= 0).all()
+    assert (log.outcome >= 0).all()
 
 
 def test_what_a_dead_task_has_not_sent_is_lost(tmp_path: Path) -> None:
@@ -188,4 +188,4 @@ def test_what_a_dead_task_has_not_sent_is_lost(tmp_path: Path) -> None:
     found = losses(log)
     assert found["reset"] > 100
     assert not found["open"]
-    assert (log.fate == 0).sum() > 100
+    assert (log.outcome == 0).sum() > 100

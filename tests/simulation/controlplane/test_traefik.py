@@ -81,19 +81,19 @@ def test_as_measured(name: str, tmp_path: Path) -> None:
     what, more, duration_s, (least_s, most_s), lost_s = CASES[name]
     for replication in range(2):
         log = ran(what, tmp_path, replication, more, duration_s).workloads["users"].log
-        failed = log.fate != 0
+        failed = log.outcome != 0
         assert least_s <= log.start_ps[failed].max(initial=5 * 10**12) / 1e12 - 5 <= most_s
         assert lost_s[0] <= failed.sum() / 50 <= lost_s[1]
         # 504 after the time-out of the dial; some are refused (502) as a process has just ended.
         took_s = (log.finish_ps - log.start_ps)[
-            log.fate == REQUEST_OUTCOMES.index("timeout")
+            log.outcome == REQUEST_OUTCOMES.index("timeout")
         ] / 1e12
         assert not len(took_s) or np.median(took_s) == pytest.approx(30, abs=0.2)
 
 
 def test_nothing_fails_while_tasks_are_added(tmp_path: Path) -> None:
     record = ran("operations: [{at: 5s, scale: {app: 8}}]", tmp_path, 0)
-    assert not record.workloads["users"].log.fate.any()
+    assert not record.workloads["users"].log.outcome.any()
 
 
 def test_an_empty_list_is_answered_at_once(tmp_path: Path) -> None:
@@ -109,6 +109,6 @@ def test_an_empty_list_is_answered_at_once(tmp_path: Path) -> None:
         .log
     )
     at_s, took_s = log.start_ps / 1e12, (log.finish_ps - log.start_ps) / 1e12
-    empty = at_s[(log.fate == REQUEST_OUTCOMES.index("no_backend")) & (took_s < 0.1)]
+    empty = at_s[(log.outcome == REQUEST_OUTCOMES.index("no_backend")) & (took_s < 0.1)]
     assert empty.min() - 5 <= 25
     assert 7 <= empty.max() - 45 <= 22

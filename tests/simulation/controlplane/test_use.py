@@ -126,7 +126,7 @@ def test_nothing_runs_again_where_cores_are_not_short(
     plain = passes(written, tmp_path).run()
     assert found.timeline == plain.timeline
     assert found.failovers == plain.failovers
-    assert found.stations == plain.stations
+    assert found.resources == plain.resources
     assert found.warnings == plain.warnings
     assert np.array_equal(
         found.workloads["users"].log.finish_ps, plain.workloads["users"].log.finish_ps

@@ -301,7 +301,7 @@ def run(faults: str, folder: Path) -> RunRecord:
 def fates(record: RunRecord, load: str, since: float, until: float) -> list[str]:
     log = record.workloads[load].log
     inside = (log.start_ps >= since * S) & (log.start_ps < until * S)
-    return [REQUEST_OUTCOMES[fate] for fate in log.fate[inside]]
+    return [REQUEST_OUTCOMES[fate] for fate in log.outcome[inside]]
 
 
 def test_what_clients_feel_of_a_takeover(tmp_path: Path) -> None:
@@ -330,7 +330,7 @@ def test_what_clients_feel_of_a_takeover(tmp_path: Path) -> None:
     assert set(again) == {"completed", "reset"}
     log = found.workloads["kept"].log
     resets = (
-        log.start_ps[(log.fate == REQUEST_OUTCOMES.index("reset")) & (log.start_ps > 10 * S)] / S
+        log.start_ps[(log.outcome == REQUEST_OUTCOMES.index("reset")) & (log.start_ps > 10 * S)] / S
     )
     assert back - 0.2 < resets.min()
     assert resets.max() < back + 0.3
@@ -355,9 +355,9 @@ def test_datagrams_to_the_address_are_lost_while_nobody_has_it_and_then_balanced
     found = simulate(DataPlane, scenario, build_model(scenario), 3, 0, keep_requests=True)
     took = float(found.failovers[0]["takeover_s"] or 0)
     log = found.workloads["logs"].log
-    lost = log.start_ps[log.fate != 0] / S
+    lost = log.start_ps[log.outcome != 0] / S
     half = 0.01  # of a round trip
-    assert {REQUEST_OUTCOMES[fate] for fate in log.fate[log.fate != 0]} == {"timeout"}
+    assert {REQUEST_OUTCOMES[fate] for fate in log.outcome[log.outcome != 0]} == {"timeout"}
     assert 5 - half - 0.011 <= lost.min() <= 5 - half + 0.011
     assert lost.max() == pytest.approx(5 + took - half, abs=0.011)
     assert len(lost) == pytest.approx(100 * took, abs=2)

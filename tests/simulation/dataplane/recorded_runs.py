@@ -155,9 +155,9 @@ def possible(change: Change, plane: DataPlane) -> bool:
 
 def summary(record: RunRecord, told: object = None) -> Summary:
     """What is kept of a run: counts to read, and digests of all else."""
-    stations = [(name, *astuple(record.stations[name])[1:]) for name in sorted(record.stations)]
+    stations = [(name, *astuple(record.resources[name])[1:]) for name in sorted(record.resources)]
     return {
-        "visits": record.visits,
+        "visits": record.events,
         "workloads": {
             name: of_workload(record.workloads[name]) for name in sorted(record.workloads)
         },
@@ -169,31 +169,31 @@ def summary(record: RunRecord, told: object = None) -> Summary:
 def of_workload(found: WorkloadRecord) -> Summary:
     log = found.log
     fates = {
-        fate: int(np.sum(log.fate == number))
+        fate: int(np.sum(log.outcome == number))
         for number, fate in enumerate([*REQUEST_OUTCOMES, "open"])
     }
-    fates["open"] = int(np.sum(log.fate < 0))
-    done = log.fate == 0
+    fates["open"] = int(np.sum(log.outcome < 0))
+    done = log.outcome == 0
     return {
         "fates": {fate: count for fate, count in fates.items() if count},
         "latency_ps": sum((log.finish_ps - log.start_ps)[done].tolist()),
         "digest": digest(
             log.start_ps,
             log.finish_ps,
-            log.fate,
+            log.outcome,
             log.attempts,
             log.response_bytes,
             [sorted((name, ps) for name, ps in split.items() if ps) for split in log.split],
             known_fates(found),
-            found.ended,
-            found.latency,
+            found.ended_counts,
+            found.latency_totals,
             found.histogram,
-            found.parts,
-            found.outage,
+            found.components_ps,
+            found.outage_counts,
             found.completed_in_period,
             found.goodput_bytes_in_period,
             found.jitter_sum_ps,
-            found.jitters,
+            found.jitter_count,
         ),
     }
 
@@ -203,9 +203,9 @@ def known_fates(found: WorkloadRecord) -> Any:
     later = [
         REQUEST_OUTCOMES.index(fate)
         for fate in ("rejected",)
-        if not found.fates[:, REQUEST_OUTCOMES.index(fate)].any()
+        if not found.outcome_counts[:, REQUEST_OUTCOMES.index(fate)].any()
     ]
-    return np.delete(found.fates, later, axis=1)
+    return np.delete(found.outcome_counts, later, axis=1)
 
 
 def digest(*values: object) -> str:

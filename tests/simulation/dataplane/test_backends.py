@@ -37,14 +37,14 @@ def at(*times: int) -> np.ndarray:
 
 
 def served(record: RunRecord, task: str) -> int:
-    return record.stations[f"{task}/workers"].served
+    return record.resources[f"{task}/workers"].served
 
 
 def test_weight_0_turns_new_connections_away_on_each_node_at_its_own_time(tmp_path: Path) -> None:
     """Each node has every second request; one hears after 1 s, the other never."""
     change = Change(What.BACKEND_WEIGHT, "web.1", value=0, times_ps=at(S, NEVER_PS))
     record = record_of(TEXT.replace("CONNECTION", "new"), tmp_path, change)
-    assert record.workloads["users"].fates[:, 0].sum() == 799
+    assert record.workloads["users"].outcome_counts[:, 0].sum() == 799
     # Of 400 requests by the first node half of the first 100 go to web.1, by the second half of all 400.
     assert served(record, "web.1") == pytest.approx(50 + 200, abs=2)
 
@@ -56,10 +56,10 @@ def test_open_connections_outlive_weight_0_and_end_with_rst_when_the_row_goes(
     quiet = record_of(
         text, tmp_path, Change(What.BACKEND_WEIGHT, "web.1", value=0, times_ps=at(S, S))
     )
-    assert quiet.workloads["users"].fates[:, 0].sum() == 799
+    assert quiet.workloads["users"].outcome_counts[:, 0].sum() == 799
     assert served(quiet, "web.1") == pytest.approx(400, abs=3)
     gone = record_of(text, tmp_path, Change(What.BACKEND_REMOVE, "web.1", times_ps=at(S, S)))
-    fates = gone.workloads["users"].fates.sum(axis=0)
+    fates = gone.workloads["users"].outcome_counts.sum(axis=0)
     assert fates[2] == 2
     assert fates[0] == 797
     assert served(gone, "web.1") == pytest.approx(100, abs=3)
@@ -69,6 +69,6 @@ def test_open_connections_outlive_weight_0_and_end_with_rst_when_the_row_goes(
 def test_without_anybody_new_connections_are_refused(tmp_path: Path) -> None:
     changes = [Change(What.BACKEND_REMOVE, f"web.{i}", times_ps=at(S, S)) for i in (1, 2)]
     record = record_of(TEXT.replace("CONNECTION", "new"), tmp_path, *changes)
-    fates = record.workloads["users"].fates.sum(axis=0)
+    fates = record.workloads["users"].outcome_counts.sum(axis=0)
     assert fates[5] == pytest.approx(600, abs=2)
     assert fates[0] + fates[5] == 799

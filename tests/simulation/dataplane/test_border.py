@@ -36,7 +36,7 @@ def plane(folder: Path) -> DataPlane:
 
 def fates(running: DataPlane) -> list[str]:
     found: RequestLog = run_out(running).workloads["users"].log
-    return [REQUEST_OUTCOMES[fate] for fate in found.fate]
+    return [REQUEST_OUTCOMES[fate] for fate in found.outcome]
 
 
 def test_every_change_is_taken_up_by_somebody() -> None:
@@ -64,7 +64,7 @@ def test_a_change_at_a_time_comes_before_the_request_of_that_time(tmp_path: Path
     running = plane(tmp_path)
     running.apply([Change(What.ENTRY_OUT, "m-1", S), Change(What.ENTRY_IN, "m-1", S + 1)])
     log = run_out(running).workloads["users"].log
-    assert log.start_ps[log.fate != 0].tolist() == [S]
+    assert log.start_ps[log.outcome != 0].tolist() == [S]
 
 
 def test_what_is_past_takes_effect_now(tmp_path: Path) -> None:

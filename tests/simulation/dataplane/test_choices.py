@@ -40,7 +40,7 @@ load:
 def served(record: RunRecord, service: str) -> int:
     return sum(
         s.served
-        for name, s in record.stations.items()
+        for name, s in record.resources.items()
         if name.startswith(f"{service}.") and s.kind == "workers"
     )
 

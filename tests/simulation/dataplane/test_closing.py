@@ -37,13 +37,13 @@ def record(
 
 def packets(found: RunRecord) -> tuple[int, int]:
     """Units on the wire to the server and back."""
-    return found.stations["n-1/eth0.tx"].served, found.stations["n-2/eth0.tx"].served
+    return found.resources["n-1/eth0.tx"].served, found.resources["n-2/eth0.tx"].served
 
 
 def threads_s(found: RunRecord, node: str) -> float:
     """Processor time of a node."""
     return (
-        sum(s.busy_ps for name, s in found.stations.items() if name.startswith(f"{node}/cpu"))
+        sum(s.busy_ps for name, s in found.resources.items() if name.startswith(f"{node}/cpu"))
         / 1e12
     )
 
@@ -79,6 +79,6 @@ def test_one_receive_queue_gets_all_that_is_encrypted_between_two_nodes(
 ) -> None:
     found = record(tmp_path, "new", network="ov", encrypted=encrypted)
     used = [
-        name for name, s in found.stations.items() if name.startswith("n-2/eth0.rx") and s.served
+        name for name, s in found.resources.items() if name.startswith("n-2/eth0.rx") and s.served
     ]
     assert len(used) == most

@@ -16,7 +16,7 @@ def test_a_card_serves_its_packets_one_by_one(gap_ps: int) -> None:
     each = -(-400_000_000 // gap_ps)
     assert found.sent == found.arrived == 5 * each
     assert found.hops == 2 * found.sent
-    for station in found.stations.values():
+    for station in found.resources.values():
         if station.kind == "nic_tx":
             assert station.wait_sum_ps == max(0, SERVICE_PS - gap_ps) * each * (each - 1) // 2
             assert station.busy_ps == pytest.approx(

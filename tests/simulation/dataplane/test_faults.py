@@ -45,16 +45,18 @@ def plane(folder: Path, *, web: str, load: str, duration: str = "10s", more: str
 
 
 def log(record: RunRecord, workload: str = "users") -> RequestLog:
-    for station in record.stations.values():
-        assert station.arrived == station.served + station.dropped + station.inside, station.name
-        assert min(station.arrived, station.served, station.dropped, station.inside) >= 0, (
+    for station in record.resources.values():
+        assert station.arrived == station.served + station.dropped + station.in_progress, (
+            station.name
+        )
+        assert min(station.arrived, station.served, station.dropped, station.in_progress) >= 0, (
             station.name
         )
     return record.workloads[workload].log
 
 
 def fates(found: RequestLog) -> list[str]:
-    return ["open" if fate < 0 else REQUEST_OUTCOMES[fate] for fate in found.fate]
+    return ["open" if fate < 0 else REQUEST_OUTCOMES[fate] for fate in found.outcome]
 
 
 def near(ps: int, expected_ps: int) -> bool:
@@ -134,7 +136,7 @@ def test_a_node_without_power_is_silent(tmp_path: Path) -> None:
     assert set(np.array(fates(found))[before]) == {"completed"}
     # The one in service, and all later ones whose SYNs nothing answers, are still open after 30 s.
     assert set(np.array(fates(found))[~before]) == {"open"}
-    assert record.stations["web.1/workers"].dropped == 1
+    assert record.resources["web.1/workers"].dropped == 1
 
 
 def test_syns_to_a_dead_node_come_again_after_1_3_and_7_seconds(tmp_path: Path) -> None:
@@ -281,8 +283,8 @@ def test_a_worker_that_writes_to_nobody_comes_back(tmp_path: Path) -> None:
     record = run_out(running)
     found = log(record)
     assert fates(found) == ["timeout"] * 9
-    workers = record.stations["web.1/workers"]
-    assert (workers.arrived, workers.served, workers.inside) == (9, 9, 0)
+    workers = record.resources["web.1/workers"]
+    assert (workers.arrived, workers.served, workers.in_progress) == (9, 9, 0)
 
 
 BULK = "  slow: {{networks: [net], resources: {{limits: {{cpus: {cpus}}}}}}}"

@@ -46,7 +46,7 @@ def run(tmp_path: Path, text: str, plan: list[tuple[int, Change]]) -> RunRecord:
 def busy(record: RunRecord) -> dict[str, float]:
     return {
         name: s.busy_ps / record.duration_ps
-        for name, s in record.stations.items()
+        for name, s in record.resources.items()
         if s.kind == "cpu"
     }
 
@@ -59,7 +59,7 @@ def test_two_nodes_on_one_core_have_half_of_it_each(tmp_path: Path) -> None:
     shared = run(tmp_path, text, [])
     # 1.6 cores' work on one: it is always busy, and 125 requests a second are done of 200, half of them on each node.
     assert busy(shared)["h/cpu0"] == pytest.approx(1, abs=0.001)
-    assert "a-1/cpu0" not in shared.stations
+    assert "a-1/cpu0" not in shared.resources
     done = [w.completed_in_period / 10 for w in shared.workloads.values()]
     assert done == pytest.approx([62.5, 62.5], rel=0.03)
 
@@ -84,7 +84,7 @@ def test_a_node_that_fails_leaves_its_core_to_the_others(tmp_path: Path) -> None
     assert late.any()
     assert (log.finish_ps[late] - log.start_ps[late]).max() < 30 * 10**9
     assert record.workloads["v"].completed_in_period == 0
-    slices = record.stations["h/cpu0"].busy_by_slice_ps
+    slices = record.resources["h/cpu0"].busy_by_slice_ps
     half = slices[len(slices) // 2 :]
     assert sum(half) / (record.duration_ps / 2) == pytest.approx(0.8, abs=0.01)
 

@@ -50,7 +50,7 @@ def record(
 
 
 def served(found: RunRecord, replicas: int = 5) -> list[int]:
-    return [found.stations[f"rr.{k}/workers"].served for k in range(1, replicas + 1)]
+    return [found.resources[f"rr.{k}/workers"].served for k in range(1, replicas + 1)]
 
 
 def test_the_first_of_several_addresses_is_uniform(tmp_path: Path) -> None:
@@ -145,7 +145,7 @@ def test_queries_that_race_each_other_are_asked_again_after_5_s_and_twice_at_mos
     log = simulate(scenario, build_model(scenario), 1, 0, keep_requests=True).workloads["asks"].log
     early = [i for i, at in enumerate(log.start_ps) if at < 5 * S]
     took = [int(log.finish_ps[i] - log.start_ps[i]) // S for i in early]
-    fates = [REQUEST_OUTCOMES[log.fate[i]] for i in early]
+    fates = [REQUEST_OUTCOMES[log.outcome[i]] for i in early]
     once = sum(5 <= s < 6 and fate == "completed" for s, fate in zip(took, fates, strict=True))
     twice = sum(10 <= s < 11 and fate == "dns" for s, fate in zip(took, fates, strict=True))
     assert set(took) == {0, 5, 10}
@@ -163,7 +163,7 @@ def test_more_addresses_than_a_datagram_holds(tmp_path: Path) -> None:
 def test_a_name_without_tasks_is_not_found(tmp_path: Path) -> None:
     """The engine asks the world outside, which does not know the name either: a round trip, then the cause dns."""
     log = record(tmp_path, replicas=0, rate=20, profile="stock").workloads["asks"].log
-    assert {REQUEST_OUTCOMES[f] for f in log.fate} == {"dns"}
+    assert {REQUEST_OUTCOMES[f] for f in log.outcome} == {"dns"}
     took = np.unique(log.finish_ps - log.start_ps)
     # outside.rtt 20 ms, two wake-ups of 55 us, 28.2 us of work
     assert took.tolist() == [20_000_000_000 + 110_000_000 + 28_000_000]
@@ -181,8 +181,8 @@ def test_a_name_that_nobody_knows_on_an_internal_network(
         "4s", "12s"
     )
     log = run(scenario_from(text, tmp_path, {"swarm.engine": engine})).workloads["asks"].log
-    ended = log.fate >= 0
-    assert {REQUEST_OUTCOMES[f] for f in log.fate[ended]} == {"dns"}
+    ended = log.outcome >= 0
+    assert {REQUEST_OUTCOMES[f] for f in log.outcome[ended]} == {"dns"}
     assert set((log.finish_ps - log.start_ps)[ended] // S) == {waits_s}
 
 

@@ -47,7 +47,7 @@ def asked(call: str, folder: Path, what: What, at_s: float = 4) -> tuple[Request
     """What users get whose proxy calls three tasks so, one of which goes away."""
     plane = set_up(TEXT.replace("CALL", call), folder, [Change(what, "app.1", round(at_s * S))])
     log = run_out(plane).workloads["users"].log
-    return log, Counter(REQUEST_OUTCOMES[fate] for fate in log.fate if fate)
+    return log, Counter(REQUEST_OUTCOMES[fate] for fate in log.outcome if fate)
 
 
 def test_an_address_where_a_request_failed_is_left_out(tmp_path: Path) -> None:
@@ -68,14 +68,14 @@ def test_an_address_where_none_came_about_is_asked_again(tmp_path: Path) -> None
     log, failed = asked(haproxy, tmp_path, ENDED)
     assert failed["reset"] == 1
     assert failed["refused"] == pytest.approx(80 / 3, abs=1)
-    took = (log.finish_ps - log.start_ps)[log.fate == REQUEST_OUTCOMES.index("refused")] / S
+    took = (log.finish_ps - log.start_ps)[log.outcome == REQUEST_OUTCOMES.index("refused")] / S
     assert took == pytest.approx(3.02, abs=0.03)
 
 
 def test_a_dial_has_a_time_of_its_own(tmp_path: Path) -> None:
     log, failed = asked("tasks.app, connect_timeout: 3s, connection: new", tmp_path, GONE)
     assert failed["timeout"] == pytest.approx(80 / 3, abs=8)
-    took = (log.finish_ps - log.start_ps)[log.fate == REQUEST_OUTCOMES.index("timeout")] / S
+    took = (log.finish_ps - log.start_ps)[log.outcome == REQUEST_OUTCOMES.index("timeout")] / S
     assert np.median(took) == pytest.approx(3.01, abs=0.02)
 
 
@@ -106,11 +106,11 @@ def test_one_more_connection_than_a_server_takes_gets_an_error(tmp_path: Path) -
         "{io_wait: 300ms}", "{io_wait: 1s, connections: 2}"
     )
     log = run_out(set_up(text, tmp_path)).workloads["users"].log
-    done = np.sum(log.fate == 0) / 12
+    done = np.sum(log.outcome == 0) / 12
     assert done == pytest.approx(
         3 * 2 / 1.2, rel=0.1
     )  # each task takes two of the four that come to it in 1.2 s
-    assert set(log.fate) == {0, REQUEST_OUTCOMES.index("refused")}
+    assert set(log.outcome) == {0, REQUEST_OUTCOMES.index("refused")}
 
 
 def test_a_socket_that_was_there_before_the_service_never_reaches_it(tmp_path: Path) -> None:
@@ -129,8 +129,8 @@ operations: [{at: 3s, scale: {collector: 1}}]
 """
     scenario = scenario_from(text, tmp_path)
     record = simulate(DataPlane, scenario, build_model(scenario), 1, 0, keep_requests=True)
-    assert set(record.workloads["before"].log.fate) == {REQUEST_OUTCOMES.index("no_backend")}
-    assert set(record.workloads["behind"].log.fate) == {0}
+    assert set(record.workloads["before"].log.outcome) == {REQUEST_OUTCOMES.index("no_backend")}
+    assert set(record.workloads["behind"].log.outcome) == {0}
 
 
 def test_names_outside_wait_for_their_turn(tmp_path: Path) -> None:
@@ -168,7 +168,7 @@ load: {fetch: {from: job, to: outside, rate: {constant: 10/s}, response_size: 30
     for version in ("5.15", "6.1"):
         (tmp_path / "k.yaml").write_text(f"name: k\nbase: zero\nkernel: {{version: {version}}}\n")
         log = run_out(set_up(text, tmp_path)).workloads["fetch"].log
-        reset[version] = np.mean(log.fate == REQUEST_OUTCOMES.index("reset"))
+        reset[version] = np.mean(log.outcome == REQUEST_OUTCOMES.index("reset"))
     packets = 300_000 / 1460
     assert reset["5.15"] == pytest.approx(1 - 0.998**packets, abs=0.2)
     assert reset["6.1"] == 0
@@ -180,7 +180,7 @@ def test_a_circle_of_calls_that_nobody_waits_for_ends(tmp_path: Path) -> None:
     )
     plane = set_up(text.replace("duration: 12s", "duration: 2s"), tmp_path)
     log = run_out(plane).workloads["users"].log
-    assert not log.fate.any()
+    assert not log.outcome.any()
     assert sum(plane.pool(f"app.{k}")[0] for k in (1, 2, 3)) == len(
-        log.fate
+        log.outcome
     )  # services are two: a call of each request

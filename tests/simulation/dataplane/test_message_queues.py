@@ -52,7 +52,7 @@ def run_brief(scenario: Scenario, replication: int) -> RunRecord:
 
 
 def conserved(record: RunRecord) -> bool:
-    station = record.stations["orders"]
+    station = record.resources["orders"]
     return station.arrived == station.served + station.dropped + record.queues["orders"].depth_end
 
 
@@ -62,7 +62,7 @@ def test_a_queue_is_that_of_theory(tmp_path: Path) -> None:
     found = record.queues["orders"]
     wanted = waiting(160, 0.02, 4)
     assert found.depth_mean == pytest.approx(wanted, rel=0.08)
-    station = record.stations["orders"]
+    station = record.resources["orders"]
     assert station.wait_sum_ps / station.waits / 1e12 == pytest.approx(wanted / 160, rel=0.08)
     assert found.done == pytest.approx(found.published, abs=50)
     assert found.oldest_ps < 2e12
@@ -100,7 +100,7 @@ def test_a_full_queue(full: str, tmp_path: Path) -> None:
     text = FULL.replace("{at: broker}", f"{{at: broker, size: 100, overflow: {full}}}")
     record = run(scenario_from(text, tmp_path))
     found, users = record.queues["orders"], record.workloads["users"]
-    assert found.depth_most == 100
+    assert found.depth_max == 100
     assert found.depth_mean == pytest.approx(100, abs=3)
     assert found.done == pytest.approx(200 * 20, rel=0.06)
     lost = {"reject": found.rejected, "drop": found.dropped, "block": 0}[full]
@@ -108,7 +108,7 @@ def test_a_full_queue(full: str, tmp_path: Path) -> None:
         300 * 20 if full != "block" else 200 * 20, rel=0.06
     )
     assert lost == (0 if full == "block" else pytest.approx(100 * 20, rel=0.12))
-    failed = users.fates.sum(axis=0)[1:-1].sum()
+    failed = users.outcome_counts.sum(axis=0)[1:-1].sum()
     assert failed == (found.rejected if full == "reject" else 0)
     assert conserved(record)
 
@@ -128,7 +128,7 @@ def test_a_dead_consumer_loses_nothing(tmp_path: Path) -> None:
     assert found.published == pytest.approx(150 * 20, abs=2)
     assert found.done + found.depth_end == pytest.approx(150 * 20, abs=10)
     assert found.lost == found.failed == found.dropped == 0
-    assert found.depth_most > 100  # two workers do 100 a second
+    assert found.depth_max > 100  # two workers do 100 a second
 
 
 @pytest.mark.parametrize(

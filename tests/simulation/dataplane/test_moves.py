@@ -62,10 +62,10 @@ def log(name: str) -> RequestLog:
 def wrong(name: str) -> dict[float, set[str]]:
     """What failed, by the last half second before it."""
     found = log(name)
-    bad = found.fate != 0
+    bad = found.outcome != 0
     halves = np.floor(found.start_ps[bad] / S * 2) / 2
     return {
-        float(half): {REQUEST_OUTCOMES[fate] for fate in found.fate[bad][halves == half]}
+        float(half): {REQUEST_OUTCOMES[fate] for fate in found.outcome[bad][halves == half]}
         for half in np.unique(halves)
     }
 
@@ -73,20 +73,20 @@ def wrong(name: str) -> dict[float, set[str]]:
 def test_a_published_port_moves_with_the_default_route_and_resets_what_is_open() -> None:
     """kk comes before mm and takes the port; it goes back, and then to docker_gwbridge. ov moves nothing."""
     assert wrong("port_kept") == {at: {"reset"} for at in (CONNECT_KK, LEAVE_KK, LEAVE_MM)}
-    assert sum(log("port_kept").fate != 0) == 3 * 5  # each of the pool's connections each time
+    assert sum(log("port_kept").outcome != 0) == 3 * 5  # each of the pool's connections each time
     assert wrong("port_new") == {}
 
 
 def test_connections_to_the_outside_outlive_a_new_default_route_but_not_their_own_network() -> None:
     assert wrong("out_kept") == {LEAVE_MM: {"timeout"}}
-    assert sum(log("out_kept").fate != 0) == 4
+    assert sum(log("out_kept").outcome != 0) == 4
     assert wrong("out_new") == {}
 
 
 def test_names_are_found_on_another_network_while_connections_stay_on_theirs() -> None:
     """ov comes before ow: new connections go by it. Those that are kept stay on ow and hang when the container leaves it."""
     assert wrong("far_kept") == {LEAVE_OW: {"timeout"}}
-    assert sum(log("far_kept").fate != 0) == 4
+    assert sum(log("far_kept").outcome != 0) == 4
     assert wrong("far_new") == {}
 
 
@@ -107,7 +107,7 @@ def test_a_network_that_is_joined_with_a_lower_gateway_priority_takes_no_default
     """``docker network connect --gw-priority -1`` (Docker 28): kk does not come before mm any more, so the port stays."""
     prior = MOVING.replace(" connect: {box: kk}", " connect: {box: {kk: {gw_priority: -1}}}")
     found = ran(prior).workloads["port_kept"].log
-    failed = found.start_ps[found.fate != 0] / S
+    failed = found.start_ps[found.outcome != 0] / S
     assert len(failed) == 5 and (failed >= LEAVE_MM).all(), (
         "the five connections of the pool, when mm goes"
     )
@@ -131,9 +131,9 @@ def test_a_port_without_a_network_is_refused_until_there_is_one_again() -> None:
     found = ran(LAST).workloads
     new, kept = found["port_new"].log, found["port_kept"].log
     at = new.start_ps / S
-    assert {REQUEST_OUTCOMES[f] for f in new.fate[(at > 1) & (at < 2)]} == {"refused"}
-    assert not new.fate[(at < 0.99) | (at > 2)].any()
-    names = [REQUEST_OUTCOMES[f] for f in kept.fate]
+    assert {REQUEST_OUTCOMES[f] for f in new.outcome[(at > 1) & (at < 2)]} == {"refused"}
+    assert not new.outcome[(at < 0.99) | (at > 2)].any()
+    names = [REQUEST_OUTCOMES[f] for f in kept.outcome]
     open_, rest = (
         names[50:55],
         names[55:100],
@@ -160,8 +160,8 @@ operations: [{at: 1s, update: {db: {networks: [more], update_config: {order: sta
 def test_a_service_moves_to_another_network_under_load_without_a_failed_request() -> None:
     """Each node asks the new network from the moment on at which it knows the first task there: the balancers' lists are apart."""
     found = ran(UPDATED)
-    fates = found.workloads["users"].log.fate
+    fates = found.workloads["users"].log.outcome
     assert not fates.any()
     assert ("update completed", "db") in {(row["what"], row["who"]) for row in found.timeline}
-    old = [found.stations[f"db.{k}/workers"].served for k in (1, 2, 3)]
+    old = [found.resources[f"db.{k}/workers"].served for k in (1, 2, 3)]
     assert 0 < sum(old) < 0.7 * len(fates)  # the new tasks have served the rest

@@ -48,8 +48,8 @@ def test_steps_do_not_show_in_the_record(tmp_path: Path) -> None:
     one, other = whole.workloads["users"].log, record.workloads["users"].log
     assert np.array_equal(one.finish_ps, other.finish_ps)
     assert one.split == other.split
-    assert {n: asdict(s) for n, s in whole.stations.items()} == {
-        n: asdict(s) for n, s in record.stations.items()
+    assert {n: asdict(s) for n, s in whole.resources.items()} == {
+        n: asdict(s) for n, s in record.resources.items()
     }
 
 
@@ -100,8 +100,8 @@ def test_counters_add_up(tmp_path: Path) -> None:
     assert counted["failed"] > 0
     log = run_out(running).workloads["users"].log
     ended = (log.finish_ps >= 0) & (log.finish_ps < S // 5)
-    assert counted["completed"] == int((ended & (log.fate == 0)).sum())
-    assert counted["failed"] == int((ended & (log.fate > 0)).sum())
+    assert counted["completed"] == int((ended & (log.outcome == 0)).sum())
+    assert counted["failed"] == int((ended & (log.outcome > 0)).sum())
 
 
 def test_changes_are_taken_up_in_the_order_of_their_times(

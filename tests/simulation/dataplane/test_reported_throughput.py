@@ -41,7 +41,7 @@ def written(name: str, variant: str, folder: Path) -> Scenario:
 
 def failed(record: RunRecord, load: str) -> dict[str, float]:
     """Shares of the requests by cause."""
-    fates = record.workloads[load].fates.sum(axis=0)
+    fates = record.workloads[load].outcome_counts.sum(axis=0)
     return {
         cause: n / fates.sum()
         for cause, n in zip(REQUEST_OUTCOMES, fates[: len(REQUEST_OUTCOMES)], strict=True)

@@ -45,14 +45,14 @@ load:
 
 def same(a: RunRecord, b: RunRecord, workload: str = "users") -> bool:
     x, y = a.workloads[workload].log, b.workloads[workload].log
-    return np.array_equal(x.finish_ps, y.finish_ps) and x.split == y.split and a.visits == b.visits
+    return np.array_equal(x.finish_ps, y.finish_ps) and x.split == y.split and a.events == b.events
 
 
 def test_every_picosecond_has_a_name(tmp_path: Path) -> None:
     record = run(scenario_from(head() + WEB, tmp_path)).workloads["users"].log
     assert len(record.start_ps) > 400
     for start, finish, fate, split in zip(
-        record.start_ps, record.finish_ps, record.fate, record.split, strict=True
+        record.start_ps, record.finish_ps, record.outcome, record.split, strict=True
     ):
         assert fate == 0
         assert sum(split.values()) == finish - start
@@ -62,8 +62,10 @@ def test_every_picosecond_has_a_name(tmp_path: Path) -> None:
 
 def test_conservation_at_every_station(tmp_path: Path) -> None:
     record = run(scenario_from(head() + WEB, tmp_path))
-    for station in record.stations.values():
-        assert station.arrived == station.served + station.dropped + station.inside, station.name
+    for station in record.resources.values():
+        assert station.arrived == station.served + station.dropped + station.in_progress, (
+            station.name
+        )
         assert 0 <= station.busy_ps <= station.servers * record.duration_ps
         assert sum(station.busy_by_slice_ps) == station.busy_ps
 
@@ -132,7 +134,7 @@ def test_large_replies_take_a_round_trip_per_doubling(tmp_path: Path) -> None:
 
 
 def fates(record: RunRecord, workload: str = "users") -> dict[str, int]:
-    values, counts = np.unique(record.workloads[workload].log.fate, return_counts=True)
+    values, counts = np.unique(record.workloads[workload].log.outcome, return_counts=True)
     return {
         REQUEST_OUTCOMES[v] if v >= 0 else "open": int(c)
         for v, c in zip(values, counts, strict=True)
@@ -212,7 +214,7 @@ def test_blocking_holds_a_worker_during_calls(tmp_path: Path) -> None:
         record = run(
             scenario_from(head() + base.replace("{0}", word).replace("200/s", "40/s"), tmp_path)
         )
-        busy[word] = record.stations["web.1/workers"].busy_ps
+        busy[word] = record.resources["web.1/workers"].busy_ps
     assert busy["false"] < busy["true"] / 2
 
 

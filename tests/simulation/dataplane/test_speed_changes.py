@@ -36,7 +36,7 @@ def finish_s(tmp_path: Path, work: str, size: str, *changes: Change) -> tuple[fl
     plane.apply(changes)
     record = run_out(plane)
     log = record.workloads["users"].log
-    assert log.fate[0] == 0
+    assert log.outcome[0] == 0
     assert sum(log.split[0].values()) == log.finish_ps[0] - log.start_ps[0]
     return float(log.finish_ps[0] - log.start_ps[0]) / S, record
 
@@ -67,7 +67,7 @@ def test_a_processor_that_others_take_does_the_rest_later(
 ) -> None:
     took, record = finish_s(tmp_path, "1s", "0B", *changes)
     assert took - OPENING_S == pytest.approx(seconds, abs=1e-3)
-    assert record.stations["node-1/cpu0"].busy_ps <= record.duration_ps
+    assert record.resources["node-1/cpu0"].busy_ps <= record.duration_ps
 
 
 def test_a_link_that_was_slow_sends_the_rest_at_its_own_rate(tmp_path: Path) -> None:
@@ -76,4 +76,4 @@ def test_a_link_that_was_slow_sends_the_rest_at_its_own_rate(tmp_path: Path) -> 
     stalled, record = finish_s(tmp_path, "0s", "10MB", rate(0.5, 8_000), rate(3.5, None))
     assert halved == pytest.approx(0.5 + 2 * (whole - 0.5), rel=0.02)
     assert stalled == pytest.approx(3 + whole, rel=0.02)
-    assert record.stations["node-1/eth0.tx"].busy_ps <= record.duration_ps
+    assert record.resources["node-1/eth0.tx"].busy_ps <= record.duration_ps

@@ -150,7 +150,7 @@ def test_a_late_answer_to_the_world_outside_costs_nobody_here_time() -> None:
     scenario = loads(HASTE)
     plain = Interpreter({cpu.start_work: watched})
     record = run_out(DataPlane(World(scenario, build_model(scenario), 1, 1), plain=plain))
-    assert record.workloads["users"].fates.sum() > 200
+    assert record.workloads["users"].outcome_counts.sum() > 200
     assert begun[Op.DID_SERVER_TLS] > 100
     assert begun[Op.DID_CLIENT_TLS] == 0
 

@@ -109,7 +109,7 @@ def summarize(
     run = run._replace(engine=run.engine.replace("reference", "fast"))
     engine = run.engine.removesuffix("-swarm")
     with TrialRunner(engine, run.records[0].seed, [1], 1, stop, on_trial) as runner:
-        events = sum(record.visits for record in run.records)
+        events = sum(record.events for record in run.records)
         runner.event_budget = _EFFORTS[level].event_budget * max(MIN_BUDGET_EVENTS, events)
         return _SummaryBuilder(run, level, runner).build()
 

@@ -22,9 +22,9 @@ NOISE_DEVIATIONS_IF_SATURATED = 1.0
 
 def measure_workload_growth(records: Sequence[WorkloadRecord], *, is_saturated: bool) -> float:
     """Apply `measure_growth` to the records of one workload, one for each run."""
-    slices = min(min(len(record.fates), len(record.ended)) for record in records)
-    started = np.mean([record.fates[:slices].sum(axis=1) for record in records], axis=0)
-    ended = np.mean([record.ended[:slices, :2].sum(axis=1) for record in records], axis=0)
+    slices = min(min(len(record.outcome_counts), len(record.ended_counts)) for record in records)
+    started = np.mean([record.outcome_counts[:slices].sum(axis=1) for record in records], axis=0)
+    ended = np.mean([record.ended_counts[:slices, :2].sum(axis=1) for record in records], axis=0)
     return measure_growth(started, ended, len(records), is_saturated=is_saturated)
 
 

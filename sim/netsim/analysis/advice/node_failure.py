@@ -46,9 +46,9 @@ def simulate_node_failure(
     """
     scenario = model.scenario
     duration_ps = (CRASH_AT_S + OBSERVED_S) * PS_PER_S
-    events = baseline.visits * duration_ps / max(1, baseline.simulated_ps)
+    events = baseline.events * duration_ps / max(1, baseline.simulated_ps)
     if (
-        events > max(MAX_EVENTS_RELATIVE_TO_RUN * baseline.visits, MAX_EVENTS)
+        events > max(MAX_EVENTS_RELATIVE_TO_RUN * baseline.events, MAX_EVENTS)
         or is_underserved(*count_requests_and_responses(baseline))
         or scenario.planned
         or scenario.cluster_store is not None
@@ -58,7 +58,7 @@ def simulate_node_failure(
     # Prefer a node that a service cannot do without. Among equals, take the busiest.
     stranded = find_irreplaceable_nodes(model)
     hosts = stranded or {task.node.name for tasks in model.services.values() for task in tasks}
-    busy_cpus = ResourceTable.of(baseline.stations).busy_cores()
+    busy_cpus = ResourceTable.from_records(baseline.resources).sum_cpu_busy_ps()
     node = max(sorted(hosts), key=lambda name: busy_cpus.get(name, 0), default=None)
     if node is None:
         return None
@@ -123,7 +123,7 @@ def _try_call_timeouts(
 def _compute_request_rates(record: RunRecord) -> tuple[RequestRates, ...]:
     workloads = list(record.workloads.values())
     slice_s = workloads[0].slice_ps / PS_PER_S
-    rates = np.sum([workload.ended[:, :2] for workload in workloads], axis=0) / slice_s
+    rates = np.sum([workload.ended_counts[:, :2] for workload in workloads], axis=0) / slice_s
     return tuple(
         RequestRates(t_s=index * slice_s, completed_per_s=completed, failed_per_s=failed)
         for index, (completed, failed) in enumerate(rates.tolist())

@@ -73,12 +73,12 @@ def get_peak_rates(scenario: Scenario) -> dict[str, float]:
 
 def count_requests(record: RunRecord) -> int:
     """Return the number of requests that all workloads started in one run."""
-    return sum(int(workload.fates.sum()) for workload in record.workloads.values())
+    return sum(int(workload.outcome_counts.sum()) for workload in record.workloads.values())
 
 
 def measure_rps(record: RunRecord, workload: str) -> float:
     """Return the requests per second that a workload started in one run."""
-    return float(record.workloads[workload].fates.sum()) / (record.duration_ps / PS_PER_S)
+    return float(record.workloads[workload].outcome_counts.sum()) / (record.duration_ps / PS_PER_S)
 
 
 def compute_load_rps(scenario: Scenario, records: Sequence[RunRecord]) -> float:
@@ -119,9 +119,9 @@ class TrialLength:
     def from_record(cls, scenario: Scenario, record: RunRecord, runs: int) -> TrialLength:
         """Give trials a fraction of the cost of `runs` runs like `record`."""
         names = list_request_workloads(scenario)
-        sent = sum(float(record.workloads[name].fates.sum()) for name in names)
-        events_per_request = record.visits / max(1.0, sent)
-        events = runs * record.visits * TRIAL_EVENT_FRACTION
+        sent = sum(float(record.workloads[name].outcome_counts.sum()) for name in names)
+        events_per_request = record.events / max(1.0, sent)
+        events = runs * record.events * TRIAL_EVENT_FRACTION
         events = min(max(events, MIN_TRIAL_EVENTS), MAX_TRIAL_EVENTS)
         rates = {name: measure_rps(record, name) for name in names}
         latency_ps = max(

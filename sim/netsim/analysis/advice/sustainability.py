@@ -274,7 +274,7 @@ def _estimate_max_rate(trial: Trial, service: str) -> float:
     if any(call.wait for handler in handlers for call in handler.calls):
         # The time spent waiting for other services is only known from the simulation.
         pools = [
-            record.stations[f"{task.name}/workers"] for record in trial.records for task in tasks
+            record.resources[f"{task.name}/workers"] for record in trial.records for task in tasks
         ]
         busy_s = sum(pool.busy_ps for pool in pools) / PS_PER_S
         time_s = busy_s / max(1, sum(pool.waits for pool in pools))

@@ -65,10 +65,10 @@ class Trial(TrialMeasurements):
 
         It is estimated from time slices, and is at least that of a Poisson count of the requests.
         """
-        table = ResourceTable.of(self.records[0].stations)
-        busy_ps, servers = table.column("busy_ps"), table.column("servers")
+        table = ResourceTable.from_records(self.records[0].resources)
+        busy_ps, servers = table.get_counter("busy_ps"), table.get_counter("servers")
         rows_by_group: dict[tuple[str, str], list[int]] = {}
-        for row in np.flatnonzero(table.sliced & (busy_ps > 0)).tolist():
+        for row in np.flatnonzero(table.has_slices & (busy_ps > 0)).tolist():
             rows_by_group.setdefault((table.nodes[row], table.kinds[row]), []).append(row)
         groups = list(rows_by_group.values())
         busy_per_server = [float(busy_ps[rows].sum() / servers[rows].sum()) for rows in groups]
@@ -76,7 +76,7 @@ class Trial(TrialMeasurements):
         errors = [1 / math.sqrt(max(1, count_requests(self.records[0])))]
         for rows, busy in zip(groups, busy_per_server, strict=True):
             if busy >= cutoff:
-                slices = table.slices[rows].sum(axis=0).astype(np.float64)
+                slices = table.busy_by_slice_ps[rows].sum(axis=0).astype(np.float64)
                 is_sloped = self.has_ramp and len(slices) > 2
                 deviation = _estimate_detrended_std(slices) if is_sloped else float(slices.std())
                 errors.append(deviation / float(slices.mean()) / math.sqrt(len(slices)))

@@ -34,7 +34,7 @@ def plan_checkpoints(min_runs: int, max_runs: int) -> list[int]:
 
 def is_cheap_to_repeat(records: Sequence[RunRecord]) -> bool:
     """Return whether simulating the same runs for a variant takes only a few seconds."""
-    events = sum(record.visits for record in records)
+    events = sum(record.events for record in records)
     return len(records) <= MAX_REPEATED_RUNS and events <= MAX_REPEATED_EVENTS
 
 
@@ -140,6 +140,6 @@ class TrialRunner:
 
     def _count_runs(self, records: Sequence[RunRecord]) -> None:
         self.runs += len(records)
-        self.events += sum(record.visits for record in records)
+        self.events += sum(record.events for record in records)
         if self._on_trial is not None:
             self._on_trial(self.runs)

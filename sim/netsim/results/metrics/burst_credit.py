@@ -26,8 +26,10 @@ def compute_burst_credit(model: Model, records: Sequence[RunRecord]) -> list[Bur
     for name, spec in link_specs(model).items():
         if not spec.baseline_bps or not spec.credit_bytes:
             continue
-        links = [record.stations[name] for record in records if name in record.stations]
-        exhausted_ps = [link.credit_out_ps for link in links if link.credit_out_ps is not None]
+        links = [record.resources[name] for record in records if name in record.resources]
+        exhausted_ps = [
+            link.credit_exhausted_at_ps for link in links if link.credit_exhausted_at_ps is not None
+        ]
         remaining_bytes = estimate_mean(link.credit_left_bytes for link in links)
         rates_bps = [link.bytes_sent * 8 * PS_PER_S / records[0].duration_ps for link in links]
         nics.append(
@@ -40,7 +42,7 @@ def compute_burst_credit(model: Model, records: Sequence[RunRecord]) -> list[Bur
                 exhausted_runs=len(exhausted_ps),
                 exhausted_at_s=estimate_mean(time_ps / PS_PER_S for time_ps in exhausted_ps),
                 lasts_s=_estimate_lifetime_s(name, spec.credit_bytes, records),
-                baseline_ratio=estimate_mean(rate / spec.baseline_bps for rate in rates_bps).within(
+                baseline_ratio=estimate_mean(rate / spec.baseline_bps for rate in rates_bps).clip(
                     0
                 ),
             )
@@ -59,8 +61,12 @@ def _estimate_lifetime_s(name: str, credit_bytes: int, records: Sequence[RunReco
     """Extrapolate how long a full credit lasts. The result is empty if it ran out in any run."""
     lifetimes_s = []
     for record in records:
-        link = record.stations.get(name)
-        if link is None or link.credit_left_bytes is None or link.credit_out_ps is not None:
+        link = record.resources.get(name)
+        if (
+            link is None
+            or link.credit_left_bytes is None
+            or link.credit_exhausted_at_ps is not None
+        ):
             return Estimate()
         if used_bytes := credit_bytes - link.credit_left_bytes:
             lifetimes_s.append(credit_bytes / used_bytes * record.simulated_ps / PS_PER_S)

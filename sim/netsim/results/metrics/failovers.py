@@ -59,7 +59,7 @@ def _compute_event_metrics(records: Sequence[RunRecord], index: int) -> Failover
         [classify_recovery(run, index) for run in runs if index < len(run.outcomes)]
     )
     impacts = [_measure_client_impact(run, index) for run in runs]
-    views = records[0].views
+    views = records[0].removed_by_node_s
     return FailoverMetrics(
         fault=str(first["fault"]),
         at_s=float(first["at_s"] or 0),
@@ -100,8 +100,8 @@ def _measure_client_impact(record: RunRecord, index: int) -> _ClientImpact:
     end_ps = record.duration_ps if next_ps is None else next_ps
     outages_s, budgets_min, failures = [], [], 0
     for workload in record.workloads.values():
-        bucket_ps = workload.outage_ps
-        started, failed = workload.outage[start_ps // bucket_ps : -(-end_ps // bucket_ps)].T
+        bucket_ps = workload.outage_bucket_ps
+        started, failed = workload.outage_counts[start_ps // bucket_ps : -(-end_ps // bucket_ps)].T
         failures += int(failed.sum())
         outages_s.append(compute_outage_s(workload, record.duration_ps, start_ps, end_ps))
         budget_ps = bucket_ps * float((failed / np.maximum(1, started)).sum())

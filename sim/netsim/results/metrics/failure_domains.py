@@ -22,7 +22,9 @@ def compute_failure_domains(
     if not nodes_by_domain:
         return []
     task_counts = Counter(task.node.name for task in model.tasks.values())
-    busy_by_run = [ResourceTable.of(record.stations).busy_cores() for record in records]
+    busy_by_run = [
+        ResourceTable.from_records(record.resources).sum_cpu_busy_ps() for record in records
+    ]
     domains = []
     for (kind, name), nodes in nodes_by_domain.items():
         links = [link for link in _list_shared_links(model, kind, name) if link in resources]

@@ -45,13 +45,13 @@ def compute_mean_latency_ps(
     count = int(record.histogram[first_slice:end_slice].sum())
     if not count:
         return None
-    seconds, remainder_ps = map(int, record.latency[first_slice:end_slice, :2].sum(axis=0))
+    seconds, remainder_ps = map(int, record.latency_totals[first_slice:end_slice, :2].sum(axis=0))
     return (seconds * PS_PER_S + remainder_ps) / count
 
 
 def compute_max_latency_ps(record: WorkloadRecord) -> int | None:
     """Return the exact maximum latency, or None if no request completed."""
-    return int(record.latency[:, 2].max()) if count_completed(record) else None
+    return int(record.latency_totals[:, 2].max()) if count_completed(record) else None
 
 
 def compute_latency_quantile_ps(record: WorkloadRecord, quantile: float) -> float | None:
@@ -65,5 +65,5 @@ def compute_latency_quantile_ps(record: WorkloadRecord, quantile: float) -> floa
     if not counts.any():
         return None
     bucket = find_quantile_bucket(counts, quantile)
-    total_ps = math.fsum(record.parts[bucket])
+    total_ps = math.fsum(record.components_ps[bucket])
     return total_ps / int(counts[bucket]) if total_ps > 0 else get_bucket_midpoint(bucket)

@@ -27,12 +27,14 @@ def compute_outage_s(
         since_ps: Outage before this time is not counted.
         until_ps: Outage after this time is not counted. Defaults to the end of the period.
     """
-    started, failed = record.outage[:, 0], record.outage[:, 1]
+    started, failed = record.outage_counts[:, 0], record.outage_counts[:, 1]
     total_ps = 0
     for first, end in _merge_into_windows(started.tolist()):
         if failed[first:end].sum() * 100 > MAX_ERROR_PERCENT * started[first:end].sum():
-            end_ps = min(end * record.outage_ps, duration_ps if until_ps is None else until_ps)
-            total_ps += max(0, end_ps - max(first * record.outage_ps, since_ps))
+            end_ps = min(
+                end * record.outage_bucket_ps, duration_ps if until_ps is None else until_ps
+            )
+            total_ps += max(0, end_ps - max(first * record.outage_bucket_ps, since_ps))
     return total_ps / PS_PER_S
 
 

@@ -13,12 +13,12 @@ from netsim.results.schema.services import QueueMetrics
 def compute_queue_metrics(name: str, records: Sequence[RunRecord]) -> QueueMetrics:
     """Average the counters of the queue `name` over the runs."""
     runs = [record.queues[name] for record in records]
-    waiting = [record.stations[name] for record in records]
+    waiting = [record.resources[name] for record in records]
     mean_waits_s = (run.wait_sum_ps / run.waits / PS_PER_S for run in waiting if run.waits)
     return QueueMetrics(
         depth={
             "mean": _average(run.depth_mean for run in runs),
-            "max": _average(run.depth_most for run in runs),
+            "max": _average(run.depth_max for run in runs),
             "end": _average(run.depth_end for run in runs),
         },
         wait_s={"mean": _average(mean_waits_s)},

@@ -73,7 +73,7 @@ def count_hung_requests(workload: WorkloadRecord, first_slice: int, end_slice: i
     The run ended before their clients gave up. They are recognized by a long wait, and by the fact
     that most requests of some later slice did finish.
     """
-    started, in_flight = workload.fates.sum(axis=1), workload.fates[:, -1]
+    started, in_flight = workload.outcome_counts.sum(axis=1), workload.outcome_counts[:, -1]
     mostly_finished = np.flatnonzero(2 * in_flight < started)
     mean_ps = compute_mean_latency_ps(workload) or 0.0
     hung_ps = max(MIN_HUNG_PS, MIN_HUNG_LATENCY_FACTOR * mean_ps)
@@ -95,13 +95,13 @@ def count_failed_requests(record: RunRecord, index: int) -> float:
     first_event_ps = max(0, get_event_window_ps(record, 0)[0])
     total = 0.0
     for workload in record.workloads.values():
-        slice_ps, ended = workload.slice_ps, workload.ended[:, :2]  # Completed and failed.
+        slice_ps, ended = workload.slice_ps, workload.ended_counts[:, :2]  # Completed and failed.
         before = ended[: first_event_ps // slice_ps].sum(axis=0)
         usual_error_rate = before[1] / max(1, before.sum())
         first, end = start_ps // slice_ps, None if next_ps is None else next_ps // slice_ps
         completed, failed = ended[first:end].sum(axis=0).tolist()
         if next_ps is None:  # Failures after the measured period belong to the last event.
-            failed += int(workload.fates[:, 1:-1].sum() - ended[:, 1].sum())
+            failed += int(workload.outcome_counts[:, 1:-1].sum() - ended[:, 1].sum())
         excess = max(0.0, failed - usual_error_rate * (completed + failed))
         total += excess + count_hung_requests(workload, first, end)
     return float(total)
@@ -124,9 +124,9 @@ def count_requests_and_responses(
     for workload in record.workloads.values():
         first = math.ceil(since_s * PS_PER_S / workload.slice_ps)
         end = None if until_s is None else int(until_s * PS_PER_S / workload.slice_ps)
-        queued = workload.fates[:first, -1].sum() - count_hung_requests(workload, 0, first)
-        requests += int(workload.fates[first:end].sum() + queued)
-        responses += int(workload.ended[first:end, 0].sum())
+        queued = workload.outcome_counts[:first, -1].sum() - count_hung_requests(workload, 0, first)
+        requests += int(workload.outcome_counts[first:end].sum() + queued)
+        responses += int(workload.ended_counts[first:end, 0].sum())
     return requests, responses
 
 

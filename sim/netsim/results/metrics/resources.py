@@ -70,7 +70,10 @@ class ResourceStatistics(Mapping[str, ResourceMetrics]):
             records: The runs.
             brief: Whether to skip the confidence intervals of utilization and the p99 of waiting.
         """
-        tables = [_add_node_cpus(ResourceTable.of(run.stations), brief=brief) for run in records]
+        tables = [
+            _add_node_cpus(ResourceTable.from_records(run.resources), brief=brief)
+            for run in records
+        ]
         names = tables[0].names
         if any(table.names != names for table in tables):
             names = list(dict.fromkeys(name for table in tables for name in table.names))
@@ -80,7 +83,7 @@ class ResourceStatistics(Mapping[str, ResourceMetrics]):
         self._table_rows = [
             np.arange(len(names))
             if table.names == names
-            else np.array([table.places.get(name, -1) for name in names], np.int64)
+            else np.array([table.index_by_name.get(name, -1) for name in names], np.int64)
             for table in tables
         ]
         self._drops, self._waits = self._gather("drops"), self._gather("waits")
@@ -101,7 +104,9 @@ class ResourceStatistics(Mapping[str, ResourceMetrics]):
     def _gather(self, counter: str) -> Ints:
         """Return one of the tables' counters, with a row for each run."""
         pairs = zip(self._tables, self._table_rows, strict=True)
-        return np.array([np.where(rows >= 0, run.column(counter)[rows], 0) for run, rows in pairs])
+        return np.array(
+            [np.where(rows >= 0, run.get_counter(counter)[rows], 0) for run, rows in pairs]
+        )
 
     def _estimate_utilization(self, records: Sequence[RunRecord]) -> EstimateArray:
         by_run = self._utilization_by_run
@@ -113,11 +118,11 @@ class ResourceStatistics(Mapping[str, ResourceMetrics]):
             return across_columns(by_run)
         table = self._tables[0]
         estimates = batch_means_columns(by_run[0], _compute_batch_utilization(table, records[0]))
-        if not table.sliced.all():
+        if not table.has_slices.all():
             unbatched = batch_means_columns(by_run[0], np.zeros((0, 0)))
-            estimates.low = np.where(table.sliced, estimates.low, unbatched.low)
-            estimates.high = np.where(table.sliced, estimates.high, unbatched.high)
-            estimates.reason = np.where(table.sliced, estimates.reason, unbatched.reason)
+            estimates.low = np.where(table.has_slices, estimates.low, unbatched.low)
+            estimates.high = np.where(table.has_slices, estimates.high, unbatched.high)
+            estimates.reason = np.where(table.has_slices, estimates.reason, unbatched.reason)
         return estimates
 
     def __getitem__(self, name: str) -> ResourceMetrics:
@@ -246,7 +251,7 @@ class ResourceStatistics(Mapping[str, ResourceMetrics]):
                 else REASON_NO_DATA
             )
             return Estimate(reason=reason)
-        histograms = (table.waits(row) for table, row in self._find_rows(index))
+        histograms = (table.get_wait_histogram(row) for table, row in self._find_rows(index))
         p99s_ps = (compute_sparse_quantile(histogram, 0.99) for histogram in histograms)
         return estimate_mean(map(ps_to_seconds, p99s_ps)).clip(0)
 
@@ -271,29 +276,35 @@ def _add_node_cpus(table: ResourceTable, *, brief: bool) -> ResourceTable:
     )
     if brief:
         return merged
-    slices = np.zeros((len(nodes), table.slices.shape[1]), np.int64)
-    np.add.at(slices, node_of_core, table.slices[cores])
-    merged.slices = np.vstack([table.slices, slices])
+    slices = np.zeros((len(nodes), table.busy_by_slice_ps.shape[1]), np.int64)
+    np.add.at(slices, node_of_core, table.busy_by_slice_ps[cores])
+    merged.busy_by_slice_ps = np.vstack([table.busy_by_slice_ps, slices])
     has_slices = np.zeros(len(nodes), np.bool_)
-    np.logical_or.at(has_slices, node_of_core, table.sliced[cores])
-    merged.sliced = np.append(table.sliced, has_slices)
+    np.logical_or.at(has_slices, node_of_core, table.has_slices[cores])
+    merged.has_slices = np.append(table.has_slices, has_slices)
     node_row = np.full(len(table.names), -1)
     node_row[cores] = len(table.names) + node_of_core
-    waits = table.histogram[node_row[table.histogram[:, 0]] >= 0]
+    waits = table.wait_histograms[node_row[table.wait_histograms[:, 0]] >= 0]
     waits[:, 0] = node_row[waits[:, 0]]
-    merged.histogram = np.vstack([table.histogram, waits[np.argsort(waits[:, 0], kind="stable")]])
+    merged.wait_histograms = np.vstack(
+        [table.wait_histograms, waits[np.argsort(waits[:, 0], kind="stable")]]
+    )
     return merged
 
 
 def _compute_batch_utilization(table: ResourceTable, record: RunRecord) -> Floats:
     """Return the utilization in 20 equal batches, a row each, or no rows for a very short run."""
-    full_slices = min(table.slices.shape[1], record.duration_ps // max(record.slice_ps, 1))
+    full_slices = min(
+        table.busy_by_slice_ps.shape[1], record.duration_ps // max(record.slice_ps, 1)
+    )
     size = full_slices // MIN_BATCHES
     if size == 0:
         return np.zeros((0, len(table.names)))
     # Add strided columns, because NumPy is slow at summing thousands of very short rows.
-    busy_ps = sum(table.slices[:, offset : MIN_BATCHES * size : size] for offset in range(size))
-    capacity_ps = float(size * record.slice_ps) * np.maximum(table.column("servers"), 1)
+    busy_ps = sum(
+        table.busy_by_slice_ps[:, offset : MIN_BATCHES * size : size] for offset in range(size)
+    )
+    capacity_ps = float(size * record.slice_ps) * np.maximum(table.get_counter("servers"), 1)
     utilization: Floats = np.ascontiguousarray(np.transpose(busy_ps)) / capacity_ps
     return utilization
 

@@ -39,8 +39,8 @@ def compute_timeseries(records: Sequence[RunRecord]) -> list[SeriesRow]:
 def _compute_rows(workload: str, records: Sequence[RunRecord]) -> Iterator[SeriesRow]:
     runs = [record.workloads[workload] for record in records]
     slice_ps = runs[0].slice_ps
-    started = np.sum([run.fates.sum(axis=1) for run in runs], axis=0)
-    ended = np.sum([run.ended for run in runs], axis=0)
+    started = np.sum([run.outcome_counts.sum(axis=1) for run in runs], axis=0)
+    ended = np.sum([run.ended_counts for run in runs], axis=0)
     histograms = sum((run.histogram for run in runs), start=np.zeros_like(runs[0].histogram))
     for index, histogram in enumerate(histograms):
         start_ps = index * slice_ps

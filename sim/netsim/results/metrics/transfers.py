@@ -23,7 +23,7 @@ def compute_transfer_samples(
     active = [(run, _compute_active_ps(run, start_ps, duration_ps)) for run in runs]
     return {
         "transfer_time_s": [
-            None if time_ps is None or run.fates[:, -1].any() else time_ps / PS_PER_S
+            None if time_ps is None or run.outcome_counts[:, -1].any() else time_ps / PS_PER_S
             for run, time_ps in active
         ],
         "speed_bps": [
@@ -35,12 +35,12 @@ def compute_transfer_samples(
 
 def _compute_active_ps(run: WorkloadRecord, start_ps: int, duration_ps: int) -> int | None:
     """Return how long at least one flow was in progress, or None if no flow started."""
-    outcomes = run.fates.sum(axis=0)
+    outcomes = run.outcome_counts.sum(axis=0)
     if not outcomes.any():
         return None
     if outcomes[-1]:  # A flow was still in progress at the end.
         return max(duration_ps - start_ps, 1)
     if outcomes[1:].any():  # For a failed flow, only the time slice of its end is recorded.
-        last_slice = int(np.flatnonzero(run.ended[:, :2].any(axis=1)).max(initial=0))
+        last_slice = int(np.flatnonzero(run.ended_counts[:, :2].any(axis=1)).max(initial=0))
         return max((last_slice + 1) * run.slice_ps - start_ps, 1)
     return compute_max_latency_ps(run)

@@ -78,20 +78,21 @@ def compute_workload_samples(runs: Sequence[WorkloadRecord], duration_ps: int) -
         few requests to determine it.
     """
     duration_s = duration_ps / PS_PER_S
-    outcomes = [run.fates.sum(axis=0) for run in runs]
+    outcomes = [run.outcome_counts.sum(axis=0) for run in runs]
     samples: SamplesByMetric = {
         "offered_per_s": [int(counts.sum()) / duration_s for counts in outcomes],
         "throughput_per_s": [run.completed_in_period / duration_s for run in runs],
         "goodput_bps": [run.goodput_bytes_in_period * 8 / duration_s for run in runs],
-        "error_rate": [_compute_error_rate(run.fates) for run in runs],
+        "error_rate": [_compute_error_rate(run.outcome_counts) for run in runs],
         "outage_s": [compute_outage_s(run, duration_ps) for run in runs],
         "completed": [int(counts[0]) for counts in outcomes],
         "failed": [int(counts[1:-1].sum()) for counts in outcomes],
         "latency_s.mean": [ps_to_seconds(compute_mean_latency_ps(run)) for run in runs],
     }
-    if any(run.jitters for run in runs):
+    if any(run.jitter_count for run in runs):
         samples["jitter_s"] = [
-            run.jitter_sum_ps / run.jitters / PS_PER_S if run.jitters else None for run in runs
+            run.jitter_sum_ps / run.jitter_count / PS_PER_S if run.jitter_count else None
+            for run in runs
         ]
     for name, quantile in LATENCY_QUANTILES.items():
         samples[f"latency_s.{name}"] = [
@@ -139,13 +140,15 @@ def _compute_metrics(
         ),
         **{name: _estimate_percentile(name, runs, batches, samples) for name in LATENCY_QUANTILES},
     }
-    error_rate = estimate("error_rate", lambda batch: _compute_error_rate(first.fates[batch]))
-    outcomes = np.sum([run.fates.sum(axis=0) for run in runs], axis=0).tolist()
+    error_rate = estimate(
+        "error_rate", lambda batch: _compute_error_rate(first.outcome_counts[batch])
+    )
+    outcomes = np.sum([run.outcome_counts.sum(axis=0) for run in runs], axis=0).tolist()
     errors = sorted(zip(REQUEST_OUTCOMES[1:], outcomes[1:-1], strict=True))
     return WorkloadMetrics(
-        offered_per_s=estimate_rate("offered_per_s", first.fates.sum(axis=1)),
-        throughput_per_s=estimate_rate("throughput_per_s", first.ended[:, 0]),
-        goodput_bps=estimate_rate("goodput_bps", first.ended[:, 2] * 8),
+        offered_per_s=estimate_rate("offered_per_s", first.outcome_counts.sum(axis=1)),
+        throughput_per_s=estimate_rate("throughput_per_s", first.ended_counts[:, 0]),
+        goodput_bps=estimate_rate("goodput_bps", first.ended_counts[:, 2] * 8),
         sent=sum(outcomes),
         completed=outcomes[0],
         failed=sum(outcomes[1:-1]),

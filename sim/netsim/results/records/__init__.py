@@ -1,1 +1,6 @@
-"""The records package."""
+"""The raw counters that one simulation run leaves behind, before any statistics.
+
+The engines fill these records and `netsim.results.metrics` reads them. Start with `run_record`.
+`resource_table` stores resource counters in columns, `histogram` defines the buckets of all time
+histograms, and `latency_components` names the parts of a request's latency.
+"""

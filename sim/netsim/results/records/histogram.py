@@ -1,43 +1,38 @@
-"""A log-bucketed histogram: 64 buckets per factor of two, below 1 % relative error, mergeable."""
+"""The buckets of a log-linear histogram, as in HdrHistogram: 64 buckets per doubling."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 
-SUB_BUCKET_BITS = (
-    6  # 2**6 linear buckets per octave: a bucket is at most 1/64 wide, its middle at most 0.8 % off
-)
-BUCKET_COUNT = 57 << SUB_BUCKET_BITS  # up to 2**62
+#: With 2**6 buckets per doubling, a bucket's midpoint is within 0.8% of any value in it.
+SUB_BUCKET_BITS = 6
+#: Enough buckets for values up to 2**62.
+BUCKET_COUNT = 57 << SUB_BUCKET_BITS
 
 
 def get_bucket_index(value: int) -> int:
-    """The bucket of a non-negative integer below 2**62 (also compiled)."""
+    """Return the bucket of an integer from 0 to 2**62 - 1. Compiled code also calls this."""
     shift = max(0, int(value).bit_length() - SUB_BUCKET_BITS - 1)
     return (shift << SUB_BUCKET_BITS) + (value >> shift)
 
 
 def get_bucket_start(index: int) -> int:
-    """The smallest value of a bucket."""
-    if index < 2 << SUB_BUCKET_BITS:
-        return index
-    shift = (index >> SUB_BUCKET_BITS) - 1
-    return ((index & ((1 << SUB_BUCKET_BITS) - 1)) | (1 << SUB_BUCKET_BITS)) << shift
+    """Return the smallest value that falls into a bucket."""
+    shift = max(0, (index >> SUB_BUCKET_BITS) - 1)
+    return (index - (shift << SUB_BUCKET_BITS)) << shift
 
 
 def get_bucket_midpoint(index: int) -> float:
-    """The value that stands for a bucket."""
+    """Return the midpoint of a bucket, which stands for all values in it."""
     return (get_bucket_start(index) + get_bucket_start(index + 1) - 1) / 2
 
 
-def compute_sparse_quantile(counts: Mapping[int, int], q: float) -> float | None:
-    """The q-quantile, or None of an empty histogram."""
-    total = sum(counts.values())
-    if total == 0:
-        return None
-    rank = max(1, -(-int(q * total * 1_000_000) // 1_000_000))
-    seen = 0
-    for index in sorted(counts):
-        seen += counts[index]
-        if seen >= rank:
+def compute_sparse_quantile(count_by_bucket: Mapping[int, int], quantile: float) -> float | None:
+    """Return the midpoint of the bucket that holds a quantile, or None for an empty histogram."""
+    # Round up, but ignore floating-point noise beyond the sixth decimal.
+    remaining = max(1, -(-int(quantile * sum(count_by_bucket.values()) * 1_000_000) // 1_000_000))
+    for index in sorted(count_by_bucket):
+        remaining -= count_by_bucket[index]
+        if remaining <= 0:
             return get_bucket_midpoint(index)
-    return get_bucket_midpoint(max(counts))
+    return None

@@ -1,4 +1,4 @@
-"""Names of the parts that a request's time is made of, in the order of the columns of all splits."""
+"""The components that a request's latency is split into."""
 
 from __future__ import annotations
 
@@ -7,6 +7,8 @@ from types import SimpleNamespace
 
 from netsim.network.linux.host_profile import STAGE_DESCRIPTIONS
 
+#: The stages of the network stack, then other delays. `queue:KIND` is time spent waiting. Arrays
+#: of latency components have their columns in this order.
 LATENCY_COMPONENTS = (
     *STAGE_DESCRIPTIONS,
     "outside",
@@ -27,9 +29,9 @@ LATENCY_COMPONENTS = (
     "queue:tcp_window",
     "queue:other",
 )
-COMPONENT_INDEX = {name: number for number, name in enumerate(LATENCY_COMPONENTS)}
+COMPONENT_INDEX = {name: index for index, name in enumerate(LATENCY_COMPONENTS)}
 COMPONENT_COUNT = len(LATENCY_COMPONENTS)
-#: Their columns: ``Part.QUEUE_CPU`` is that of "queue:cpu".
+#: The column indices as constants: `LatencyComponent.QUEUE_CPU` is the column of `queue:cpu`.
 LatencyComponent = SimpleNamespace(
-    **{re.sub(r"\W", "_", name).upper(): number for name, number in COMPONENT_INDEX.items()}
+    **{re.sub(r"\W", "_", name).upper(): index for name, index in COMPONENT_INDEX.items()}
 )

@@ -1,8 +1,13 @@
-"""What all stations of a run have counted, in columns. Thousands of stations are a few arrays; a `StationRecord` is made for who asks for one."""
+"""The counters of all resources of one run, stored in columns.
+
+A large cluster has tens of thousands of resources, so a `ResourceRecord` is only created for those
+that are looked up.
+"""
 
 from __future__ import annotations
 
 from bisect import bisect_left
+from collections import Counter
 from collections.abc import Container, Iterator, Mapping
 from dataclasses import dataclass, field
 from functools import cached_property
@@ -13,7 +18,7 @@ import numpy.typing as npt
 from netsim.core.arrays import Ints
 from netsim.results.records.run_record import ResourceRecord
 
-#: The columns, as `StationRecord` names them; ``at_once``: waits of nothing at all.
+#: The integer fields of `ResourceRecord`, followed by the number of waits of zero length.
 RESOURCE_COUNTERS = (
     "servers",
     "busy_ps",
@@ -23,136 +28,146 @@ RESOURCE_COUNTERS = (
     "arrived",
     "served",
     "dropped",
-    "inside",
+    "in_progress",
     "bytes_sent",
-    "at_once",
+    "zero_waits",
 )
 
 
 @dataclass(eq=False)
 class ResourceTable(Mapping[str, ResourceRecord]):
-    """Stations by name. ``counts``: a row for each of `RESOURCE_COUNTERS`; ``slices``: a row for each station, ``sliced``: whether it has any;
-    ``histogram``: rows of station, bucket of waiting (above 0) and how often, in the order of stations; ``credit``: by name, what is left
-    of it (bytes) and when somebody had to wait for it."""
+    """The records of all resources by name. A resource's index is its position in `names`.
+
+    Attributes:
+        names: The name of each resource.
+        kinds: The kind of each resource.
+        nodes: The node of each resource.
+        counts: A row for each of `RESOURCE_COUNTERS`, and a column for each resource.
+        busy_by_slice_ps: A row for each resource, and a column for each time slice.
+        has_slices: Whether each resource's row of `busy_by_slice_ps` was recorded.
+        wait_histograms: Rows of resource index, histogram bucket and count, sorted by resource.
+            Bucket 0 is left out, because the counter `zero_waits` holds it.
+        burst_credit: `credit_left_bytes` and `credit_exhausted_at_ps` of the links that have credit.
+    """
 
     names: list[str]
     kinds: list[str]
     nodes: list[str]
     counts: Ints
-    slices: Ints
-    sliced: npt.NDArray[np.bool_]
-    histogram: Ints
-    credit: dict[str, tuple[int | None, int | None]] = field(default_factory=dict)
-    _made: dict[str, ResourceRecord] = field(default_factory=dict, repr=False)
+    busy_by_slice_ps: Ints
+    has_slices: npt.NDArray[np.bool_]
+    wait_histograms: Ints
+    burst_credit: dict[str, tuple[int | None, int | None]] = field(default_factory=dict)
+    _cache: dict[str, ResourceRecord] = field(default_factory=dict, repr=False)
 
     @classmethod
-    def of(cls, stations: Mapping[str, ResourceRecord]) -> ResourceTable:
-        """Any stations in columns."""
-        if isinstance(stations, ResourceTable):
-            return stations
-        rows = list(stations.values())
+    def from_records(cls, resources: Mapping[str, ResourceRecord]) -> ResourceTable:
+        """Convert records by name into a table. A table is returned as it is."""
+        if isinstance(resources, ResourceTable):
+            return resources
+        records = list(resources.values())
         waits = [
-            (number, index, count)
-            for number, one in enumerate(rows)
-            for index, count in sorted(one.wait_histogram.items())
-            if index
+            (index, bucket, count)
+            for index, record in enumerate(records)
+            for bucket, count in sorted(record.wait_histogram.items())
+            if bucket
         ]
-        slices = np.zeros(
-            (len(rows), max((len(one.busy_by_slice_ps) for one in rows), default=0)), np.int64
-        )
-        for number, one in enumerate(rows):
-            slices[number, : len(one.busy_by_slice_ps)] = one.busy_by_slice_ps
-        counts = [[getattr(one, name) for one in rows] for name in RESOURCE_COUNTERS[:-1]]
-        counts.append([one.wait_histogram.get(0, 0) for one in rows])
-        credit = {
-            name: (one.credit_left_bytes, one.credit_out_ps) for name, one in stations.items()
-        }
+        slice_count = max((len(record.busy_by_slice_ps) for record in records), default=0)
+        busy_ps = np.zeros((len(records), slice_count), np.int64)
+        for index, record in enumerate(records):
+            busy_ps[index, : len(record.busy_by_slice_ps)] = record.busy_by_slice_ps
+        counts = [[getattr(record, name) for record in records] for name in RESOURCE_COUNTERS[:-1]]
+        counts.append([record.wait_histogram.get(0, 0) for record in records])
         return cls(
-            list(stations),
-            [one.kind for one in rows],
-            [one.node for one in rows],
+            list(resources),
+            [record.kind for record in records],
+            [record.node for record in records],
             np.array(counts, np.int64),
-            slices,
-            np.array([bool(one.busy_by_slice_ps) for one in rows], np.bool_),
+            busy_ps,
+            np.array([bool(record.busy_by_slice_ps) for record in records], np.bool_),
             np.array(waits, np.int64).reshape(-1, 3),
-            {name: pair for name, pair in credit.items() if pair[0] is not None},
+            {
+                name: (record.credit_left_bytes, record.credit_exhausted_at_ps)
+                for name, record in resources.items()
+                if record.credit_left_bytes is not None
+            },
         )
 
     @cached_property
-    def places(self) -> dict[str, int]:
-        """The number of each station."""
-        return {name: number for number, name in enumerate(self.names)}
+    def index_by_name(self) -> dict[str, int]:
+        """The index of each resource."""
+        return {name: index for index, name in enumerate(self.names)}
 
-    def column(self, name: str) -> Ints:
-        """One of `RESOURCE_COUNTERS`, of all stations."""
-        column: Ints = self.counts[RESOURCE_COUNTERS.index(name)]
-        return column
+    def get_counter(self, name: str) -> Ints:
+        """Return one of `RESOURCE_COUNTERS` for all resources."""
+        values: Ints = self.counts[RESOURCE_COUNTERS.index(name)]
+        return values
 
-    def busy_cores(self) -> dict[str, int]:
-        """How long the cores of each machine were busy (ps)."""
-        machines: dict[str, int] = {}
-        for kind, node, busy in zip(
-            self.kinds, self.nodes, self.column("busy_ps").tolist(), strict=True
-        ):
+    def sum_cpu_busy_ps(self) -> dict[str, int]:
+        """Return the busy time of each machine, summed over its CPUs."""
+        busy_by_machine: Counter[str] = Counter()
+        busy_times_ps = self.get_counter("busy_ps").tolist()
+        for kind, machine, busy_ps in zip(self.kinds, self.nodes, busy_times_ps, strict=True):
             if kind == "cpu":
-                machines[node] = machines.get(node, 0) + busy
-        return machines
+                busy_by_machine[machine] += busy_ps
+        return dict(busy_by_machine)
 
-    def waits(self, number: int) -> dict[int, int]:
-        """How often somebody waited how long at a station, by bucket."""
-        first, end = (bisect_left(self.histogram[:, 0], row) for row in (number, number + 1))
-        at_once, counts = int(self.counts[-1, number]), dict[int, int]()
-        if at_once:
-            counts[0] = at_once
-        for _, index, count in self.histogram[first:end].tolist():
-            counts[index] = counts.get(index, 0) + count
+    def get_wait_histogram(self, index: int) -> dict[int, int]:
+        """Return the number of waits by histogram bucket for the resource at `index`."""
+        first, end = (bisect_left(self.wait_histograms[:, 0], key) for key in (index, index + 1))
+        zero_waits = int(self.counts[-1, index])
+        counts = {0: zero_waits} if zero_waits else {}
+        for _, bucket, count in self.wait_histograms[first:end].tolist():
+            counts[bucket] = counts.get(bucket, 0) + count
         return counts
 
     def __getitem__(self, name: str) -> ResourceRecord:
-        if name not in self._made:
-            self._made[name] = self._record(name)
-        return self._made[name]
-
-    def _record(self, name: str) -> ResourceRecord:
-        number = self.places[name]
-        counts = dict(zip(RESOURCE_COUNTERS[:-1], self.counts[:-1, number].tolist(), strict=True))
-        left, out = self.credit.get(name, (None, None))
-        return ResourceRecord(
-            name,
-            self.kinds[number],
-            self.nodes[number],
-            **counts,
-            wait_histogram=self.waits(number),
-            credit_left_bytes=left,
-            credit_out_ps=out,
-            busy_by_slice_ps=self.slices[number].tolist() if self.sliced[number] else [],
-        )
+        """Return the record of one resource, which is created on first use."""
+        if name not in self._cache:
+            index = self.index_by_name[name]
+            left_bytes, exhausted_at_ps = self.burst_credit.get(name, (None, None))
+            self._cache[name] = ResourceRecord(
+                name,
+                self.kinds[index],
+                self.nodes[index],
+                **dict(zip(RESOURCE_COUNTERS[:-1], self.counts[:-1, index].tolist(), strict=True)),
+                wait_histogram=self.get_wait_histogram(index),
+                credit_left_bytes=left_bytes,
+                credit_exhausted_at_ps=exhausted_at_ps,
+                busy_by_slice_ps=self.busy_by_slice_ps[index].tolist()
+                if self.has_slices[index]
+                else [],
+            )
+        return self._cache[name]
 
     def __iter__(self) -> Iterator[str]:
+        """Iterate over the resource names."""
         return iter(self.names)
 
     def __len__(self) -> int:
+        """Return the number of resources."""
         return len(self.names)
 
     def __contains__(self, name: object) -> bool:
-        return name in self.places
+        """Return whether the resource exists, without creating its record."""
+        return name in self.index_by_name
 
     def without(self, names: Container[str]) -> ResourceTable:
-        """The others."""
-        kept = [number for number, name in enumerate(self.names) if name not in names]
-        if len(kept) == len(self.names):
+        """Return a table that leaves out the named resources."""
+        retained = [index for index, name in enumerate(self.names) if name not in names]
+        if len(retained) == len(self.names):
             return self
-        new, rows = np.full(len(self.names), -1), np.array(kept, np.int64)
-        new[rows] = np.arange(len(kept))
-        histogram = self.histogram[new[self.histogram[:, 0]] >= 0]
-        histogram[:, 0] = new[histogram[:, 0]]
+        new_index, rows = np.full(len(self.names), -1), np.array(retained, np.int64)
+        new_index[rows] = np.arange(len(retained))
+        waits = self.wait_histograms[new_index[self.wait_histograms[:, 0]] >= 0]
+        waits[:, 0] = new_index[waits[:, 0]]
         return ResourceTable(
-            [self.names[k] for k in kept],
-            [self.kinds[k] for k in kept],
-            [self.nodes[k] for k in kept],
+            [self.names[index] for index in retained],
+            [self.kinds[index] for index in retained],
+            [self.nodes[index] for index in retained],
             self.counts[:, rows],
-            self.slices[rows],
-            self.sliced[rows],
-            histogram,
-            self.credit,
+            self.busy_by_slice_ps[rows],
+            self.has_slices[rows],
+            waits,
+            self.burst_credit,
         )

@@ -1,6 +1,7 @@
-"""What one replication leaves behind: plain numbers, before any statistics.
+"""The records of one simulation run.
 
-All times are integer picoseconds on the scenario's clock (0 = start of measurement).
+Times are integer picoseconds on the scenario's clock, where 0 is the end of the warm-up. The
+measured period lasts from 0 to `RunRecord.duration_ps` and is divided into equal time slices.
 """
 
 from __future__ import annotations
@@ -12,12 +13,13 @@ from types import SimpleNamespace
 import numpy as np
 import numpy.typing as npt
 
+from netsim.core.arrays import Floats, Ints
 from netsim.core.cause import Cause
 from netsim.core.messages import Message
 from netsim.results.records.latency_components import LATENCY_COMPONENTS
 from netsim.results.schema.failovers import RecoveryState
 
-#: Fate 0 is "completed"; the others are the error causes of ``result.json``.
+#: How a request can end. Outcome 0 is success; the others are the errors in `result.json`.
 REQUEST_OUTCOMES = (
     "completed",
     "refused",
@@ -36,11 +38,11 @@ REQUEST_OUTCOMES = (
     "queue_full",
     "rejected",
 )
-#: Their numbers: ``Fate.TIMEOUT``.
+#: The outcome numbers as constants, such as `RequestOutcome.TIMEOUT`.
 RequestOutcome = SimpleNamespace(
-    **{name.upper(): number for number, name in enumerate(REQUEST_OUTCOMES)}
+    **{name.upper(): code for code, name in enumerate(REQUEST_OUTCOMES)}
 )
-#: What is told of each fault and operation: seconds after it.
+#: The steps of the recovery from a fault or operation. `FailoverMetrics` describes each one.
 FAILOVER_MILESTONES = (
     "exit_detected_s",
     "gossip_removed_s",
@@ -55,98 +57,135 @@ FAILOVER_MILESTONES = (
 
 @dataclass(slots=True)
 class RequestLog:
-    """Every request of one workload that *started* in the measured period, when single requests are asked for.
+    """The individual requests of a workload that started in the measured period, in start order.
 
-    Arrays run in parallel, in order of start. ``finish_ps`` and ``fate`` are -1 while unfinished at the end of the
-    run. ``parts``: the time of each request along its critical path (ps, columns as in netsim.results.records.latency_components).
+    Attributes:
+        start_ps: When the first attempt started.
+        finish_ps: When the request ended, or -1 if it was still in flight at the end of the run.
+        outcome: An index into `REQUEST_OUTCOMES`, or -1 if the request was still in flight.
+        response_bytes: The size of the response.
+        attempts: The number of attempts, including the first.
+        components_ps: The time along the critical path, with a column per latency component.
     """
 
-    start_ps: npt.NDArray[np.int64]
-    finish_ps: npt.NDArray[np.int64]
-    fate: npt.NDArray[np.int8]
-    response_bytes: npt.NDArray[np.int64]
+    start_ps: Ints
+    finish_ps: Ints
+    outcome: npt.NDArray[np.int8]
+    response_bytes: Ints
     attempts: npt.NDArray[np.int32]
-    parts: npt.NDArray[np.int64]
+    components_ps: Ints
 
     @property
     def split(self) -> list[dict[str, int]]:
-        """The time of each completed request by stage name (``queue:<kind>`` for waiting); it sums to finish - start."""
+        """Each request's picoseconds by latency component. Empty unless the request succeeded."""
         return [
-            {LATENCY_COMPONENTS[k]: int(row[k]) for k in np.flatnonzero(row)} if fate == 0 else {}
-            for fate, row in zip(self.fate.tolist(), self.parts, strict=True)
+            {LATENCY_COMPONENTS[column]: int(row[column]) for column in np.flatnonzero(row)}
+            if outcome == RequestOutcome.COMPLETED
+            else {}
+            for outcome, row in zip(self.outcome.tolist(), self.components_ps, strict=True)
         ]
 
 
 @dataclass(slots=True)
 class WorkloadRecord:
-    """The requests of one workload that *started* in the measured period, counted (netsim.simulation.dataplane.request_stats).
+    """Counts and histograms of the requests of a workload that started in the measured period.
 
-    By the slice of their start (rows): ``fates`` (FATES, then one column for those still in flight), ``latency``
-    (of the completed: sum in s, rest of the sum in ps, maximum in ps), ``histogram`` (completed, by bucket of
-    latency). ``parts``: by bucket of latency, the summed parts of the completed requests' time (ps, columns as in
-    netsim.results.records.latency_components). ``ended``: by the slice of their end, completed, failed and bytes of answers. ``outage``: by
-    buckets of ``outage_ps``, started and of those finally failed.
+    Attributes:
+        name: The name of the workload.
+        slice_ps: The length of a time slice.
+        outage_bucket_ps: The length of the finer time buckets of `outage_counts`.
+        outcome_counts: A row per slice in which the requests started. There is a column for each of
+            `REQUEST_OUTCOMES`, and a last one for requests still in flight at the end.
+        ended_counts: A row per slice in which the requests ended. The columns are the completed
+            requests, the failed requests and the response bytes.
+        latency_totals: A row per start slice, for completed requests. The columns are the whole
+            seconds of the summed latency, its remaining picoseconds, and the maximum in ps.
+        histogram: The completed requests, with a row per start slice and a column per bucket.
+        components_ps: The summed time of the completed requests, with a row per latency bucket and
+            a column per latency component.
+        outage_counts: A row per outage bucket: the requests that started, and how many failed.
+        completed_in_period: The requests that completed in the measured period, including those
+            that started in the warm-up.
+        goodput_bytes_in_period: The payload delivered in the measured period.
+        requests: The individual requests, if the engine was asked to keep them.
+        jitter_sum_ps: The summed latency differences between consecutive datagrams of a socket.
+        jitter_count: The number of differences in that sum.
+        routes: A record for each route, if the workload spreads its requests over several.
     """
 
     name: str
     slice_ps: int
-    outage_ps: int
-    fates: npt.NDArray[np.int64]
-    ended: npt.NDArray[np.int64]
-    latency: npt.NDArray[np.int64]
+    outage_bucket_ps: int
+    outcome_counts: Ints
+    ended_counts: Ints
+    latency_totals: Ints
     histogram: npt.NDArray[np.int32]
-    parts: npt.NDArray[np.float64]
-    outage: npt.NDArray[np.int64]
-    #: Completions inside the measured period (whenever they started), for throughput and goodput.
+    components_ps: Floats
+    outage_counts: Ints
     completed_in_period: int
     goodput_bytes_in_period: int
     requests: RequestLog | None = None
-    #: Of datagrams: the differences between the latencies of two that a socket's receiver was done with one after the other,
-    #: summed (ps), and how many there are; both have to have started in the measured period.
     jitter_sum_ps: int = 0
-    jitters: int = 0
-    #: The same of each route among which its requests were spread.
+    jitter_count: int = 0
     routes: dict[str, WorkloadRecord] = field(default_factory=dict)
 
     @property
     def log(self) -> RequestLog:
-        """The single requests. Raises ``ValueError`` if they were not kept."""
+        """The individual requests. Raises `ValueError` if the engine did not keep them."""
         if self.requests is None:
-            raise ValueError(f"the requests of {self.name} were not kept")
+            raise ValueError(f"the requests of {self.name} were not kept; pass keep_requests=True")
         return self.requests
 
 
 @dataclass(slots=True)
 class ResourceRecord:
-    """One station over the measured period. ``arrived`` = ``served`` + ``dropped`` + ``inside`` holds
-    over the whole run, warm-up included; the other fields cover the measured period only."""
+    """The counters of one resource.
+
+    `arrived`, `served`, `dropped` and `in_progress` include the warm-up, and the first is the sum
+    of the other three. All other counters cover only the measured period.
+
+    Attributes:
+        name: The name of the resource, such as `worker-1/eth0.tx`.
+        kind: `cpu`, `nic_tx`, `nic_rx`, `switch`, `workers` or `queue`.
+        node: The node that the resource belongs to.
+        servers: The number of jobs that the resource can serve at once.
+        busy_ps: The busy time, summed over its servers.
+        wait_sum_ps: The total time that jobs waited for the resource.
+        waits: The number of jobs in that total, including those that were served at once.
+        wait_histogram: The number of waits by histogram bucket.
+        drops: The jobs or packets dropped in the measured period.
+        arrived: The jobs that arrived.
+        served: The jobs that were served.
+        dropped: The jobs that were dropped.
+        in_progress: The jobs that were waiting or in service at the end.
+        bytes_sent: The bytes on the wire, for a link.
+        credit_left_bytes: The burst credit at the end. None if the link has no burst credit.
+        credit_exhausted_at_ps: When a packet first had to wait for credit. None if none did.
+        busy_by_slice_ps: The busy time in each time slice. Empty if the engine does not record it.
+    """
 
     name: str
-    kind: str  # cpu | nic_tx | nic_rx | switch | workers | queue
+    kind: str
     node: str
     servers: int
     busy_ps: int = 0
     wait_sum_ps: int = 0
     waits: int = 0
-    wait_histogram: dict[int, int] = field(
-        default_factory=dict
-    )  # netsim.results.records.histogram bucket -> count
+    wait_histogram: dict[int, int] = field(default_factory=dict)
     drops: int = 0
     arrived: int = 0
     served: int = 0
     dropped: int = 0
-    inside: int = 0
-    bytes_sent: int = 0  # wire bytes, links only
-    #: Burst credit: what is left at the end (bytes), and when somebody had to wait for it first; None: no such thing.
+    in_progress: int = 0
+    bytes_sent: int = 0
     credit_left_bytes: int | None = None
-    credit_out_ps: int | None = None
-    #: busy picoseconds per time slice of SLICE_PS (equal slices of the measured period)
+    credit_exhausted_at_ps: int | None = None
     busy_by_slice_ps: list[int] = field(default_factory=list)
 
 
 @dataclass(slots=True)
 class QueueRecord:
-    """A queue of messages over the measured period. ``waits``: of those that came then, as a station's (ps)."""
+    """The counters of a message queue in the measured period. `QueueMetrics` describes them."""
 
     published: int = 0
     done: int = 0
@@ -155,46 +194,68 @@ class QueueRecord:
     dropped: int = 0
     lost: int = 0
     depth_mean: float = 0.0
-    depth_most: int = 0
+    depth_max: int = 0
     depth_end: int = 0
     oldest_ps: int = 0
 
 
 @dataclass(frozen=True, slots=True)
 class RecoveryOutcome:
-    """What had become of a fault or an operation as a replication ended. ``state``: ``recovered``, ``never``, ``degraded`` (all runs
-    that is to run, but the swarm can do less than before), or None: it was under way. ``missed``: numbers of the failover
-    clock that should have come. ``stands``: whether nothing in the scenario would change it later."""
+    """The state of the recovery from a fault or operation when a run ended.
+
+    Attributes:
+        state: As `FailoverMetrics.outcome`. None if the recovery was still in progress.
+        cause: What prevented or delayed the recovery, if anything did.
+        missed_milestones: The `FAILOVER_MILESTONES` that were due but not reached.
+        is_permanent: Whether the state would be the same after a longer run.
+    """
 
     state: RecoveryState | None
     cause: Cause | None = None
-    missed: frozenset[str] = frozenset()
-    stands: bool = False
+    missed_milestones: frozenset[str] = frozenset()
+    is_permanent: bool = False
 
 
 @dataclass(slots=True)
 class RunRecord:
-    """One replication."""
+    """Everything that was recorded in one run (replication).
+
+    Attributes:
+        seed: The random seed that all runs of a result share.
+        replication: The number of this run, from 0.
+        duration_ps: The length of the measured period.
+        complete: False if the run was interrupted before its end.
+        simulated_ps: The total simulated time, including the warm-up.
+        events: The number of times that a packet or job used a resource.
+        slice_ps: The length of the time slices of the resources' busy time.
+        workloads: The record of each workload, by name.
+        resources: The record of each resource, by name.
+        conntrack_peak: The largest number of conntrack entries, by node.
+        timeline: The control-plane events, with the fields of `TimelineEvent`.
+        failovers: An entry for each fault and operation, in time order. It has `fault`, `at_s`, and
+            the seconds from then until each milestone, which are None if it was not reached.
+        outcomes: The state of the recovery for each entry of `failovers`.
+        removed_by_node_s: For each entry of `failovers`, the seconds until each node had removed
+            the lost tasks from load balancing, earliest first.
+        queues: The record of each message queue, by name.
+        services: The counters of each job and autoscaled service. An unknown value is None.
+        warnings: Problems that the engine noticed.
+    """
 
     seed: int
     replication: int
     duration_ps: int
-    complete: bool  # False: interrupted before its end
+    complete: bool
     simulated_ps: int
-    visits: int
+    events: int
     slice_ps: int
     workloads: dict[str, WorkloadRecord]
-    stations: Mapping[str, ResourceRecord]
+    resources: Mapping[str, ResourceRecord]
     conntrack_peak: dict[str, int] = field(default_factory=dict)
     timeline: list[dict[str, object]] = field(default_factory=list)
-    #: One row per fault and operation: ``fault``, ``at_s``, then seconds after it, None where that did not happen.
     failovers: list[dict[str, str | float | None]] = field(default_factory=list)
-    #: What became of each of them.
     outcomes: list[RecoveryOutcome] = field(default_factory=list)
-    #: For each of them: node -> seconds after which its own view had dropped all rows of what was gone, in order of time.
-    views: list[dict[str, float]] = field(default_factory=list)
-    #: Queues of messages, by name.
+    removed_by_node_s: list[dict[str, float]] = field(default_factory=list)
     queues: dict[str, QueueRecord] = field(default_factory=dict)
-    #: Of services that change by themselves: number -> value, None where it is not known.
     services: dict[str, dict[str, float | None]] = field(default_factory=dict)
     warnings: list[Message] = field(default_factory=list)

@@ -80,8 +80,10 @@ def evaluate_missed_milestone(
 def _list_misses(record: RunRecord, milestone: str) -> list[MissedMilestone]:
     end_s = record.duration_ps / PS_PER_S
     return [
-        MissedMilestone(str(event["fault"]), at_s, end_s - at_s, outcome.cause, outcome.stands)
+        MissedMilestone(
+            str(event["fault"]), at_s, end_s - at_s, outcome.cause, outcome.is_permanent
+        )
         for event, outcome in zip(record.failovers, record.outcomes, strict=False)
-        if milestone in outcome.missed
+        if milestone in outcome.missed_milestones
         for at_s in [float(event["at_s"] or 0)]
     ]

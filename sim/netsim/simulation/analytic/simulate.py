@@ -109,10 +109,10 @@ def simulate(
         duration_ps=scenario.duration,
         complete=True,
         simulated_ps=scenario.duration + scenario.warmup_ps,
-        visits=round(events),
+        events=round(events),
         slice_ps=width_ps,
         workloads=_build_workload_records(scenario, flows, solution.ends_s.tolist(), sent_bytes),
-        stations=_build_resource_records(world, solution, sent_bytes),
+        resources=_build_resource_records(world, solution, sent_bytes),
         warnings=_find_accuracy_warnings(open_flows, solution),
     )
 

@@ -43,14 +43,14 @@ def simulate(
         duration_ps=scenario.duration,
         complete=complete,
         simulated_ps=swarm.env.now + scenario.warmup_ps,
-        visits=0,
+        events=0,
         slice_ps=max(1, scenario.duration // SLICES),
         workloads={},
-        stations={},
+        resources={},
         timeline=swarm.timeline,
         failovers=failovers(swarm),
         outcomes=outcomes(swarm),
-        views=views(swarm),
+        removed_by_node_s=views(swarm),
         services=counted(swarm),
     )
 

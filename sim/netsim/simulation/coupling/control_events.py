@@ -59,9 +59,9 @@ class Managed:
             timeline=self.timeline,
             failovers=self.failovers,
             outcomes=self.outcomes,
-            views=self.views,
+            removed_by_node_s=self.views,
             services=self.services,
-            stations=ResourceTable.of(record.stations).without(later),
+            resources=ResourceTable.from_records(record.resources).without(later),
         )
 
 

@@ -29,9 +29,9 @@ def run_record(memory: Memory, complete: bool) -> RunRecord:
         duration_ps=world.scenario.duration,
         complete=complete,
         simulated_ps=memory.run.now + world.scenario.warmup_ps,
-        visits=memory.run.visits,
+        events=memory.run.visits,
         slice_ps=world.slice_ps,
-        stations=station_records(memory),
+        resources=station_records(memory),
         workloads=_workloads(memory),
         conntrack_peak=world.state.peaks(),
         warnings=world.state.warnings(),
@@ -54,7 +54,7 @@ def queue_records(memory: Memory) -> dict[str, QueueRecord]:
         for count in ("published", "done", "failed", "rejected", "dropped", "lost"):
             setattr(record, count, getattr(record, count) + getattr(row, count))
         record.depth_mean += sum(waits) / duration
-        record.depth_most = max(record.depth_most, row.max_depth)  # of one task
+        record.depth_max = max(record.depth_max, row.max_depth)  # of one task
         record.depth_end += row.depth
         record.oldest_ps = max(record.oldest_ps, row.oldest)
     for name, record in records.items():
@@ -81,9 +81,9 @@ def station_records(memory: Memory) -> ResourceTable:
         "arrived": rows["arrived"],
         "served": rows["served"],
         "dropped": rows["dropped"],
-        "inside": rows["arrived"] - rows["served"] - rows["dropped"],
+        "in_progress": rows["arrived"] - rows["served"] - rows["dropped"],
         "bytes_sent": rows["bytes"],
-        "at_once": rows["waits"] - np.bincount(waits[:, 0], waits[:, 2], count).astype(np.int64),
+        "zero_waits": rows["waits"] - np.bincount(waits[:, 0], waits[:, 2], count).astype(np.int64),
     }
     return ResourceTable(
         list(memory.world.stations.all),

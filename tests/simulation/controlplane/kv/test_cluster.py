@@ -127,7 +127,7 @@ def test_the_first_packets_to_a_new_address_wait_for_its_lookup(tmp_path: Path, 
     model = build_model(scenario)
     log = loaded(DataPlane, scenario, model, seed, 0, keep_requests=True).workloads["users"].log
     start, took = log.start_ps / 1e12, (log.finish_ps - log.start_ps) / 1e12
-    fates = [REQUEST_OUTCOMES[int(fate)] for fate in log.fate]
+    fates = [REQUEST_OUTCOMES[int(fate)] for fate in log.outcome]
     early = [fate for fate, at in zip(fates, start, strict=True) if at < 1.9]
     assert early
     assert all(fate != "completed" for fate in early)
@@ -272,7 +272,7 @@ def test_a_dead_hosts_containers_keep_name_and_address(tmp_path: Path) -> None:
     world.env.run(until=75 * S)
     (found,) = outcomes(world)
     assert found.cause.code == "endpoints_stay"
-    assert {"gossip_removed_s", "recovered_s"} <= found.missed
+    assert {"gossip_removed_s", "recovered_s"} <= found.missed_milestones
 
 
 def test_after_a_power_cut_an_overlays_container_stays_exited(tmp_path: Path) -> None:

@@ -114,7 +114,8 @@ class TrialMeasurements:
 
     @cached_property
     def _arrivals_by_run(self) -> list[dict[str, int]]:
-        tables = [ResourceTable.of(record.stations) for record in self.records]
+        tables = [ResourceTable.from_records(record.resources) for record in self.records]
         return [
-            dict(zip(table.names, table.column("waits").tolist(), strict=True)) for table in tables
+            dict(zip(table.names, table.get_counter("waits").tolist(), strict=True))
+            for table in tables
         ]

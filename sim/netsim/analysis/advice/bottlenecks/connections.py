@@ -37,11 +37,11 @@ def find_workload_pools(trial: TrialMeasurements) -> Iterator[BottleneckCandidat
         in_use_ps = 0.0
         for record in trial.records:
             workload = record.workloads[name]
-            latency_s, remainder_ps = (int(x) for x in workload.latency[:, :2].sum(axis=0))
-            queued_ps = float(workload.parts[:, COMPONENT_INDEX["queue:connection"]].sum())
+            latency_s, remainder_ps = (int(x) for x in workload.latency_totals[:, :2].sum(axis=0))
+            queued_ps = float(workload.components_ps[:, COMPONENT_INDEX["queue:connection"]].sum())
             in_use_ps += latency_s * PS_PER_S + remainder_ps - queued_ps
             # A failed request used a connection, or waited for one, until its timeout.
-            in_use_ps += int(workload.fates[:, 1:-1].sum()) * (load.timeout or 0)
+            in_use_ps += int(workload.outcome_counts[:, 1:-1].sum()) * (load.timeout or 0)
         pool = load.connection
         demand = in_use_ps / len(trial.records) / trial.records[0].duration_ps / pool.pool
         description = message("bottleneck.workload_pool", workload=name, size=pool.pool)
@@ -107,7 +107,7 @@ def _format_pool_as_yaml(pool: ConnectionPolicy) -> str:
 def _measure_response_s(trial: TrialMeasurements, task: Task) -> float:
     """Return the mean time that a request spends at a task, including the wait for a worker."""
     name = f"{task.name}/workers"
-    pools = [record.stations[name] for record in trial.records if name in record.stations]
+    pools = [record.resources[name] for record in trial.records if name in record.resources]
     requests = sum(pool.waits for pool in pools)
     total_ps = sum(pool.busy_ps + pool.wait_sum_ps for pool in pools)
     return total_ps / requests / PS_PER_S if requests else 0.0

@@ -41,9 +41,9 @@ def _measure_concurrency(trial: TrialMeasurements, service: str) -> float:
     """Return the mean number of requests in progress at the service's busiest task."""
     pools = [f"{task.name}/workers" for task in trial.model.services.get(service, ())]
     means = [
-        record.stations[pool].busy_ps / record.duration_ps
+        record.resources[pool].busy_ps / record.duration_ps
         for record in trial.records
         for pool in pools
-        if pool in record.stations
+        if pool in record.resources
     ]
     return max(means, default=0.0)

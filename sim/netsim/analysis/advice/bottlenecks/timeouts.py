@@ -70,7 +70,7 @@ def find_lost_dns_queries(trial: TrialMeasurements) -> Iterator[BottleneckCandid
     """Yield the calls without a DNS cache, if lost queries can delay them by seconds."""
     has_race = any(node.profile.kernel["insert_race"] for node in trial.model.nodes.values())
     has_retries = any(
-        workload.parts[:, COMPONENT_INDEX["dns.retry"]].any()
+        workload.components_ps[:, COMPONENT_INDEX["dns.retry"]].any()
         for record in trial.records
         for workload in record.workloads.values()
     )
