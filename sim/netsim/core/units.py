@@ -10,6 +10,7 @@ import math
 import re
 from fractions import Fraction
 
+from netsim.core.errors import NetsimError
 from netsim.core.time_units import PS_PER_S
 
 MAX_DURATION_PS = 100 * 86_400 * PS_PER_S
@@ -65,7 +66,7 @@ PER_SECOND_EXPECTED = "a number per time, like 1000/s or 30/m"
 SHARE_EXPECTED = "a share from 0 to 1, or a percentage like 0.1%"
 
 
-class UnitError(ValueError):
+class UnitError(NetsimError, ValueError):
     """A value that is not the quantity it should be. ``found`` replaces the text of the value if set."""
 
     def __init__(

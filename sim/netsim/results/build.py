@@ -133,6 +133,3 @@ def _locate_bottleneck(metrics: RunMetrics) -> Bottleneck:
         key = ("nodes", group, "nic", "rate")
     line, column = scenario.line_of(key)
     return metrics.bottleneck.model_copy(update={"line": line, "column": column})
-
-
-expectation_row = None  # REMOVED

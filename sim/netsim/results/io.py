@@ -197,8 +197,3 @@ def _parse_number(text: str) -> float:
 
 def _parse_optional_number(text: str) -> float | None:
     return _parse_number(text) if text else None
-
-
-json_text = None  # REMOVED
-stations_text = None  # REMOVED
-timeseries_text = None  # REMOVED

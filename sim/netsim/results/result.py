@@ -177,11 +177,6 @@ class Result(ResultModel):
 
         return pd.DataFrame(self.series, columns=list(SeriesRow._fields))
 
-    @property
-    def data(self) -> dict[str, Any]:
-        """The sections as plain data, for code that does not use the typed attributes yet."""
-        return self.model_dump(mode="json", by_alias=True)
-
     def __repr__(self) -> str:
         """Summarize the result in one line instead of listing every field."""
         return f"<Result of {self.name}: {self.status}, runs={self.manifest.runs}>"

@@ -191,7 +191,3 @@ def _describe_distribution(times: Distribution) -> Message:
     if times.kind == "uniform":
         return message("setup.uniform", low_s=times.low / PS_PER_S, high_s=times.high / PS_PER_S)
     return message("setup.distribution", kind=times.kind, mean_s=times.mean / PS_PER_S)
-
-
-size_text = None  # REMOVED
-rate_text = None  # REMOVED

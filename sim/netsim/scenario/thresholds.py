@@ -11,6 +11,7 @@ from dataclasses import dataclass, field, replace
 from fnmatch import fnmatchcase
 
 from netsim.core import metrics
+from netsim.core.errors import NetsimError
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import (
     UnitError,
@@ -82,7 +83,7 @@ class Threshold:
         return ".".join(part for part in (room, self.name, self.metric, self.detail) if part)
 
 
-class ThresholdError(ValueError):
+class ThresholdError(NetsimError, ValueError):
     """A line that is no expectation: ``code``, what was expected, what was found, from which column (from 1), help."""
 
     def __init__(

@@ -136,6 +136,3 @@ def collect_worst_times_s(records: Sequence[RunRecord], milestone: str) -> list[
 def _get_time_s(record: RunRecord, index: int, milestone: str) -> float | None:
     time_s = record.failovers[index].get(milestone)
     return None if time_s is None else float(time_s)
-
-
-failover_table = None  # REMOVED

@@ -34,6 +34,3 @@ def compute_queue_metrics(name: str, records: Sequence[RunRecord]) -> QueueMetri
 
 def _average(samples: Iterable[float]) -> Estimate:
     return estimate_mean(samples).clip(0)
-
-
-queue_lines = None  # REMOVED

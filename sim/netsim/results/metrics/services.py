@@ -23,6 +23,3 @@ def compute_service_metrics(
         for counter in records[0].services[name]
     }
     return JobMetrics(**estimates) if "completed" in estimates else AutoscalingMetrics(**estimates)
-
-
-service_lines = None  # REMOVED

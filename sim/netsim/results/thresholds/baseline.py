@@ -100,6 +100,3 @@ def _evaluate_change(
         return build_verdict(threshold, status, REASON_ZERO_BASELINE, match=match)
     estimate = relative.map_decreasing(operator.neg) if negate else relative
     return evaluate_estimate(threshold, estimate, runs, match)
-
-
-Against = None  # REMOVED

@@ -162,7 +162,3 @@ def meets_limit(value: float, op: str, limit: float) -> bool:
 def combine_statuses(statuses: Iterable[Status]) -> Status:
     """Return the worst status: `fail`, then `inconclusive`. Without any status, return `pass`."""
     return min(statuses, key=_STATUSES_WORST_FIRST.index, default="pass")
-
-
-ExpectationError = None  # REMOVED
-parse = None  # REMOVED

@@ -1,1 +1,0 @@
-command_line = None  # REMOVED

@@ -1,1 +1,0 @@
-FELT = None  # REMOVED
