@@ -56,7 +56,7 @@ _MODULE_BY_NAME = {
     "Plan": "netsim.api.plan",
     "Problem": "netsim.scenario.problems",
     "ProgressCallbacks": "netsim.analysis.run",
-    "ReachError": "netsim.network.path.routes",
+    "UnreachableError": "netsim.network.path.reachability",
     "Result": "netsim.api.result",
     "ResultError": "netsim.core.errors",
     "Scenario": "netsim.scenario.schema.root",
