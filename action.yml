@@ -1,33 +1,41 @@
 name: netsim
-description: Simulate a Docker Swarm scenario or stack file and judge its expectations, with a summary, remarks beside its lines and SARIF; on a pull request, a comment that says what the change costs.
+description: >-
+  Simulate a Docker Swarm scenario or stack file and check its thresholds. Writes a job summary,
+  annotations and SARIF, and can comment on a pull request with a comparison to its base.
 inputs:
   scenario:
-    description: The scenario, or a stack file like docker-stack.yml.
+    description: Path of the scenario, or of a stack file such as docker-stack.yml.
     required: true
   out:
-    description: Folder for result.json, tables, junit.xml, report.html and netsim.sarif.
+    description: Directory for report.html, result.json, CSV tables, junit.xml and netsim.sarif.
     default: netsim-out
   baseline:
-    description: A stored result.json for expectations against a baseline.
+    description: Path of an earlier result.json, for thresholds that refer to a baseline.
     default: ""
   base:
-    description: "A commit or branch with which to compare, like the base of a pull request: a regression fails the step. The whole history up to it has to be checked out (fetch-depth: 0)."
+    description: >-
+      A commit or branch to compare with, such as the base of a pull request. A regression fails
+      the step. The commit must be in the checkout (fetch-depth: 0).
     default: ""
   token:
-    description: "With base, on a pull request: a token that may write comments (permissions: pull-requests: write). Without it, the comparison stands in the summary alone."
+    description: >-
+      A token with the permission "pull-requests: write". If this and base are set, the comparison
+      is also posted as a comment on the pull request.
     default: ""
   arguments:
-    description: More options of netsim run, separated by blanks, like --precision 5% --max-time 10m.
+    description: Additional options for netsim run, such as "--precision 5% --max-time 10m".
     default: ""
   allow-inconclusive:
-    description: "true: an inconclusive verdict (exit code 98) does not fail the step."
+    description: If "true", an inconclusive result (exit code 98) does not fail the step.
     default: "false"
   python-version:
-    description: Version of Python.
+    description: The Python version to install.
     default: "3.12"
 outputs:
   exit-code:
-    description: "Exit code of netsim run: 0 pass, 98 inconclusive, 99 fail, 3 and 4 a scenario that cannot run."
+    description: >-
+      The exit code: 0 (pass), 98 (inconclusive), 99 (a threshold failed or a metric regressed),
+      3 (invalid input) or 4 (a hard limit is exceeded).
     value: ${{ steps.simulate.outputs.exit-code }}
 runs:
   using: composite
@@ -49,33 +57,36 @@ runs:
         NETSIM_ALLOW_INCONCLUSIVE: ${{ inputs.allow-inconclusive }}
         NETSIM_BASE: ${{ inputs.base }}
       run: |
-        read -r -a more <<< "$NETSIM_ARGUMENTS"
-        if [ -n "$NETSIM_BASELINE" ]; then more+=(--baseline "$NETSIM_BASELINE"); fi
+        read -r -a extra_args <<< "$NETSIM_ARGUMENTS"
+        if [ -n "$NETSIM_BASELINE" ]; then extra_args+=(--baseline "$NETSIM_BASELINE"); fi
         code=0
-        netsim run "$NETSIM_SCENARIO" --out "$NETSIM_OUT" --sarif "$NETSIM_OUT/netsim.sarif" --jobs 0 "${more[@]}" || code=$?
+        netsim run "$NETSIM_SCENARIO" --out "$NETSIM_OUT" --sarif "$NETSIM_OUT/netsim.sarif" \
+          --jobs 0 "${extra_args[@]}" || code=$?
         if [ -n "$NETSIM_BASE" ]; then
-          before=$(mktemp -d)
-          git worktree add --quiet --detach "$before/tree" "$NETSIM_BASE"
-          (cd "$before/tree" && netsim run "$NETSIM_SCENARIO" --out "$before/out" --jobs 0 --quiet "${more[@]}") || true
-          git worktree remove --force "$before/tree"
-          if [ -f "$before/out/result.json" ] && [ -f "$NETSIM_OUT/result.json" ]; then
-            worse=0
-            netsim compare "$before/out" "$NETSIM_OUT" --fail-on regression --summary "$NETSIM_OUT/change.md" || worse=$?
-            if [ "$code" = 0 ]; then code=$worse; fi
+          base_dir=$(mktemp -d)
+          git worktree add --quiet --detach "$base_dir/tree" "$NETSIM_BASE"
+          (cd "$base_dir/tree" && netsim run "$NETSIM_SCENARIO" --out "$base_dir/out" \
+            --jobs 0 --quiet "${extra_args[@]}") || true
+          git worktree remove --force "$base_dir/tree"
+          if [ -f "$base_dir/out/result.json" ] && [ -f "$NETSIM_OUT/result.json" ]; then
+            compare_code=0
+            netsim compare "$base_dir/out" "$NETSIM_OUT" --fail-on regression \
+              --summary "$NETSIM_OUT/change.md" || compare_code=$?
+            if [ "$code" = 0 ]; then code=$compare_code; fi
           fi
         fi
         echo "exit-code=$code" >> "$GITHUB_OUTPUT"
         if [ "$code" = 98 ] && [ "$NETSIM_ALLOW_INCONCLUSIVE" = true ]; then exit 0; fi
         exit "$code"
-    - name: Comment
+    - name: Comment on the pull request
       if: ${{ always() && inputs.base != '' && inputs.token != '' && github.event_name == 'pull_request' }}
       shell: bash
       env:
         GH_TOKEN: ${{ inputs.token }}
         NETSIM_OUT: ${{ inputs.out }}
-        NETSIM_NUMBER: ${{ github.event.number }}
+        PR_NUMBER: ${{ github.event.number }}
       run: |
         if [ -f "$NETSIM_OUT/change.md" ]; then
-          gh pr comment "$NETSIM_NUMBER" --edit-last --body-file "$NETSIM_OUT/change.md" \
-            || gh pr comment "$NETSIM_NUMBER" --body-file "$NETSIM_OUT/change.md"
+          gh pr comment "$PR_NUMBER" --edit-last --body-file "$NETSIM_OUT/change.md" \
+            || gh pr comment "$PR_NUMBER" --body-file "$NETSIM_OUT/change.md"
         fi

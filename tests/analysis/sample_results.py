@@ -1,6 +1,10 @@
-"""Results of sweep, plan and verify with hand-picked numbers, for tests that need no simulation."""
+"""Results with hand-picked numbers, for tests that need no simulation."""
 
 from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+
+import numpy as np
 
 from netsim.analysis.plan.result import (
     GrowthForecast,
@@ -16,11 +20,18 @@ from netsim.api.plan import Plan
 from netsim.api.sweep import Sweep
 from netsim.api.verify import Verification
 from netsim.core.messages import message
+from netsim.results.result import Result
 from netsim.results.schema.manifest import ScenarioIdentity
 from netsim.results.schema.thresholds import Status, ThresholdResult
 
 SWEEP_THRESHOLD = "users.latency.p99 < 25ms"
 PLAN_THRESHOLD = "users.latency.p99 < 50ms"
+
+
+def scale_samples(result: Result, factors: Mapping[str, float | Sequence[float]]) -> Result:
+    """Multiply the samples at the given paths by one factor, or by one factor for each run."""
+    scaled = {path: np.multiply(result.samples[path], by).tolist() for path, by in factors.items()}
+    return result.model_copy(update={"samples": result.samples | scaled})
 
 
 def make_sweep(*, with_thresholds: bool = True, with_prices: bool = True) -> Sweep:

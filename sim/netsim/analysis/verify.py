@@ -181,7 +181,7 @@ def _estimate_idle_cores(recording: Recording) -> dict[str, float]:
     for service in recording.swarm.services:
         containers = [item for item in recording.swarm.containers if item.service == service]
         if recording.traffic and (cost := fit_cpu_time(containers, recording.traffic)):
-            idle_cores[service] = cost.idle / len(containers)
+            idle_cores[service] = cost.idle_cpus / len(containers)
     return idle_cores
 
 
@@ -198,7 +198,7 @@ def _compare_cpu_usage(
         name = scenario_names.get(service, service)
         if rps := rps_by_service.get(name):
             predicted = rps * scenario.services[name].work.cpu.mean / PS_PER_S
-            tasks = max(usage.containers, swarm.running.get(service, 0))
+            tasks = max(usage.containers, swarm.running_tasks.get(service, 0))
             yield _compare_cores(name, predicted, usage.cores - tasks * idle_cores.get(service, 0))
     cores_by_host: dict[str, float] = defaultdict(float)
     for container in swarm.containers:
@@ -246,15 +246,15 @@ def _compare_requests(
         )
     if len(names) > 1:
         return
-    network_s = 0.0 if traffic.clients else get_client_network_time_s(scenario, names[0])
+    network_s = 0.0 if traffic.is_client_side else get_client_network_time_s(scenario, names[0])
     for name, latency in workloads[0].latency_s.items():
-        if latency.value is not None and name in traffic.latency:
+        if latency.value is not None and name in traffic.latency_s:
             yield VerifiedMetric(
                 metric=f"latency {name}",
                 unit="s",
                 model=max(0.0, latency.value - network_s),
                 model_95=_get_bounds(latency, offset=-network_s),
-                measured=traffic.latency[name],
+                measured=traffic.latency_s[name],
             )
 
 

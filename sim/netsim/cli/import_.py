@@ -107,7 +107,7 @@ def import_scenario(
             if is_live
             else read_recording(recordings[0])
         )
-        imported = import_swarm(
+        imported: ImportedStack = import_swarm(
             recording.swarm,
             *files,
             load=load_rps,

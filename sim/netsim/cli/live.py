@@ -118,7 +118,7 @@ def measure_swarm(
         hosts or (),
         duration_s,
         interval_s if source.requests else 0.0,
-        (lambda line: None) if quiet else print_stderr,
+        on_status=(lambda line: None) if quiet else print_stderr,
     )
     if source.prometheus_url is not None:
         count = add_from_prometheus(swarm, source.prometheus_url, duration_s)

@@ -6,6 +6,7 @@ import gc
 import io
 import os
 import sys
+from collections.abc import Callable
 from typing import Annotated
 
 import typer
@@ -51,7 +52,7 @@ app = typer.Typer(
     rich_markup_mode=None,
     context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 100},
 )
-for _name, _function in {
+_COMMANDS: dict[str, Callable[..., None]] = {
     "init": create_scenario,
     "check": check_scenario,
     "run": run_scenario,
@@ -65,7 +66,8 @@ for _name, _function in {
     "report": regenerate_report,
     "schema": print_schema,
     "warmup": compile_engine,
-}.items():
+}
+for _name, _function in _COMMANDS.items():
     app.command(_name, cls=NetsimCommand)(_function)
 
 

@@ -192,11 +192,8 @@ def _build_model_within_limits(file: Path, scenario: Scenario, *, ignore_limits:
         model, is_complete = build_model(scenario, audit=True), False
     if ignore_limits:
         scenario.tolerate()
-        if model.tasks_without_address:
-            tasks, names = (
-                format_count(len(model.tasks_without_address), "task"),
-                model.tasks_without_address,
-            )
+        if names := model.tasks_without_address:
+            tasks = format_count(len(names), "task")
             print_warning(f"no IP address is left for {tasks}: {format_list(names, limit=3)}")
     elif exceeded := [limit for limit in check_limits(model) if limit.blocks_simulation]:
         print_stderr(render_limits(str(file), exceeded, get_hostnames(scenario)))
@@ -221,7 +218,7 @@ def _write_stack_override(scenario: Scenario, result: Result, file: Path) -> Non
         stack,
         [{"set": item.set, "text": render(item.title)} for item in result.summary.recommendations],
     )
-    for change in override.left:
+    for change in override.omitted:
         print_warning(f"a stack file cannot express this recommendation: {change}")
     if override.text:
         write_output(override.text, file)

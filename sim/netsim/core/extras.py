@@ -7,7 +7,12 @@ from importlib.util import find_spec
 from netsim.core.errors import NetsimError
 
 #: The module that each extra in `pyproject.toml` provides.
-MODULE_BY_EXTRA = {"dask": "distributed", "parquet": "pyarrow", "sensitivity": "SALib"}
+MODULE_BY_EXTRA = {
+    "dask": "distributed",
+    "parquet": "pyarrow",
+    "sensitivity": "SALib",
+    "ssh": "paramiko",
+}
 
 
 class MissingExtraError(NetsimError, ImportError):

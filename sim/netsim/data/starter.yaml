@@ -1,33 +1,34 @@
-# A scenario of netsim: what there is, what it is asked to do, and what you expect of it.
-# Change it, then: netsim check FILE, netsim trace FILE outside web:8080, netsim run FILE --out out
-# Words are Docker's own wherever Docker has one. Numbers carry their unit: 250us 5s, 10Gbit, 64KiB, 100/s.
-netsim: 1 # version of the language
+# A netsim scenario describes a cluster, its services, the load on them and the thresholds to meet.
+# Edit it, then validate it with `netsim check FILE` and simulate it with `netsim run FILE -o out`.
+# Keys follow Docker's names where possible. Values have units: 250us, 5s, 10Gbit, 64KiB, 100/s.
+netsim: 1 # Version of the scenario format
 name: starter
-duration: 20s # measured time; warm-up runs before it
-runs: 5 # repetitions with other random numbers: they give the intervals
+duration: 20s # Simulated time that is measured, after a warm-up
+runs: 5 # Independent runs. More runs give narrower confidence intervals.
 
-# Machines, in groups. They are called manager-1, worker-1, worker-2, ...
+# Groups of identical nodes. The nodes are named manager-1, worker-1, worker-2 and so on.
 nodes:
   manager: {role: manager, cores: 2}
   worker:
     count: 3
     cores: 4
-    profile: stock # stock: an untuned server; tuned: a tuned one; or a YAML file of your own
+    profile: stock # Kernel settings: stock (defaults), tuned, or the path of a profile file
     nic: {rate: 10Gbit, mtu: 1500}
 
-# Clients are outside of the swarm, this far away.
+# The clients outside the cluster, and their round-trip time to it.
 outside: {clients: 100, rtt: 20ms}
 
 networks:
   backend: {driver: overlay}
 
-# Services, in the words of a compose file, and the work that one request makes.
+# Services use Compose keys, plus the work and the calls that each request causes.
 services:
   web:
     replicas: 3
     networks: [backend]
-    ports: [{published: 8080, target: 80}] # by the ingress mesh: every node answers
+    ports: [{published: 8080, target: 80}] # Published on every node through the routing mesh
     placement: {constraints: [node.role == worker]}
+    # CPU time per request, and the number of requests that one task handles at a time
     work: {cpu: {lognormal: {mean: 3ms, cv: 1}}, workers: 8}
     calls: [{to: db, count: 1, request_size: 400B, response_size: 4KiB}]
   db:
@@ -36,18 +37,18 @@ services:
     placement: {constraints: [node.role == worker]}
     work: {cpu: {exponential: {mean: 1ms}}, workers: 16}
 
-# Workloads: who asks whom, how often, for how much.
+# Each workload sends requests from a source to a service.
 load:
   users:
     from: outside
     to: "web:8080"
-    rate: {poisson: 150/s} # or a line through points: {poisson: [[0s, 100/s], [20s, 300/s]]}
+    rate: {poisson: 150/s} # For a ramp: {poisson: [[0s, 100/s], [20s, 300/s]]}
     request_size: 600B
     response_size: 12KiB
-    connection: {pool: 50} # or new: a connection for each request
+    connection: {pool: 50} # Keep-alive connections. Use "new" for one connection per request.
     timeout: 2s
 
-# What has to hold. netsim run ends with 99 if one fails, with 98 if one cannot be decided.
+# netsim run exits with code 99 if a threshold fails, and with 98 if one is inconclusive.
 thresholds:
   - users.latency.p99 < 200ms
   - users.errors < 0.1%

@@ -89,20 +89,20 @@ def test_verify_passes_imported_model_and_fails_wrong_one(
         scenario,
         "--against",
         str(folder),
-        "--replications",
+        "--runs",
         "2",
         "--format",
         "json",
     ]
     capsys.readouterr()
     main(arguments)
-    rows = {row["what"]: row for row in json.loads(capsys.readouterr().out)["rows"]}
+    rows = {row["metric"]: row for row in json.loads(capsys.readouterr().out)["rows"]}
     assert abs(rows["api"]["error"]) < 0.1
     assert abs(rows["web"]["error"]) < 0.1
     assert abs(rows["requests"]["error"]) < 0.1
     assert rows["requests"]["measured"] == pytest.approx(RATE, rel=0.1)
     assert main([*arguments, "--set", "services.api.work.cpu.exponential.mean=20ms"]) == 99
-    wrong = {row["what"]: row for row in json.loads(capsys.readouterr().out)["rows"]}
+    wrong = {row["metric"]: row for row in json.loads(capsys.readouterr().out)["rows"]}
     assert wrong["api"]["error"] > 0.8
 
 

@@ -88,7 +88,7 @@ def remove_nodes(scenario: Scenario, nodes_down: Collection[str]) -> Scenario:
         scenario: The scenario with all nodes.
         nodes_down: Names of nodes for which `find_fatal_loss` returns None.
     """
-    groups, new_names = {}, {}
+    groups, new_names = {}, dict[str, str]()
     for group, spec in scenario.nodes.items():
         remaining = [i for i in range(spec.count) if f"{group}-{i + 1}" not in nodes_down]
         new_names |= {f"{group}-{i + 1}": f"{group}-{n}" for n, i in enumerate(remaining, 1)}

@@ -10,7 +10,7 @@ from netsim.core.messages import Message
 from netsim.network.limits import Limit
 from netsim.report.messages import render
 from netsim.report.text.layout import format_section, wrap
-from netsim.report.text.page import TextTable, format_page, replace_node_names
+from netsim.report.text.page import FormattedTable, format_page, replace_node_names
 from netsim.scenario.findings import Finding
 
 _SEVERITY_BY_LIMIT_STATUS = {"exceeded": "error", "risk": "warning", "near": "warning"}
@@ -93,8 +93,8 @@ def _format_diagnostic(
     return "\n".join(lines)
 
 
-def _build_limit_table(limits: Iterable[Limit], hostnames: Mapping[str, str]) -> TextTable:
-    return TextTable(
+def _build_limit_table(limits: Iterable[Limit], hostnames: Mapping[str, str]) -> FormattedTable:
+    return FormattedTable(
         ("Limit", "Where", "Used", "Max"),
         [
             (

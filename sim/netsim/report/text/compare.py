@@ -18,7 +18,7 @@ from netsim.report.messages import render
 from netsim.report.text.layout import format_section, format_table
 from netsim.report.text.markdown import escape_markdown, markdown_table
 from netsim.report.text.page import (
-    TextTable,
+    FormattedTable,
     format_notes,
     format_page,
     replace_node_names,
@@ -133,7 +133,7 @@ def label_metric(change: MetricChange) -> str:
     return f"{_LABELS[name]} of {owner}" if is_workload else change.metric
 
 
-def build_table(comparison: ComparisonData, *, verbose: bool = False) -> TextTable:
+def build_table(comparison: ComparisonData, *, verbose: bool = False) -> FormattedTable:
     """Tabulate the main changes or, if `verbose`, all changes with their confidence intervals."""
     rows = list(_compare_summaries(comparison))
     for change in _select_changes(comparison, verbose=verbose):
@@ -151,7 +151,7 @@ def build_table(comparison: ComparisonData, *, verbose: bool = False) -> TextTab
                 note,
             )
         )
-    return TextTable(("", "Metric", "Before", "After", "Change", ""), rows)
+    return FormattedTable(("", "Metric", "Before", "After", "Change", ""), rows)
 
 
 def _select_changes(comparison: ComparisonData, *, verbose: bool) -> list[MetricChange]:
@@ -170,8 +170,8 @@ def _judge_row(change: MetricChange) -> str:
 def _compare_summaries(comparison: ComparisonData) -> Iterator[tuple[str, ...]]:
     """Yield rows for the maximum load and a node failure, which only saved results contain."""
     summaries = [result.summary for result in comparison.results]
-    max_loads = [summary.capacity and summary.capacity.rps.value for summary in summaries]
-    failed = [s.node_failure and round(s.node_failure.failed_requests) for s in summaries]
+    max_loads = [s.capacity.rps.value if s.capacity else None for s in summaries]
+    failed = [round(s.node_failure.failed_requests) if s.node_failure else None for s in summaries]
     for label, unit, (a, b) in (
         ("max load", "/s", max_loads),
         ("failed requests if a node fails", "", failed),

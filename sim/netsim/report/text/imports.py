@@ -8,7 +8,7 @@ from netsim.core.formatting import format_count, format_list
 from netsim.importers.stack.importer import ImportedStack
 from netsim.report.text.check import render_findings
 from netsim.report.text.layout import format_section, wrap
-from netsim.report.text.page import TextTable, format_page, shorten_value
+from netsim.report.text.page import FormattedTable, format_page, shorten_value
 from netsim.scenario.problems import format_key_path
 
 MAX_ASSUMPTIONS = 10
@@ -27,7 +27,7 @@ def render_import(
     """
     assumptions = imported.assumptions if verbose else imported.assumptions[:MAX_ASSUMPTIONS]
     hidden_count = len(imported.assumptions) - len(assumptions)
-    table = TextTable(
+    table = FormattedTable(
         ("Input", "Assumed", "Plausible range"),
         [
             (

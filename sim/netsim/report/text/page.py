@@ -13,7 +13,7 @@ HOURS_PER_MONTH = 730
 _NODE_NAME = re.compile(r"(?<![\w-])[\w-]+-\d+(?![\w-])")
 
 
-class TextTable(NamedTuple):
+class FormattedTable(NamedTuple):
     """The column titles and the formatted cells of a table."""
 
     columns: tuple[str, ...]

@@ -19,7 +19,7 @@ from netsim.network.model.resource_labels import resource_label
 from netsim.report.messages import render
 from netsim.report.text.layout import format_section, format_table
 from netsim.report.text.page import (
-    TextTable,
+    FormattedTable,
     format_monthly_cost,
     format_notes,
     format_page,
@@ -152,7 +152,7 @@ def list_facts(plan: PlanData) -> Iterator[tuple[str, str, str]]:
         yield "Cost", f"{format_monthly_cost(price.per_h)} per month", detail
 
 
-def build_table(plan: PlanData) -> TextTable:
+def build_table(plan: PlanData) -> FormattedTable:
     """Tabulate the points that the search evaluated."""
     rows: list[tuple[str, ...]] = [
         (
@@ -164,7 +164,7 @@ def build_table(plan: PlanData) -> TextTable:
         for point in plan.points
     ]
     axis = "Size" if plan.question.max_load is None else "Load"
-    return TextTable((axis, "Result", "Runs", "Closest to failing"), rows)
+    return FormattedTable((axis, "Result", "Runs", "Closest to failing"), rows)
 
 
 def _explain_point(plan: PlanData, point: PlanPoint) -> str:

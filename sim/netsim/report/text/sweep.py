@@ -17,7 +17,7 @@ from netsim.analysis.sweep.summaries import P99_SUFFIX, get_metric_unit
 from netsim.core.formatting import format_count, format_percent, format_quantity
 from netsim.report.messages import render
 from netsim.report.text.layout import format_section
-from netsim.report.text.page import TextTable, format_monthly_cost, format_page, shorten_value
+from netsim.report.text.page import FormattedTable, format_monthly_cost, format_page, shorten_value
 
 #: Without `verbose`, the terminal shows at most this many points.
 MAX_ROWS = 50
@@ -39,7 +39,7 @@ def render_sweep_text(
     sections = [
         format_section(
             "POINTS",
-            TextTable(columns, shown).format(metric_columns),
+            FormattedTable(columns, shown).format(metric_columns),
             f"  {len(rows) - len(shown)} more (-v lists them)"
             if 0 < len(shown) < len(rows)
             else "",
@@ -94,7 +94,7 @@ def _format_values(values: Mapping[str, str]) -> str:
     return ", ".join(f"{path}={shorten_value(value)}" for path, value in values.items())
 
 
-def build_table(sweep: SweepData, *, verbose: bool = False) -> TextTable:
+def build_table(sweep: SweepData, *, verbose: bool = False) -> FormattedTable:
     """Tabulate the points with their varied values, main metrics and results."""
     titles = _choose_metric_columns(sweep, verbose=verbose)
     choices = find_cheapest_points(sweep)
@@ -116,7 +116,7 @@ def build_table(sweep: SweepData, *, verbose: bool = False) -> TextTable:
     # The first key (`services`, `nodes`, ...) is usually obvious and makes the table too wide.
     short = [path.partition(".")[2] if path.count(".") > 1 else path for path in sweep.varied]
     paths = short if len(set(short)) == len(short) else sweep.varied
-    return TextTable((*paths, *titles.values(), "Result"), rows)
+    return FormattedTable((*paths, *titles.values(), "Result"), rows)
 
 
 def _choose_metric_columns(sweep: SweepData, *, verbose: bool) -> dict[str, str]:
@@ -146,10 +146,10 @@ def _describe_point(point: SweepPoint, *, verbose: bool) -> str:
     return point.result.upper() + (f": {', '.join(causes)}" if causes else "")
 
 
-def build_sensitivity_table(ranking: SensitivityRanking) -> TextTable:
+def build_sensitivity_table(ranking: SensitivityRanking) -> FormattedTable:
     """Tabulate the effect of each varied path, with its 95% confidence interval."""
     if ranking.method == "morris":
-        return TextTable(
+        return FormattedTable(
             ("Input", "Change over its range (mu*)", "Interactions (sigma)"),
             [
                 (
@@ -161,7 +161,7 @@ def build_sensitivity_table(ranking: SensitivityRanking) -> TextTable:
                 for field in ranking.fields
             ],
         )
-    return TextTable(
+    return FormattedTable(
         ("Input", "Variance explained (total)", "Alone (first order)"),
         [
             (

@@ -8,7 +8,7 @@ from netsim.analysis.trace import TraceData, TraceStage
 from netsim.core.formatting import format_bytes, format_duration
 from netsim.network.linux.host_profile import STAGE_DESCRIPTIONS
 from netsim.report.text.layout import format_section, join_sections
-from netsim.report.text.page import TextTable, replace_node_names
+from netsim.report.text.page import FormattedTable, replace_node_names
 
 #: Host profiles describe only the stages that take CPU time. These are the others.
 _LINK_STAGES = {
@@ -68,4 +68,4 @@ def _format_stages(trace: TraceData, stages: Sequence[TraceStage], *, verbose: b
         *(["Resource"] if verbose else []),
         "Description",
     )
-    return TextTable(columns, rows).format(right=(1, 2))
+    return FormattedTable(columns, rows).format(right=(1, 2))

@@ -13,7 +13,7 @@ from netsim.core.formatting import (
 )
 from netsim.report.messages import render
 from netsim.report.text.layout import format_section
-from netsim.report.text.page import TextTable, format_notes, format_page
+from netsim.report.text.page import FormattedTable, format_notes, format_page
 
 
 def render_verification_text(
@@ -61,7 +61,7 @@ def label_metric(row: VerifiedMetric) -> str:
     return "Throughput" if row.unit == "/s" else row.metric.capitalize()
 
 
-def build_table(verification: VerificationData, *, verbose: bool = False) -> TextTable:
+def build_table(verification: VerificationData, *, verbose: bool = False) -> FormattedTable:
     """Tabulate predictions and measurements. `verbose` adds the confidence intervals."""
     rows = []
     for row in verification.rows:
@@ -78,7 +78,7 @@ def build_table(verification: VerificationData, *, verbose: bool = False) -> Tex
             )
         )
     extra = ["95% CI of the prediction"] if verbose else []
-    return TextTable(("", "Metric", "Predicted", "Measured", "Error", *extra), rows)
+    return FormattedTable(("", "Metric", "Predicted", "Measured", "Error", *extra), rows)
 
 
 def _format_value(value: float, unit: str) -> str:

@@ -18,6 +18,7 @@ from queue import Empty, SimpleQueue
 from typing import Any, Self, TypeVar
 
 from netsim.core.errors import EngineError
+from netsim.core.extras import require_extra
 from netsim.core.process_pool import create_process_pool
 
 POLL_INTERVAL_S = 0.2
@@ -113,7 +114,8 @@ class WorkerPool:
 
         Raises:
             WorkerDiedError: A worker died. The pool is closed.
-            EngineError: Dask is not installed, or its scheduler cannot be reached.
+            EngineError: The Dask scheduler cannot be reached.
+            MissingExtraError: Dask is not installed.
         """
         executor = self._executor = self._executor or self._start_workers()
         finished = SimpleQueue[Future[TaskResult]]()
@@ -154,12 +156,9 @@ class WorkerPool:
         return executor
 
     def _connect_to_dask(self, address: str) -> Executor:
-        try:
-            from distributed import Client, KilledWorker
-        except ImportError:
-            raise EngineError(
-                "--dask needs the dask extra: pip install 'swarm-netsim[dask]'"
-            ) from None
+        require_extra("dask", "--dask")
+        from distributed import Client, KilledWorker
+
         try:
             client = Client(address, timeout=DASK_CONNECT_TIMEOUT_S, set_as_default=False)
         except (OSError, ValueError) as error:

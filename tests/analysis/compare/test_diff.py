@@ -1,0 +1,162 @@
+"""Tests of the verdicts, the order and the caveats of a comparison."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from copy import deepcopy
+
+import pytest
+
+import netsim
+from netsim.analysis.compare.diff import compare_results
+from netsim.analysis.compare.result import ComparisonData, MetricChange
+from netsim.results.result import Result
+from tests.analysis.sample_results import scale_samples
+from tests.results.fake_results import make_result
+
+P99 = "workloads.users.latency_s.p99"
+MIXED_FACTORS = {
+    P99: 1.05,
+    "workloads.users.latency_s.p50": 0.9,
+    "workloads.users.latency_s.p95": 1.005,
+    "workloads.users.throughput_per_s": 0.9,
+    "resources.web.1/workers.utilization": 1.5,
+    "nodes.worker-1.cpu": 1.2,
+}
+
+
+@pytest.fixture(scope="module")
+def baseline() -> Result:
+    return make_result()
+
+
+def index_changes(comparison: ComparisonData) -> Mapping[str, MetricChange]:
+    return {change.metric: change for change in comparison.differences}
+
+
+def change_manifest(original: Result, **fields: object) -> Result:
+    return original.model_copy(update={"manifest": original.manifest.model_copy(update=fields)})
+
+
+def test_identical_results_have_no_changes(baseline: Result) -> None:
+    comparison = compare_results(baseline, baseline)
+
+    assert comparison.paired
+    assert (comparison.notes, comparison.inputs) == ((), ())
+    assert {change.verdict for change in comparison.differences} == {"same"}
+
+
+@pytest.mark.parametrize(
+    ("metric", "verdict"),
+    [
+        ("users.latency.p99", "worse"),
+        ("users.throughput", "worse"),
+        ("users.latency.p50", "better"),
+        ("users.latency.p95", "same"),  # The change is significant, but below 1%.
+        ("resources.web.1/workers.utilization", "changed"),
+        ("nodes.worker-1.cpu", "changed"),
+        ("nodes.worker-*.cpu", "worse"),
+    ],
+)
+def test_verdict_depends_on_direction_and_size(baseline: Result, metric: str, verdict: str) -> None:
+    comparison = compare_results(baseline, scale_samples(baseline, MIXED_FACTORS))
+
+    assert index_changes(comparison)[metric].verdict == verdict
+
+
+def test_workload_regressions_are_listed_first(baseline: Result) -> None:
+    comparison = compare_results(baseline, scale_samples(baseline, MIXED_FACTORS))
+
+    assert [change.metric for change in comparison.differences[:7]] == [
+        "users.throughput",
+        "users.latency.p99",
+        "users.latency.p50",
+        "users.errors",  # Unchanged, but a headline metric.
+        "nodes.worker-*.cpu",
+        "resources.web.1/workers.utilization",
+        "nodes.worker-1.cpu",
+    ]
+
+
+def test_changed_inputs_start_with_load_and_end_with_options(baseline: Result) -> None:
+    inputs = deepcopy(baseline.inputs)
+    inputs["name"] = "another name"
+    inputs["nodes"]["db"] = {"count": 2, "cores": 4}
+    inputs["services"]["web"]["replicas"] = 8
+    del inputs["services"]["web"]["networks"]
+    inputs["load"]["users"]["rate"] = "300/s"
+    changed = change_manifest(baseline, seed=2).model_copy(update={"inputs": inputs})
+
+    changes = compare_results(baseline, changed).inputs
+
+    assert [(change.path, change.a, change.b) for change in changes] == [
+        ("load.users.rate", "{poisson: 100/s}", "300/s"),
+        ("services.web.replicas", "2", "8"),
+        ("services.web.networks", "[net]", None),
+        ("nodes.db", None, "{count: 2, cores: 4}"),
+        ("--seed", "1", "2"),
+    ]
+
+
+def test_different_seeds_hide_a_small_change(baseline: Result) -> None:
+    changed = change_manifest(scale_samples(baseline, {P99: 1.02}), seed=2)
+
+    comparison = compare_results(baseline, changed)
+
+    assert not comparison.paired
+    assert [note.code for note in comparison.notes] == ["analysis.seeds_differ"]
+    assert index_changes(comparison)["users.latency.p99"].verdict == "unclear"
+
+
+def test_large_noisy_change_is_a_possible_regression(baseline: Result) -> None:
+    comparison = compare_results(baseline, scale_samples(baseline, {P99: (1.05, 1.6, 2.27)}))
+
+    assert not comparison.regressions
+    assert index_changes(comparison)["users.latency.p99"].is_possible_regression
+
+
+def test_completion_rate_is_judged_instead_of_throughput_if_load_differs(baseline: Result) -> None:
+    factors = {"workloads.users.throughput_per_s": 2.0, "workloads.users.offered_per_s": 3.0}
+    inputs = deepcopy(baseline.inputs)
+    inputs["load"]["users"]["rate"] = "300/s"
+    changed = scale_samples(baseline, factors).model_copy(update={"inputs": inputs})
+
+    changes = index_changes(compare_results(baseline, changed))
+
+    assert changes["users.throughput"].verdict == "changed"
+    assert changes["users.completion_rate"].verdict == "worse"
+    assert changes["users.completion_rate"].b == pytest.approx(2 / 3, rel=0.01)
+
+
+def test_errors_that_rise_from_zero_are_a_regression(baseline: Result) -> None:
+    comparison = compare_results(baseline, make_result(errors=30))
+
+    assert index_changes(comparison)["users.errors"].verdict == "worse"
+
+
+def test_disjoint_services_are_noted(baseline: Result) -> None:
+    services = [spec.model_copy(update={"name": "other"}) for spec in baseline.setup.services]
+    setup = baseline.setup.model_copy(update={"services": services})
+
+    (note,) = compare_results(baseline, baseline.model_copy(update={"setup": setup})).notes
+
+    assert note.code == "analysis.no_common_service"
+
+
+def test_workload_on_one_side_only_is_noted(baseline: Result) -> None:
+    workloads = baseline.workload_metrics | {"shop": baseline.workload_metrics["users"]}
+    changed = baseline.model_copy(update={"workload_metrics": workloads})
+
+    (note,) = compare_results(baseline, changed).notes
+
+    assert (note.code, note.params) == ("analysis.unmatched_workloads", {"workloads": ("shop",)})
+
+
+def test_comparison_converts_to_dict_and_frame(baseline: Result) -> None:
+    comparison = netsim.compare(baseline, scale_samples(baseline, {P99: 1.05}))
+
+    document = comparison.to_dict()
+    assert document["regression"] is True
+    assert document["differences"][0]["metric"] == "users.latency.p99"
+    assert document["differences"][0]["relative"]["value"] == pytest.approx(0.05)
+    assert comparison.frame.loc["users.latency.p99", "relative_low"] == pytest.approx(0.05)

@@ -1,0 +1,79 @@
+"""Tests of comparisons that simulate: real changes are detected, and noise is not."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+import netsim
+
+#: Two cores at 70% utilization.
+SCENARIO = """netsim: 1
+duration: 20s
+warmup: 2s
+nodes: {m: {role: manager, cores: 2}}
+outside: {rtt: 4ms}
+networks: {net: {driver: overlay}}
+services:
+  web:
+    networks: [net]
+    ports: [{published: 80, target: 80}]
+    work: {cpu: {lognormal: {mean: 10ms, cv: 1}}, workers: 8}
+load:
+  users: {from: outside, to: "web:80", rate: {poisson: 140/s}, connection: {pool: 50}}
+"""
+CPU_TIME = "services.web.work.cpu.lognormal.mean"
+
+
+@pytest.fixture(scope="module")
+def file(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    path = tmp_path_factory.mktemp("compare") / "scenario.yaml"
+    path.write_text(SCENARIO)
+    return path
+
+
+@pytest.fixture(scope="module")
+def baseline(file: Path) -> netsim.Result:
+    return netsim.run(file)
+
+
+@pytest.mark.parametrize(("cpu_time", "expected"), [("10500us", True), ("10ms", False)])
+def test_five_percent_more_cpu_time_is_a_regression(
+    baseline: netsim.Result, file: Path, cpu_time: str, *, expected: bool
+) -> None:
+    assert netsim.compare(baseline, file, overrides={CPU_TIME: cpu_time}).regression is expected
+
+
+def test_tiny_change_is_measured_but_is_no_regression(baseline: netsim.Result, file: Path) -> None:
+    comparison = netsim.compare(baseline, file, overrides={CPU_TIME: "10010us"})
+
+    assert not comparison.regression
+    assert 0.0005 < comparison.frame.loc["nodes.m-*.cpu", "relative"] < 0.0015
+
+
+def test_scenario_takes_seed_and_runs_from_the_other_result(file: Path) -> None:
+    comparison = netsim.compare(file, netsim.run(file, seed=7, runs=2))
+
+    assert comparison.paired
+    assert comparison.runs == (2, 2)
+
+
+def test_overrides_cannot_change_a_result(baseline: netsim.Result) -> None:
+    with pytest.raises(netsim.ResultError):
+        netsim.compare(baseline, baseline, overrides={"services.web.replicas": 2})
+
+
+@pytest.mark.slow
+def test_false_alarm_rate_is_within_the_significance_level(file: Path) -> None:
+    """At a level of 1%, more than 4 alarms in 100 comparisons have a probability of 0.3%."""
+    scenario = netsim.load(file, {"duration": "8s", "warmup": "1s"})
+
+    alarms = sum(
+        netsim.compare(
+            netsim.run(scenario, seed=seed), netsim.run(scenario, seed=seed + 1)
+        ).regression
+        for seed in range(1, 201, 2)
+    )
+
+    assert alarms <= 4

@@ -1,0 +1,43 @@
+"""Tests of the `where` conditions of a sweep."""
+
+from __future__ import annotations
+
+import pytest
+
+from netsim.analysis.sweep.constraints import ConstraintError, SweepConstraint
+
+POINT = {"services.web.replicas": "4", "services.web-2.replicas": "8", "load.users.rate": "400/s"}
+
+
+@pytest.mark.parametrize(
+    ("text", "expected"),
+    [
+        ("services.web.replicas * 2 >= services.web-2.replicas", True),
+        ("services.web.replicas > services.web-2.replicas", False),
+        ("load.users.rate <= 100/s * services.web.replicas", True),
+        ("not (services.web.replicas == 4) or load.users.rate < 1/s", False),
+        ("3 < services.web.replicas < 5 and -1 < 0", True),
+        ("3 < services.web.replicas < 4", False),
+        ("services.web.replicas / 0 > 1", False),
+    ],
+)
+def test_constraint_evaluates_arithmetic_with_units(text: str, *, expected: bool) -> None:
+    assert SweepConstraint(text, POINT).is_satisfied_by(POINT) is expected
+
+
+@pytest.mark.parametrize(
+    ("text", "column"),
+    [
+        ("services.web.replicas > __import__('os')", 25),
+        ("services.api.replicas > 3", 1),
+        ("services.web.replicas >", 24),
+        ("load.users.rate > 3parsecs", 19),
+        ("services.web.replicas + 1", 1),
+        ("services.web.replicas ** 2 > 1", 1),
+    ],
+)
+def test_invalid_constraint_is_rejected_with_its_column(text: str, column: int) -> None:
+    with pytest.raises(ConstraintError) as caught:
+        SweepConstraint(text, POINT)
+
+    assert caught.value.column == column

@@ -1,0 +1,182 @@
+"""Tests of complete sweeps: the table, the cache, rejected points and parallel workers."""
+
+from __future__ import annotations
+
+import csv
+import io
+import os
+import signal
+from collections.abc import Callable
+from pathlib import Path
+
+import pytest
+
+import netsim
+from netsim.analysis.sweep.result import SweepPoint
+from netsim.analysis.sweep.sizing import find_cheapest_points
+from netsim.analysis.sweep.worker import flatten_estimates
+from netsim.results.schema.base import SampledEstimate
+
+WriteSweep = Callable[..., Path]
+GRID = "vary: {services.web.replicas: [1, 2], load.users.rate: [100/s, 200/s, 300/s]}"
+TWO_POINTS = "vary: {services.web.replicas: [1, 2]}"
+#: Three workers that wait 10 ms per request can serve 300 req/s.
+WORKER_POOL_SCENARIO = """netsim: 1
+duration: 3s
+warmup: 200ms
+nodes: {m: {role: manager, cores: 8}}
+services: {web: {ports: ["80:80"], work: {io_wait: 10ms, workers: 3}}}
+load: {users: {from: outside, to: "web:80", rate: 150/s}}
+"""
+CRASH_SCENARIO = """netsim: 1
+duration: 40s
+warmup: 0s
+nodes: {m: {role: manager, count: 3}, w: {count: 2}}
+networks: {net: {}}
+services: {web: {replicas: 2, networks: [net]}}
+faults: [{at: 1s, crash: w-1}]
+"""
+
+
+def count_cached(sweep: netsim.Sweep) -> int:
+    return sum(point.cached for point in sweep.points)
+
+
+def test_frame_has_a_row_of_metrics_for_each_point(write_sweep: WriteSweep) -> None:
+    frame = netsim.sweep(write_sweep(GRID)).frame
+
+    assert list(frame["services.web.replicas"]) == [1, 1, 1, 2, 2, 2]
+    assert list(frame["load.users.rate"]) == ["100/s", "200/s", "300/s"] * 2
+    assert list(frame["thresholds"]) == ["pass"] * 6
+    assert (frame["users.throughput"].diff().iloc[[1, 2, 4, 5]] > 50).all()
+    assert (frame["users.latency.p50.low"] <= frame["users.latency.p50"]).all()
+    assert {"users.errors", "users.offered", "bottleneck.utilization"} <= set(frame.columns)
+
+
+def test_save_writes_tables_and_report(write_sweep: WriteSweep, tmp_path: Path) -> None:
+    paths = netsim.sweep(write_sweep(TWO_POINTS)).save(tmp_path / "out", parquet=True)
+
+    names = [Path(path).name for path in paths if Path(path).exists()]
+    assert names == ["points.parquet", "points.csv", "sweep.json", "report.html"]
+
+
+def test_points_share_their_random_numbers(write_sweep: WriteSweep) -> None:
+    sweep = netsim.sweep(write_sweep("vary: {name: [a, b, c]}"))
+
+    assert len({point.metrics["users.latency.mean"] for point in sweep.points}) == 1
+
+
+def test_repeated_sweep_comes_from_the_cache(write_sweep: WriteSweep) -> None:
+    file = write_sweep(TWO_POINTS)
+
+    first, second = netsim.sweep(file), netsim.sweep(file)
+
+    assert (count_cached(first), count_cached(second)) == (0, 2)
+    assert second.to_csv() == first.to_csv()
+
+
+def test_cache_is_not_used_for_another_seed_or_scenario(write_sweep: WriteSweep) -> None:
+    file = write_sweep(TWO_POINTS)
+    netsim.sweep(file)
+
+    assert count_cached(netsim.sweep(file, seed=9)) == 0
+    assert count_cached(netsim.sweep(file, overrides={"services.web.work.cpu": "2ms"})) == 0
+
+
+def test_interrupted_sweep_continues_from_the_cache(write_sweep: WriteSweep) -> None:
+    file = write_sweep(TWO_POINTS)
+    press_ctrl_c = netsim.ProgressCallbacks(
+        on_progress=lambda _: signal.raise_signal(signal.SIGINT)
+    )
+
+    partial, complete = netsim.sweep(file, progress=press_ctrl_c), netsim.sweep(file)
+
+    assert partial.interrupted
+    assert [point.status for point in partial.points] == ["ok", "not run"]
+    assert [point.cached for point in complete.points] == [True, False]
+
+
+def test_rejected_points_have_a_status_and_a_reason(write_sweep: WriteSweep) -> None:
+    sweep = netsim.sweep(write_sweep("vary: {services.web.replicas: [1, -1, 300]}"))
+
+    assert [point.status for point in sweep.points] == ["ok", "invalid", "limit"]
+    assert [point.reason is not None for point in sweep.points] == [False, True, True]
+
+
+def test_growing_backlog_fails_a_point_without_thresholds(write_sweep: WriteSweep) -> None:
+    vary = "vary: {load.users.rate: [150/s, 400/s], services.web.work.workers: [3, 9]}, runs: 2"
+
+    sweep = netsim.sweep(write_sweep(vary, WORKER_POOL_SCENARIO))
+
+    assert [point.result for point in sweep.points] == ["pass", "pass", "fail", "pass"]
+    assert [choice.cost for choice in find_cheapest_points(sweep)] == [3, 9]
+
+
+def test_sweep_over_faults_has_failover_metrics(write_sweep: WriteSweep) -> None:
+    vary = "vary: {faults: [[{at: 1s, crash: w-1}], [{at: 1s, link_down: w-2}]]}, runs: 2"
+
+    sweep = netsim.sweep(write_sweep(vary, CRASH_SCENARIO))
+
+    assert [point.metrics["failover.1.node_down.reached"] for point in sweep.points] == [1, 1]
+    assert "failover.1.recovery_time" in sweep.metric_names
+
+
+def test_failover_metric_includes_fraction_of_runs_that_reached_it() -> None:
+    node_down = SampledEstimate(12.0, 11.0, 13.0, samples=(12.0, None, None, 12.0))
+
+    metrics = flatten_estimates("f", {"at_s": 1.0, "node_down_s": node_down}, with_reached=True)
+
+    assert metrics == {
+        "f.node_down": 12.0,
+        "f.node_down.low": 11.0,
+        "f.node_down.high": 13.0,
+        "f.node_down.reached": 0.5,
+    }
+
+
+def test_csv_escapes_spreadsheet_formulas_but_not_quantities() -> None:
+    texts = ["=1+1", "@SUM(A1)", "-2+3+A1", "-5ms", "+3 %", "a=b"]
+    points = tuple(SweepPoint(point=n, values={"name": text}) for n, text in enumerate(texts))
+
+    text = netsim.Sweep(scenario="s", design="grid", varied=("name",), points=points).to_csv()
+
+    cells = [row["name"] for row in csv.DictReader(io.StringIO(text))]
+    assert cells == ["'=1+1", "'@SUM(A1)", "'-2+3+A1", "-5ms", "+3 %", "a=b"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("jobs", [2, 3])
+def test_table_does_not_depend_on_number_of_processes(write_sweep: WriteSweep, jobs: int) -> None:
+    file = write_sweep(GRID)
+
+    parallel = netsim.sweep(file, cache=False, execution=netsim.Execution(jobs=jobs))
+
+    assert parallel.to_csv() == netsim.sweep(file, cache=False).to_csv()
+
+
+@pytest.mark.slow
+def test_dask_cluster_that_loses_a_worker_gives_the_same_table(write_sweep: WriteSweep) -> None:
+    distributed = pytest.importorskip("distributed")
+    file = write_sweep(
+        "vary: {services.web.replicas: [1, 2, 3, 4], load.users.rate: [100/s, 200/s, 300/s]}, runs: 6"
+    )
+    killed_pids: list[int] = []
+    with distributed.LocalCluster(
+        n_workers=2, threads_per_worker=1, processes=True, dashboard_address=None, host="127.0.0.1"
+    ) as cluster:
+
+        def kill_one_worker(fraction_done: float) -> None:
+            if fraction_done >= 0.25 and not killed_pids:
+                killed_pids.append(next(iter(cluster.workers.values())).process.pid)
+                os.kill(killed_pids[0], signal.SIGKILL)
+
+        remote = netsim.sweep(
+            file,
+            cache=False,
+            execution=netsim.Execution(dask_address=cluster.scheduler_address),
+            progress=netsim.ProgressCallbacks(on_progress=kill_one_worker),
+        )
+
+    assert killed_pids
+    assert len(remote.simulated_points) == 12
+    assert remote.to_csv() == netsim.sweep(file, cache=False).to_csv()

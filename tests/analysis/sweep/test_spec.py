@@ -1,0 +1,116 @@
+"""Tests of reading sweep files, and of their JSON Schema."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from pathlib import Path
+
+import jsonschema
+import pytest
+import yaml
+
+from netsim.analysis.loading import load
+from netsim.analysis.sweep.json_schema import build_sweep_schema
+from netsim.analysis.sweep.spec import SWEEP_KEYS, read_sweep_file
+from netsim.scenario.problems import ScenarioError
+from tests.helpers import ROOT
+
+WriteSweep = Callable[..., Path]
+VARY = "vary: {services.web.replicas: [1, 2]}"
+
+
+def matches_schema(file: Path) -> bool:
+    validator = jsonschema.Draft7Validator(build_sweep_schema())
+    return validator.is_valid(yaml.safe_load(file.read_text()))
+
+
+def test_schema_is_valid_and_has_every_key() -> None:
+    schema = build_sweep_schema()
+
+    jsonschema.Draft7Validator.check_schema(schema)
+    assert tuple(schema["properties"]["sweep"]["properties"]) == SWEEP_KEYS
+
+
+@pytest.mark.parametrize(
+    "settings",
+    [
+        VARY,
+        "vary: {load.users.rate: {from: 1/s, to: 9/s, steps: 2, log: true}}",
+        f"{VARY}, design: sobol, points: 8, seed: 3, runs: 2",
+        f"{VARY}, where: services.web.replicas > 1",
+    ],
+)
+def test_reader_and_schema_accept_valid_file(write_sweep: WriteSweep, settings: str) -> None:
+    file = write_sweep(settings)
+
+    assert read_sweep_file(file).list_points()
+    assert matches_schema(file)
+
+
+@pytest.mark.parametrize(
+    "settings",
+    [
+        "vary: {}",
+        "vary: {services.web.replicas: []}",
+        "vary: {services.web.replicas: 3}",
+        "vary: {services.web.replicas: {from: 1}}",
+        "vary: {services.web.replicas: {from: 1, to: 2, stride: 3}}",
+        "vary: {services.web.replicas: {from: 1, to: 2, steps: 0}}",
+        f"{VARY}, design: random",
+        f"{VARY}, design: lhs, points: 0",
+        f"{VARY}, runs: 0",
+        f"{VARY}, when: []",
+        f"{VARY}, where: 3",
+    ],
+)
+def test_reader_and_schema_reject_invalid_file(write_sweep: WriteSweep, settings: str) -> None:
+    file = write_sweep(settings)
+
+    with pytest.raises(ScenarioError):
+        read_sweep_file(file)
+    assert not matches_schema(file)
+
+
+def test_all_problems_are_reported_with_their_positions(write_sweep: WriteSweep) -> None:
+    file = write_sweep(VARY)
+    file.write_text(
+        """sweep:
+  scenario: scenario.yaml
+  vary:
+    services.web.replica: [1]
+    load.users.rate: {from: 1/s}
+  design: lhc
+  where: services.web.replicas > 3
+  point: 5
+"""
+    )
+
+    with pytest.raises(ScenarioError) as caught:
+        read_sweep_file(file)
+
+    assert [(p.line, p.col, p.code, p.path) for p in caught.value.problems] == [
+        (4, 5, "UNKNOWN_KEY", "sweep.vary.services.web.replica"),
+        (5, 5, "BAD_VALUE", "sweep.vary.load.users.rate"),
+        (6, 11, "BAD_VALUE", "sweep.design"),
+        (7, 10, "BAD_VALUE", "sweep.where"),
+        (8, 3, "UNKNOWN_KEY", "sweep.point"),
+    ]
+
+
+def test_old_keys_still_work_and_give_warnings(write_sweep: WriteSweep) -> None:
+    spec = read_sweep_file(write_sweep("vary: {load.users.arrivals: [1/s]}, replications: 7"))
+
+    assert spec.runs == 7
+    assert [warning.params["new"] for warning in spec.warnings] == ["runs", "load.users.rate"]
+
+
+@pytest.mark.parametrize(
+    "file", sorted((ROOT / "scenarios" / "sweeps").glob("*.yaml")), ids=lambda file: file.stem
+)
+def test_shipped_sweep_has_only_valid_points_and_current_keys(file: Path) -> None:
+    spec = read_sweep_file(file)
+
+    assert matches_schema(file)
+    assert spec.warnings == ()
+    for values in spec.list_points():
+        load(spec.scenario, values)

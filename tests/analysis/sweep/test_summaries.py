@@ -1,0 +1,111 @@
+"""Tests of the cheapest points and the chart data of a sweep."""
+
+from __future__ import annotations
+
+import pytest
+
+from netsim.analysis.sweep.result import SweepData
+from netsim.analysis.sweep.sizing import find_cheapest_points
+from netsim.analysis.sweep.summaries import (
+    build_heatmaps,
+    build_load_curves,
+    build_pareto_front,
+    build_responses,
+    get_metric_unit,
+)
+from tests.analysis.sample_results import SWEEP_THRESHOLD, make_sweep
+
+
+def list_cheapest_node_counts(sweep: SweepData) -> list[str | None]:
+    return [c.point and c.point.values["nodes.node.count"] for c in find_cheapest_points(sweep)]
+
+
+@pytest.mark.parametrize("with_prices", [True, False])
+def test_cheapest_point_is_the_smallest_passing_cluster(*, with_prices: bool) -> None:
+    """4.6 / (150 n - load) < 25 ms requires 184 req/s of spare capacity."""
+    assert list_cheapest_node_counts(make_sweep(with_prices=with_prices)) == ["2", "3", "4"]
+
+
+def test_two_choices_without_prices_cannot_be_ranked() -> None:
+    sweep = make_sweep(with_prices=False)
+    extra = {"services.web.replicas": "2"}
+    points = [point.model_copy(update={"values": point.values | extra}) for point in sweep.points]
+
+    sweep = sweep.model_copy(update={"points": points, "varied": (*sweep.varied, *extra)})
+
+    assert find_cheapest_points(sweep) == []
+
+
+def test_cheaper_inconclusive_points_are_listed() -> None:
+    sweep = make_sweep()
+    for index, status in {1: "inconclusive", 8: "fail"}.items():
+        sweep.points[index].thresholds[SWEEP_THRESHOLD] = status
+
+    assert list_cheapest_node_counts(sweep) == ["2", "3", None]
+    assert [c.inconclusive for c in find_cheapest_points(sweep)] == [[], [sweep.points[1]], []]
+
+
+def test_sweep_without_simulated_points_has_no_chart_data() -> None:
+    sweep = make_sweep().model_copy(update={"points": make_sweep().points[-1:]})
+
+    assert build_responses(sweep) == []
+    assert build_load_curves(sweep) == []
+    assert build_heatmaps(sweep) == []
+    assert build_pareto_front(sweep) is None
+
+
+def test_knee_maximizes_throughput_over_latency() -> None:
+    """For M/M/1 the knee is at half the capacity, which is inside the range only for 3 nodes."""
+    curves = build_load_curves(make_sweep())
+
+    assert [curve.fixed for curve in curves] == [{"nodes.node.count": n} for n in "234"]
+    assert [curve.knee_index for curve in curves] == [None, 1, None]
+    assert curves[1].loads == [100, 200, 300]
+    assert curves[1].p99_s[1] == pytest.approx(4.6 / 250)
+
+
+def test_response_aggregates_the_points_that_share_a_value() -> None:
+    responses = {(item.path, item.metric): item for item in build_responses(make_sweep())}
+
+    response = responses["nodes.node.count", "bottleneck.utilization"]
+
+    assert response.values == ["2", "3", "4"]
+    assert response.means == pytest.approx([200 / 300, 200 / 450, 200 / 600])
+    assert (response.minimums[2], response.maximums[2]) == pytest.approx((1 / 6, 1 / 2))
+
+
+def test_heatmap_has_a_cell_for_each_pair_of_values() -> None:
+    (heatmap,) = build_heatmaps(make_sweep())
+
+    assert heatmap.x_values == ["2", "3", "4"]
+    assert heatmap.y_values == ["100/s", "200/s", "300/s"]
+    assert heatmap.rows[0] == pytest.approx([4.6 / 200, 4.6 / 350, 4.6 / 500])
+
+
+@pytest.mark.parametrize(
+    ("with_prices", "x_metric", "optimal"),
+    [(True, "price_per_h", [0, 3, 6]), (False, "users.throughput", [6, 7, 8])],
+)
+def test_pareto_front_has_the_undominated_points(
+    *, with_prices: bool, x_metric: str, optimal: list[int]
+) -> None:
+    front = build_pareto_front(make_sweep(with_prices=with_prices))
+
+    assert front is not None
+    assert front.x_metric == x_metric
+    assert [item.point.point for item in front.candidates if item.is_optimal] == optimal
+
+
+@pytest.mark.parametrize(
+    ("metric", "unit"),
+    [
+        ("users.latency.p99", "s"),
+        ("users.errors", "share"),
+        ("users.throughput", "/s"),
+        ("failover.1.node_down", "s"),
+        ("failover.1.node_down.reached", "share"),
+        ("price_per_h", ""),
+    ],
+)
+def test_metric_unit_follows_from_its_path(metric: str, unit: str) -> None:
+    assert get_metric_unit(metric) == unit

@@ -1,0 +1,151 @@
+"""Tests of the exit codes and outputs of the commands other than `run`."""
+
+from __future__ import annotations
+
+import json
+import os
+from pathlib import Path
+
+import jsonschema
+import pytest
+import yaml
+
+import netsim
+from netsim.analysis.sweep import cache
+from tests.cli.helpers import invoke, invoke_json
+from tests.helpers import ROOT
+
+#: Constant arrivals of 10 ms requests make the single core 80% busy at just under 80 req/s.
+ONE_CORE = """netsim: 1
+duration: 30s
+warmup: 3s
+runs: 3
+nodes: {m: {role: manager, cores: 1, price: 0.36/h}}
+networks: {net: {driver: overlay}}
+services:
+  web: {networks: [net], ports: ["80:80"], work: {cpu: 10ms, workers: 200}}
+load:
+  users: {from: outside, to: "web:80", rate: {constant: 60/s}, connection: {pool: 500}}
+"""
+PLAN = "plan one.yaml --jobs 1 --max-runs 2"
+COMPARE = "compare one.yaml one.yaml"
+SLOWER = "--set services.web.work.cpu=12ms"
+
+
+@pytest.fixture(autouse=True)
+def input_files(workspace: None, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(cache, "get_cache_directory", lambda: tmp_path / "points")
+    Path("one.yaml").write_text(ONE_CORE)
+    for name, replicas in {"valid": "[1, -1]", "invalid": "[-1]"}.items():
+        vary = f"{{services.web.replicas: {replicas}}}"
+        Path(f"{name}.yaml").write_text(f"sweep: {{scenario: one.yaml, vary: {vary}}}")
+
+
+@pytest.mark.parametrize(
+    ("command_line", "exit_code", "verdict"),
+    [
+        (f"{PLAN} --max-load users --tolerance 20% --threshold 'nodes.m-1.cpu < 80%'", 0, "PASS"),
+        (f"{PLAN} --min-nodes m --threshold 'p99 < 1ms' --set duration=2s", 99, "FAIL"),
+        (f"{PLAN} --n-plus 1 --threshold 'p99 < 1s' --add nodes.w.cores=2", 99, "FAIL"),
+        (
+            f"{PLAN} --max-load users --tolerance 10% --threshold 'p99 < 200ms' "
+            "--set load.users.rate=60/s --set 'services.web.work.cpu={exponential: {mean: 10ms}}'",
+            98,
+            "INCONCLUSIVE",
+        ),
+        (f"{COMPARE} --fail-on regression", 0, "PASS"),
+        (f"{COMPARE} {SLOWER} --fail-on regression", 99, "FAIL"),
+        (f"{COMPARE} {SLOWER}", 0, "DONE"),
+        ("sweep valid.yaml --jobs 1", 0, "DONE"),
+        ("sweep invalid.yaml --jobs 1", 3, "FAIL"),
+    ],
+)
+def test_last_line_matches_the_exit_code(command_line: str, exit_code: int, verdict: str) -> None:
+    result = invoke(command_line)
+
+    assert result.exit_code == exit_code, result.output
+    assert result.stdout.splitlines()[-1].split()[0] == verdict
+
+
+def test_plan_saves_the_answer_with_its_growth_forecast() -> None:
+    question = "--max-load users --threshold 'nodes.m-1.cpu < 80%' --growth 3%/month --tolerance 8%"
+
+    plan = invoke_json(f"{PLAN} {question} -o out")
+
+    assert plan == json.loads(Path("out/plan.json").read_text())
+    assert plan["summary"]["value"] == pytest.approx(79, rel=0.08)
+    assert plan["limited_by"]["bottleneck"] == "m-1/cpu"
+    assert 6 < plan["growth"]["value"] < 10.5
+
+
+def test_compare_accepts_a_saved_result_and_saves_a_report() -> None:
+    Path("before.json").write_text(invoke("run one.yaml --format json").stdout)
+
+    comparison = invoke_json(f"compare before.json one.yaml {SLOWER} -o out")
+
+    assert comparison["inputs"] == [{"path": "services.web.work.cpu", "a": "10ms", "b": "12ms"}]
+    assert sorted(os.listdir("out")) == ["comparison.json", "report.html"]
+
+
+def test_sweep_json_has_the_text_of_each_reason() -> None:
+    valid, invalid = invoke_json("sweep valid.yaml --jobs 1")["points"]
+
+    assert valid["reason"] is None
+    assert "services.web.replicas" in invalid["reason"]["text"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("tolerance", "exit_code"), [("50%", 0), ("1%", 99)])
+def test_verify_exits_99_on_a_mismatch(tolerance: str, exit_code: int) -> None:
+    recording = ROOT / "tests" / "data" / "lab" / "forecasts" / "forum"
+    invoke(f"import '{recording}' -o forum.yaml")
+
+    result = invoke(
+        f"verify forum.yaml --against '{recording}' --runs 6 --tolerance {tolerance} -o out"
+    )
+
+    assert result.exit_code == exit_code
+    assert sorted(os.listdir("out")) == ["report.html", "verification.json"]
+
+
+def test_check_json_equals_the_python_result() -> None:
+    assert invoke_json("check tiny.yaml") == netsim.check("tiny.yaml").to_dict()
+
+
+def test_check_json_lists_the_problems_of_an_invalid_scenario() -> None:
+    result = invoke("check tiny.yaml --set duration=5 --format json")
+
+    assert result.exit_code == 3
+    assert [problem["code"] for problem in json.loads(result.stdout)["problems"]] == ["UNIT"]
+
+
+def test_trace_json_is_written_to_the_out_file() -> None:
+    result = invoke("trace tiny.yaml outside web:8080 --format json -o trace.json")
+
+    trace = json.loads(Path("trace.json").read_text())
+    assert result.stdout == ""
+    assert (trace["from"], trace["to"], trace["backend"]) == ("outside", "web:8080", "web.1")
+    assert set(trace["request"][0]) == {"stage", "node", "resource", "ns", "bytes_added"}
+
+
+@pytest.mark.parametrize(
+    ("option", "key"), [("", "services"), ("--sweep", "sweep"), ("--result", "manifest")]
+)
+def test_schema_prints_the_selected_schema(option: str, key: str) -> None:
+    assert key in json.loads(invoke(f"schema {option}").stdout)["properties"]
+
+
+@pytest.mark.parametrize(
+    ("args", "file"), [("", "scenario.yaml"), ("a.yaml", "a.yaml"), ("-o b.yaml", "b.yaml")]
+)
+def test_init_writes_a_valid_scenario_with_current_keys(args: str, file: str) -> None:
+    invoke(f"init {args}")
+
+    assert netsim.load(file).warnings == ()
+    jsonschema.validate(yaml.safe_load(Path(file).read_text()), json.loads(invoke("schema").stdout))
+
+
+def test_init_does_not_overwrite_a_file() -> None:
+    invoke("init one.yaml")
+
+    assert Path("one.yaml").read_text() == ONE_CORE

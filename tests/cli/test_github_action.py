@@ -1,0 +1,73 @@
+"""Tests of the script in `action.yml`, in the environment that a GitHub runner provides."""
+
+from __future__ import annotations
+
+import subprocess
+from pathlib import Path
+
+import pytest
+import yaml
+
+from tests.cli.helpers import run_bash
+from tests.helpers import ROOT
+
+pytestmark = pytest.mark.slow
+
+SCENARIO = """netsim: 1
+duration: 2s
+warmup: 0s
+runs: 2
+nodes: {m: {role: manager, cores: 2}}
+networks: {net: {driver: overlay}}
+services:
+  web: {networks: [net], ports: [{published: 80, target: 80}], work: {cpu: 1ms}}
+load:
+  users: {from: outside, to: "web:80", rate: 100/s}
+"""
+
+
+def run_action(
+    environment: dict[str, str], arguments: str = "", base: str = ""
+) -> subprocess.CompletedProcess[str]:
+    """Run the simulation step on `my shop.yaml`."""
+    steps = yaml.safe_load((ROOT / "action.yml").read_text(encoding="utf-8"))["runs"]["steps"]
+    step = next(step for step in steps if step.get("id") == "simulate")
+    variables = dict.fromkeys(step["env"], "") | {
+        "NETSIM_SCENARIO": "my shop.yaml",
+        "NETSIM_OUT": "out",
+        "NETSIM_ARGUMENTS": f"--jobs 1 {arguments}",
+        "NETSIM_BASE": base,
+        "GITHUB_ACTIONS": "true",
+        "GITHUB_OUTPUT": str(Path("output").resolve()),
+        "GITHUB_STEP_SUMMARY": str(Path("job.md").resolve()),
+    }
+    return run_bash(f"set -o pipefail\n{step['run']}", environment | variables)
+
+
+@pytest.mark.parametrize(
+    ("limit", "arguments", "exit_code"), [("1s", "", 0), ("1us", "", 99), ("1s", "--runs 1", 98)]
+)
+def test_action_reports_the_result_of_the_run(
+    shell_environment: dict[str, str], limit: str, arguments: str, exit_code: int
+) -> None:
+    Path("my shop.yaml").write_text(f"{SCENARIO}thresholds: [users.latency.p50 < {limit}]\n")
+
+    result = run_action(shell_environment, arguments)
+
+    assert result.returncode == exit_code, result.stderr
+    assert Path("output").read_text() == f"exit-code={exit_code}\n"
+    assert Path("out/netsim.sarif").exists()
+    assert "## netsim" in Path("job.md").read_text()
+    assert ("::error file=my shop.yaml,line=11" in result.stderr) == (exit_code == 99)
+
+
+def test_action_fails_on_a_regression_from_the_base(shell_environment: dict[str, str]) -> None:
+    Path("my shop.yaml").write_text(SCENARIO)
+    git = "git -c user.name=a -c user.email=a@example.org -c commit.gpgsign=false"
+    run_bash(f"git init -q; git add 'my shop.yaml'; {git} commit -qm base", shell_environment)
+    Path("my shop.yaml").write_text(SCENARIO.replace("cpu: 1ms", "cpu: 9ms"))
+
+    result = run_action(shell_environment, base="HEAD")
+
+    assert result.returncode == 99, result.stderr
+    assert "services.web.work.cpu | 1ms | 9ms" in Path("out/change.md").read_text()

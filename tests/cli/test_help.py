@@ -1,0 +1,87 @@
+"""Tests of the help texts and of the options that all commands share."""
+
+from __future__ import annotations
+
+import inspect
+import shlex
+import subprocess
+import sys
+
+import pytest
+from syrupy.assertion import SnapshotAssertion
+from typer.main import get_command
+
+from netsim.cli.base import RENAMED_OPTIONS
+from netsim.cli.main import app, main
+from tests.cli.helpers import FakeSimulator, invoke
+
+COMMANDS = get_command(app).commands
+
+
+def list_options(command: str) -> set[str]:
+    return {name for param in COMMANDS[command].params for name in param.opts}
+
+
+@pytest.mark.parametrize("command", COMMANDS)
+def test_command_help_matches_snapshot(command: str, snapshot: SnapshotAssertion) -> None:
+    # The first line is Typer's usage line, which differs between its versions.
+    assert invoke(f"{command} -h").stdout.partition("\n")[2] == snapshot
+
+
+def test_main_help_lists_commands_without_truncation() -> None:
+    text = " ".join(invoke("-h").stdout.split())
+
+    for name, command in COMMANDS.items():
+        assert f"{name} {command.short_help}" in text
+
+
+@pytest.mark.parametrize("command", COMMANDS)
+def test_examples_use_only_existing_options(command: str) -> None:
+    examples = inspect.getdoc(COMMANDS[command].callback).partition("Examples:")[2]
+
+    assert f"netsim {command}" in examples
+    assert {arg for arg in shlex.split(examples) if arg.startswith("-")} <= list_options(command)
+
+
+@pytest.mark.parametrize("command", sorted(COMMANDS.keys() - {"warmup"}))
+def test_command_with_output_has_short_out_option(command: str) -> None:
+    assert {"-o", "--out"} <= list_options(command)
+
+
+def test_every_renamed_option_has_an_existing_replacement() -> None:
+    options = set().union(*map(list_options, COMMANDS))
+
+    assert set(RENAMED_OPTIONS.values()) <= options
+    assert options.isdisjoint(RENAMED_OPTIONS)
+
+
+@pytest.mark.parametrize("option", ["--replications 2", "--replications=2"])
+def test_old_option_name_works_with_one_warning(simulator: FakeSimulator, option: str) -> None:
+    result = invoke(f"run tiny.yaml -q {option}")
+
+    (warning,) = result.stderr.splitlines()
+    assert "--runs" in warning
+    assert len(simulator.calls) == 2
+
+
+def test_old_option_name_of_another_command_is_rejected() -> None:
+    assert invoke("check tiny.yaml --replications 2").exit_code == 2
+
+
+@pytest.mark.parametrize(
+    ("args", "exit_code"),
+    [(["--version"], 0), (["check", "tiny.yaml"], 0), (["nonsense"], 2), (["check", "x.yaml"], 3)],
+)
+def test_main_returns_the_exit_code(args: list[str], exit_code: int) -> None:
+    assert main(args) == exit_code
+
+
+def test_help_imports_no_heavy_library(shell_environment: dict[str, str]) -> None:
+    script = "import sys, netsim.cli.main as cli; cli.main(['run', '-h']); print(*sys.modules)"
+
+    output = subprocess.check_output(
+        [sys.executable, "-c", script], env=shell_environment, text=True
+    )
+
+    heavy = {"pandas", "plotly", "llvmlite", "scipy", "numpy", "pydantic", "simpy"}
+    assert heavy.isdisjoint(output.splitlines()[-1].split())
