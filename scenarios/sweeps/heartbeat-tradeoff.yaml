@@ -6,4 +6,4 @@ sweep:
   scenario: ../heartbeat-tradeoff.yaml
   vary:
     swarm.dispatcher_heartbeat: [1s, 2s, 3s, 4s, 5s, 6s, 8s]
-  replications: 40
+  runs: 40

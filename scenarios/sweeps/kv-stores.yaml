@@ -8,4 +8,4 @@ sweep:
     faults:
       - [{at: 10s, crash: tier=store, for: 30s}]
       - [{at: 10s, crash: leader, for: 30s}]
-  replications: 5
+  runs: 5

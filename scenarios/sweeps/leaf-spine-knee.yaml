@@ -7,4 +7,4 @@ sweep:
     load.copy.bulk: [1MB]
     duration: [2s]
     load.copy.start: [0s]
-  replications: 2
+  runs: 2

@@ -5,4 +5,4 @@ sweep:
   vary:
     services.web.replicas: [2, 3, 4, 6]
     load.users.rate: [180/s, 240/s, 300/s]
-  replications: 3
+  runs: 3

@@ -124,7 +124,11 @@ def test_trace_json_is_written_to_the_out_file() -> None:
 
     trace = json.loads(Path("trace.json").read_text())
     assert result.stdout == ""
-    assert (trace["from"], trace["to"], trace["backend"]) == ("outside", "web:8080", "web.1")
+    assert (trace["from"], trace["to"], trace["ingress_node"]) == (
+        "outside",
+        "web:8080",
+        "manager-1",
+    )
     assert set(trace["request"][0]) == {"stage", "node", "resource", "ns", "bytes_added"}
 
 

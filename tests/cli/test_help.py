@@ -24,8 +24,7 @@ def list_options(command: str) -> set[str]:
 
 @pytest.mark.parametrize("command", COMMANDS)
 def test_command_help_matches_snapshot(command: str, snapshot: SnapshotAssertion) -> None:
-    # The first line is Typer's usage line, which differs between its versions.
-    assert invoke(f"{command} -h").stdout.partition("\n")[2] == snapshot
+    assert invoke(f"{command} -h").stdout == snapshot
 
 
 def test_main_help_lists_commands_without_truncation() -> None:
@@ -83,5 +82,5 @@ def test_help_imports_no_heavy_library(shell_environment: dict[str, str]) -> Non
         [sys.executable, "-c", script], env=shell_environment, text=True
     )
 
-    heavy = {"pandas", "plotly", "llvmlite", "scipy", "numpy", "pydantic", "simpy"}
+    heavy = {"pandas", "plotly", "llvmlite", "scipy", "numpy", "simpy", "netsim.scenario"}
     assert heavy.isdisjoint(output.splitlines()[-1].split())

@@ -57,7 +57,7 @@ def trace(
 
     Raises:
         ScenarioError: The scenario is invalid.
-        ReachError: An endpoint does not exist, or the source cannot reach the target.
+        UnreachableError: An endpoint does not exist, or the source cannot reach the target.
 
     Example:
         >>> import netsim

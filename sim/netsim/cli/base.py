@@ -57,6 +57,11 @@ class NetsimCommand(TyperCommand):
         except (Exception, KeyboardInterrupt) as error:
             raise typer.Exit(report_error(error, debug=ctx.find_root().params["debug"])) from None
 
+    def collect_usage_pieces(self, ctx: Any) -> list[str]:
+        """Return the parts of the usage line, which Typer formats differently in each version."""
+        arguments = (param for param in self.params if param.param_type_name == "argument")
+        return ["[OPTIONS]", *(str(argument.metavar) for argument in arguments)]
+
     def format_options(self, ctx: Any, formatter: Any) -> None:
         """Write the arguments, each group of options and the examples."""
         panels = defaultdict(list)
@@ -64,7 +69,7 @@ class NetsimCommand(TyperCommand):
             if param.param_type_name == "argument":
                 title, label = "Arguments", param.metavar
             else:
-                title = getattr(param, "rich_help_panel", None) or "Options"
+                title = getattr(param, "rich_help_panel", None) or "General options"
                 label = f"{', '.join(sorted(param.opts, key=len))} {param.metavar or ''}".rstrip()
             panels[title].append((label, getattr(param, "help", "")))
         for title, rows in panels.items():

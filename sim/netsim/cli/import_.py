@@ -32,7 +32,7 @@ def import_scenario(
         str | None,
         declare_option(
             "--nodes NxCPUS",
-            "Number of nodes and CPUs per node, such as 3x4. Default: an assumption.",
+            "Number of nodes and CPUs per node, such as 3x4. Default: estimated from the stack.",
             SCENARIO_PANEL,
         ),
     ] = None,
@@ -40,7 +40,7 @@ def import_scenario(
         str | None,
         declare_option(
             "--load RATE",
-            "Total request rate, such as 50/s. Default: the rate in --requests, or an assumption.",
+            "Total request rate, such as 50/s. Default: the rate in --requests, or else an assumed rate.",
             SCENARIO_PANEL,
         ),
     ] = None,
@@ -83,6 +83,7 @@ def import_scenario(
     from netsim.importers.live.load import apply_traffic
     from netsim.importers.live.recording import read_recording
     from netsim.importers.stack.importer import import_stack
+    from netsim.importers.stack.nodes import parse_cluster_size
     from netsim.report.messages import render
     from netsim.report.text.imports import render_import
 
@@ -97,6 +98,8 @@ def import_scenario(
         raise UsageError("only one swarm can be imported: pass either --live or one recording")
     if swarm_count and nodes is not None:
         raise UsageError("--nodes cannot be used with --live or a recording, which list the nodes")
+    if nodes is not None and parse_cluster_size(nodes) is None:
+        raise UsageError(f"invalid --nodes {nodes}: expected nodes x CPUs per node, such as 3x4")
     load_rps = None if load is None else options.parse_quantity("--load", load, parse_per_second)
 
     source = live.TrafficSource(requests, log_format, prometheus_url)

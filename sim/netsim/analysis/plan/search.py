@@ -6,7 +6,7 @@ import math
 import os
 import time
 from collections import Counter
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from netsim.analysis.advice.bisection import SearchResult, SearchSample, SearchSpace, find_boundary
@@ -89,6 +89,8 @@ def plan(
         raise EngineError("--growth requires --max-load WORKLOAD")
     engine, base = resolve_engine(search.engine), Overrides.of(overrides)
     original = load(file, base)
+    _check_name("workload", question.max_load, original.load)
+    _check_name("node group", question.min_nodes, original.nodes)
     objectives = parse_objectives(original, thresholds, question.max_load)
     base = base.but({"thresholds": objectives.texts})
     scenario = objectives.apply_to(original)
@@ -155,8 +157,6 @@ class _Planner:
 
     def find_max_load(self, scenario: Scenario, name: str) -> PlanSummary:
         """Search for the highest request rate or user count of a workload that passes."""
-        if name not in scenario.load:
-            raise _name_error("workload", name, list(scenario.load))
         workload, tolerance = scenario.load[name], self.options.tolerance
         steady_scenario, length = to_steady_state(scenario), None
         if workload.rate is not None:
@@ -199,8 +199,6 @@ class _Planner:
         self, scenario: Scenario, group: str, reload: Callable[[dict[str, int]], Scenario]
     ) -> PlanSummary:
         """Search for the smallest size of a node group that passes."""
-        if group not in scenario.nodes:
-            raise _name_error("node group", group, list(scenario.nodes))
         current = scenario.nodes[group].count
 
         def evaluate(count: float) -> SearchSample:
@@ -317,9 +315,10 @@ def _rank_severity(outcome: TrialOutcome) -> tuple[int, float]:
     return _STATUS_ORDER.index(outcome.status), distance
 
 
-def _name_error(kind: str, name: str, valid_names: list[str]) -> EngineError:
-    hint = suggest(name, valid_names, f"{kind}s")
-    return EngineError(f'the scenario has no {kind} "{name}"' + (f"; {hint}" if hint else ""))
+def _check_name(kind: str, name: str | None, valid_names: Collection[str]) -> None:
+    if name is not None and name not in valid_names:
+        hint = suggest(name, valid_names, f"{kind}s")
+        raise EngineError(f'the scenario has no {kind} "{name}"' + (f"; {hint}" if hint else ""))
 
 
 def _estimate_price(

@@ -14,6 +14,8 @@ from netsim.report.text.page import FormattedTable, format_page, replace_node_na
 from netsim.scenario.findings import Finding
 
 _SEVERITY_BY_LIMIT_STATUS = {"exceeded": "error", "risk": "warning", "near": "warning"}
+#: A scenario has one switch unless it describes a fabric, so this says nothing about the cluster.
+_SINGLE_SWITCH = "single-point.switch"
 
 
 def render_check(report: CheckData, file: str, *, verbose: bool = False) -> str:
@@ -22,13 +24,20 @@ def render_check(report: CheckData, file: str, *, verbose: bool = False) -> str:
     Args:
         report: The result of the check.
         file: The path of the scenario, as the user gave it.
-        verbose: Whether to list the limits that are not a concern.
+        verbose: Whether to list all limits.
     """
     counts = (
         format_count(getattr(report, f"{noun}s"), noun)
         for noun in ("node", "network", "service", "task", "workload", "threshold")
     )
-    concerns = [limit for limit in report.limits if limit.status != "ok"]
+    hidden = {_SINGLE_SWITCH}
+    if any(finding.code == "SINGLE_TASK" for finding in report.findings):
+        hidden.add("single-point.service")  # The finding says the same.
+    concerns = [
+        limit
+        for limit in report.limits
+        if limit.status != "ok" and (verbose or limit.id not in hidden)
+    ]
     others = [limit for limit in report.limits if limit.status == "ok"]
     count = format_count(len(others), "other limit" if concerns else "limit")
     return format_page(
@@ -54,7 +63,9 @@ def render_check_errors(report: CheckData, file: str) -> str:
 def render_findings(findings: Iterable[Finding]) -> str:
     """Render findings about stack files, each with its location and fix."""
     return "\n".join(
-        _format_diagnostic(f"{f.severity}[{f.code}]", f.file, f.line, f.detail, f.fix, {})
+        _format_diagnostic(
+            f"{f.severity}[{f.code.lower().replace('_', '-')}]", f.file, f.line, f.detail, f.fix, {}
+        )
         for f in findings
     )
 

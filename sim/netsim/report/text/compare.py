@@ -147,7 +147,7 @@ def build_table(comparison: ComparisonData, *, verbose: bool = False) -> Formatt
                 replace_node_names(label_metric(change), comparison.results[0].summary.hostnames),
                 format_quantity(change.a, change.unit),
                 format_quantity(change.b, change.unit),
-                "none" if change.verdict == "same" else format_change(relative.value),
+                _format_relative_change(change),
                 note,
             )
         )
@@ -159,6 +159,12 @@ def _select_changes(comparison: ComparisonData, *, verbose: bool) -> list[Metric
         return list(comparison.differences)
     judged = (change for change in comparison.differences if change.is_judged)
     return [change for change in judged if not is_minor_change(change)][:MAX_METRICS]
+
+
+def _format_relative_change(change: MetricChange) -> str:
+    if change.verdict == "same":
+        return "none"
+    return "from 0" if change.a == 0 and change.b else format_change(change.relative.value)
 
 
 def _judge_row(change: MetricChange) -> str:

@@ -42,15 +42,15 @@ def render_import(
     if verbose or imported.is_standalone or not imported.findings:
         findings = render_findings(imported.findings)
     else:
-        findings = f"  {format_count(len(imported.findings), 'finding')} (-v lists them)"
+        findings = f"  {format_count(len(imported.findings), 'finding')}; see netsim check {file}"
     services = format_count(len(imported.stack.services), "service")
     count = format_count(len(imported.assumptions), "assumed input")
     return format_page(
         f"{file}: {services}, {format_count(len(imported.graph), 'call')} between services",
         format_section(
-            "ASSUMPTIONS (edit them in the scenario if you know better)",
+            "ASSUMPTIONS (replace them with your own values in the scenario)",
             table.format(),
-            f"  {hidden_count} more (-v lists them)" if hidden_count else "",
+            f"  {hidden_count} more, marked with a comment in {file}" if hidden_count else "",
         ),
         format_section("FINDINGS", findings),
         wrap(f"Kept your edits to {format_list(edited)}.", "") if edited else "",

@@ -75,7 +75,7 @@ def describe_header(plan: PlanData) -> str:
     elif question.min_nodes is not None:
         subject = f"minimum size of node group {question.min_nodes}"
     else:
-        subject = f"N+{question.n_plus} redundancy check"
+        subject = "redundancy check"
     return f"{plan.scenario.name}: {subject}{_describe_redundancy(plan)}"
 
 
@@ -134,7 +134,8 @@ def list_facts(plan: PlanData) -> Iterator[tuple[str, str, str]]:
         yield "Max load" if is_load else "Minimum size", format_amount(plan, summary.value), detail
     if (point := plan.limited_by) is not None:
         label = "Worst case" if plan.status == "pass" else "Limited by"
-        yield label, _explain_point(plan, point), _locate_point(plan, point).strip()
+        cause, measured = _explain_point(plan, point)
+        yield label, cause, (measured + _locate_point(plan, point)).strip()
         if point.bottleneck and (point.utilization or 0.0) >= MIN_BOTTLENECK_UTILIZATION:
             resource = replace_node_names(render(resource_label(point.bottleneck)), plan.hostnames)
             yield "Bottleneck", resource, f"{format_percent(point.utilization, 2)} utilized"
@@ -159,7 +160,8 @@ def build_table(plan: PlanData) -> FormattedTable:
             format_amount(plan, point.at),
             point.status.upper(),
             str(point.runs),
-            _explain_point(plan, point) + _describe_nodes_down(plan, point),
+            ": ".join(filter(None, _explain_point(plan, point)))
+            + _describe_nodes_down(plan, point),
         )
         for point in plan.points
     ]
@@ -167,13 +169,14 @@ def build_table(plan: PlanData) -> FormattedTable:
     return FormattedTable((axis, "Result", "Runs", "Closest to failing"), rows)
 
 
-def _explain_point(plan: PlanData, point: PlanPoint) -> str:
+def _explain_point(plan: PlanData, point: PlanPoint) -> tuple[str, str]:
+    """Return the reason for a point's status or its worst threshold, and the measured value."""
     threshold = point.worst_threshold
     if point.reason is not None:
-        return replace_node_names(render(point.reason).removesuffix("."), plan.hostnames)
+        return replace_node_names(render(point.reason).removesuffix("."), plan.hostnames), ""
     if threshold is None:
-        return MISSING
-    return f"{threshold.text}, which is {format_quantity(threshold.value, threshold.unit)}"
+        return MISSING, ""
+    return threshold.text, f"measured {format_quantity(threshold.value, threshold.unit)}"
 
 
 def _locate_point(plan: PlanData, point: PlanPoint) -> str:

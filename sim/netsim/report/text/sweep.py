@@ -85,6 +85,8 @@ def describe_verdict(sweep: SweepData) -> tuple[str, str]:
     cheapest = find_cheapest_points(sweep)
     if len(cheapest) == 1 and cheapest[0].point is not None:
         sentence += f" Cheapest: {_format_values(cheapest[0].point.values)}."
+    elif results["pass"] and cheapest:
+        sentence += " The cheapest point for each load is marked."
     elif results["pass"] > 1 and not cheapest:
         sentence += " Add prices to the node groups to see the cheapest."
     return "DONE", sentence
@@ -97,9 +99,7 @@ def _format_values(values: Mapping[str, str]) -> str:
 def build_table(sweep: SweepData, *, verbose: bool = False) -> FormattedTable:
     """Tabulate the points with their varied values, main metrics and results."""
     titles = _choose_metric_columns(sweep, verbose=verbose)
-    choices = find_cheapest_points(sweep)
-    marker = "  <- cheapest" + (" at this load" if len(choices) > 1 else "")
-    cheapest = {choice.point.point for choice in choices if choice.point is not None}
+    cheapest = {choice.point.point for choice in find_cheapest_points(sweep) if choice.point}
     rows = [
         (
             *map(shorten_value, point.values.values()),
@@ -109,7 +109,8 @@ def build_table(sweep: SweepData, *, verbose: bool = False) -> FormattedTable:
                 else format_metric(metric, point.get_number(metric))
                 for metric in titles
             ),
-            _describe_point(point, verbose=verbose) + (marker if point.point in cheapest else ""),
+            _describe_point(point, verbose=verbose)
+            + ("  <- cheapest" if point.point in cheapest else ""),
         )
         for point in sweep.points
     ]
@@ -132,7 +133,7 @@ def _choose_metric_columns(sweep: SweepData, *, verbose: bool) -> dict[str, str]
         for name in names[: None if verbose else MAX_COLUMNS_PER_KIND]:
             alone = title if title[-1].isdigit() else title.capitalize()
             titles[name] = f"{name.removesuffix(suffix)} {title}" if len(names) > 1 else alone
-    return titles | ({UTILIZATION_METRIC: "Max util."} if UTILIZATION_METRIC in known else {})
+    return titles | ({UTILIZATION_METRIC: "Utilization"} if UTILIZATION_METRIC in known else {})
 
 
 def _describe_point(point: SweepPoint, *, verbose: bool) -> str:
