@@ -32,7 +32,7 @@ def import_scenario(
         str | None,
         declare_option(
             "--nodes NxCPUS",
-            "Number of nodes and CPUs per node, such as 3x4. Default: estimated from the stack.",
+            "Number of nodes and CPUs per node, such as 3x4. Default: assumed.",
             SCENARIO_PANEL,
         ),
     ] = None,
@@ -40,7 +40,7 @@ def import_scenario(
         str | None,
         declare_option(
             "--load RATE",
-            "Total request rate, such as 50/s. Default: the rate in --requests, or else an assumed rate.",
+            "Total request rate, such as 50/s. Default: the rate in --requests, or assumed.",
             SCENARIO_PANEL,
         ),
     ] = None,

@@ -157,9 +157,7 @@ def test_table_does_not_depend_on_number_of_processes(write_sweep: WriteSweep, j
 @pytest.mark.slow
 def test_dask_cluster_that_loses_a_worker_gives_the_same_table(write_sweep: WriteSweep) -> None:
     distributed = pytest.importorskip("distributed")
-    file = write_sweep(
-        "vary: {services.web.replicas: [1, 2, 3, 4], load.users.rate: [100/s, 200/s, 300/s]}, runs: 6"
-    )
+    file = write_sweep(GRID.replace("[1, 2]", "[1, 2, 3, 4]") + ", runs: 6")
     killed_pids: list[int] = []
     with distributed.LocalCluster(
         n_workers=2, threads_per_worker=1, processes=True, dashboard_address=None, host="127.0.0.1"
