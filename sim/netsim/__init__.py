@@ -1,8 +1,8 @@
 """netsim simulates Docker Swarm networking to predict capacity, bottlenecks and failover.
 
 Start with `run`, which simulates a scenario or stack file and returns a `Result`. `check` and
-`trace` inspect a scenario without simulating it; `sweep`, `plan` and `compare` run several variants.
-Every exception derives from `NetsimError`.
+`trace` inspect a scenario without simulating it; `sweep`, `plan` and `compare` run several
+variants. Every exception derives from `NetsimError`.
 """
 
 from __future__ import annotations

@@ -20,7 +20,7 @@ from netsim.api.plan import Plan
 from netsim.api.sweep import Sweep
 from netsim.api.verify import Verification
 from netsim.core.messages import message
-from netsim.results.result import Result
+from netsim.results.result import ResultData
 from netsim.results.schema.manifest import ScenarioIdentity
 from netsim.results.schema.thresholds import Status, ThresholdResult
 
@@ -28,7 +28,7 @@ SWEEP_THRESHOLD = "users.latency.p99 < 25ms"
 PLAN_THRESHOLD = "users.latency.p99 < 50ms"
 
 
-def scale_samples(result: Result, factors: Mapping[str, float | Sequence[float]]) -> Result:
+def scale_samples(result: ResultData, factors: Mapping[str, float | Sequence[float]]) -> ResultData:
     """Multiply the samples at the given paths by one factor, or by one factor for each run."""
     scaled = {path: np.multiply(result.samples[path], by).tolist() for path, by in factors.items()}
     return result.model_copy(update={"samples": result.samples | scaled})

@@ -35,8 +35,8 @@ print(json.dumps({
     "result": result.to_dict(),
     "comparison": json.dumps(netsim.compare(result, make_result(errors=5)).to_dict()),
     "comparison_with_older": json.dumps(netsim.compare(older, result).to_dict()),
-    "report": (directory / "new" / "report.html").read_text(encoding="utf-8").count("p75"),
-    "report_of_older": (directory / "older" / "report.html").read_text(encoding="utf-8").count("p75"),
+    "report": (directory / "new/report.html").read_bytes().count(b"p75"),
+    "report_of_older": (directory / "older/report.html").read_bytes().count(b"p75"),
     "schema": build_json_schema(),
     "older": older.to_dict(),
 }))

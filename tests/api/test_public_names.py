@@ -7,7 +7,7 @@ import doctest
 import inspect
 import pkgutil
 import re
-from importlib import import_module
+from importlib import import_module  # noqa: TID251
 from pathlib import Path
 
 import pytest

@@ -16,7 +16,7 @@ from netsim.results.io import (
     build_json_schema,
     load_result,
 )
-from netsim.results.result import Result
+from netsim.results.result import ResultData
 
 #: Characters that a terminal interprets.
 CONTROL_CHARACTERS = "\x1b\x07\x9b\x7f\r\u202e"
@@ -50,7 +50,7 @@ def _inject_payload(value: Any, reserved: set[str]) -> Any:
     return f"{PAYLOAD}{value}{PAYLOAD}" if is_free_text else value
 
 
-def make_hostile(result: Result, folder: Path) -> Result:
+def make_hostile(result: ResultData, folder: Path) -> ResultData:
     """Save a result in `folder`, inject the payload into its files and load it again."""
     save_result(result, folder)
     reserved = {*_list_schema_words(build_json_schema()), *_RESERVED_WORDS}

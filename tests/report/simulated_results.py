@@ -6,7 +6,7 @@ from functools import cache
 
 from netsim.analysis.loading import loads
 from netsim.analysis.run import run
-from netsim.results.result import Result
+from netsim.results.result import ResultData
 
 _CLUSTER = """
 netsim: 1
@@ -56,7 +56,7 @@ QUICK_KINDS = [kind for kind in _SCENARIOS if kind != "large"]
 
 
 @cache
-def simulate(kind: str) -> Result:
+def simulate(kind: str) -> ResultData:
     """Return the result of one of `QUICK_KINDS`, or of "large", which has 1,000 nodes."""
     text, advice = _SCENARIOS[kind]
     return run(loads(text, "shop.yaml"), advice=advice)

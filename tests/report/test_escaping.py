@@ -24,7 +24,7 @@ from netsim.report.text import terminal
 from netsim.report.text.compare import render_comparison_markdown, render_comparison_text
 from netsim.report.text.markdown import render_run_markdown
 from netsim.results.io import format_resources_csv
-from netsim.results.result import Result
+from netsim.results.result import ResultData
 from tests.analysis.sample_results import make_plan, make_sweep, make_verification
 from tests.report.hostile_results import CONTROL_CHARACTERS, MARKUP, PAYLOAD, make_hostile
 from tests.report.html.parsed_page import ParsedPage
@@ -32,13 +32,13 @@ from tests.report.simulated_results import simulate
 
 
 @pytest.fixture(scope="module")
-def results(tmp_path_factory: pytest.TempPathFactory) -> dict[str, Result]:
+def results(tmp_path_factory: pytest.TempPathFactory) -> dict[str, ResultData]:
     kinds = ("steady", "fault")
     return {kind: make_hostile(simulate(kind), tmp_path_factory.mktemp(kind)) for kind in kinds}
 
 
 @pytest.fixture(scope="module")
-def comparison(results: dict[str, Result]) -> ComparisonData:
+def comparison(results: dict[str, ResultData]) -> ComparisonData:
     return compare_results(results["steady"], results["fault"])
 
 
@@ -57,7 +57,7 @@ def assert_markup_is_text(document: str) -> None:
 
 
 @pytest.mark.parametrize("kind", ["steady", "fault"])
-def test_run_page_and_notebook_escape_all_text(results: dict[str, Result], kind: str) -> None:
+def test_run_page_and_notebook_escape_all_text(results: dict[str, ResultData], kind: str) -> None:
     assert_markup_is_text(render_run(results[kind]))
     assert_markup_is_text(render_notebook(results[kind]))
 
@@ -94,28 +94,28 @@ def test_verification_page_escapes_metric_names() -> None:
     assert_markup_is_text(render_verification(verification.model_copy(update={"rows": rows})))
 
 
-def test_junit_stays_valid_xml(results: dict[str, Result]) -> None:
+def test_junit_stays_valid_xml(results: dict[str, ResultData]) -> None:
     cases = ElementTree.fromstring(render_junit(results["fault"])).findall("testcase")
 
     assert cases
     assert all(MARKUP in case.get("name", "") for case in cases)
 
 
-def test_sarif_contains_no_markdown_images(results: dict[str, Result]) -> None:
+def test_sarif_contains_no_markdown_images(results: dict[str, ResultData]) -> None:
     findings = json.loads(render_sarif(results["fault"]))["runs"][0]["results"]
 
     assert findings
     assert not any("![p](" in finding["message"]["text"] for finding in findings)
 
 
-def test_github_annotations_are_one_command_per_line(results: dict[str, Result]) -> None:
+def test_github_annotations_are_one_command_per_line(results: dict[str, ResultData]) -> None:
     for line in render_github_annotations(results["fault"]):
         assert line.startswith("::")
         assert "\n" not in line
 
 
 def test_markdown_shows_markup_as_text(
-    results: dict[str, Result], comparison: ComparisonData
+    results: dict[str, ResultData], comparison: ComparisonData
 ) -> None:
     parser = MarkdownIt("commonmark", {"html": True}).enable("table")
 
@@ -126,14 +126,14 @@ def test_markdown_shows_markup_as_text(
 
 
 def test_terminal_output_has_no_control_characters(
-    results: dict[str, Result], comparison: ComparisonData
+    results: dict[str, ResultData], comparison: ComparisonData
 ) -> None:
     for text in (terminal.render_run(results["fault"]), render_comparison_text(comparison)):
         assert "onerror" in text
         assert not set(CONTROL_CHARACTERS) & set(text)
 
 
-def test_resources_csv_has_no_formulas(results: dict[str, Result]) -> None:
+def test_resources_csv_has_no_formulas(results: dict[str, ResultData]) -> None:
     text = format_resources_csv(results["fault"])
 
     assert MARKUP in text

@@ -23,7 +23,11 @@ nodes: {m: {role: manager, nic: {bond: {links: 2}}}}
 services: {web: {ports: ['8080:80'], work: {cpu: 10us}}}
 load:
   users:
-    {from: outside, to: 'web:8080', rate: {constant: 50/s}, request_size: 600B, response_size: 20KiB}
+    from: outside
+    to: web:8080
+    rate: {constant: 50/s}
+    request_size: 600B
+    response_size: 20KiB
 """
 
 

@@ -12,11 +12,11 @@ from pathlib import Path
 from unittest.mock import Mock
 
 import jsonschema
+import pandas as pd
 import pytest
 
 from netsim import ResultError, load_result
 from netsim.results.io import build_json_schema, format_resources_csv, write_atomic, write_texts
-from netsim.results.result import flatten_metrics
 from tests.results.fake_results import make_result
 
 THRESHOLDS = ("users.latency.p99 < 1s", "users.errors > 50%", "failover.recovery_time < 20s")
@@ -94,7 +94,7 @@ def test_loaded_result_equals_the_saved_one(saved: Path, name: str) -> None:
 
     assert loaded.to_dict() == original.to_dict()
     assert list(loaded.all_resources) == list(original.all_resources)
-    assert loaded.series == [pytest.approx(row, rel=1e-8) for row in original.series]
+    pd.testing.assert_frame_equal(loaded.timeseries, original.timeseries, rtol=1e-8, atol=0)
 
 
 def test_result_loaded_without_csv_files_has_the_resources_of_the_json(tmp_path: Path) -> None:
@@ -124,10 +124,8 @@ def test_timeseries_csv_has_a_row_for_each_time_slice(saved: Path) -> None:
 def test_resources_csv_has_the_same_numbers_as_the_json(saved: Path) -> None:
     loaded = load_result(saved)
 
-    assert list(loaded.all_resources) == list(loaded.resource_metrics)
-    for name, from_csv in loaded.all_resources.items():
-        expected = flatten_metrics(loaded.resource_metrics[name].model_dump())
-        assert flatten_metrics(from_csv.model_dump()) == pytest.approx(expected, rel=1e-8)
+    from_json = loaded.with_tables(None, []).resources
+    pd.testing.assert_frame_equal(loaded.resources, from_json, rtol=1e-8, atol=0)
 
 
 def test_resource_name_cannot_inject_a_spreadsheet_formula() -> None:

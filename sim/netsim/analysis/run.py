@@ -15,7 +15,7 @@ from netsim.network.build import build_model
 from netsim.network.model.entities import Model
 from netsim.results.build import build_result
 from netsim.results.io import load_result
-from netsim.results.result import Result
+from netsim.results.result import ResultData
 from netsim.results.schema.manifest import RunCommand
 from netsim.results.schema.summary import Summary
 from netsim.results.thresholds.evaluate import check_threshold_resources
@@ -97,11 +97,11 @@ def run(
     runs: int | None = None,
     engine: str = "auto",
     advice: str | None = None,
-    baseline: Result | str | os.PathLike[str] | None = None,
+    baseline: ResultData | str | os.PathLike[str] | None = None,
     stopping: Stopping | None = None,
     execution: Execution | None = None,
     progress: ProgressCallbacks | None = None,
-) -> Result:
+) -> ResultData:
     """Simulate a scenario. `netsim.run` documents the arguments and exceptions.
 
     In addition to what `netsim.run` accepts, `scenario` can be a model that is already built.

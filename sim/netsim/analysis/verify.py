@@ -22,7 +22,7 @@ from netsim.importers.live.costs import compute_recorded_rps, fit_cpu_time
 from netsim.importers.live.recording import Recording
 from netsim.importers.live.usage import measure_service_usage, measure_usage
 from netsim.importers.stack.assumption_comments import replace_assumptions
-from netsim.results.result import Result
+from netsim.results.result import ResultData
 from netsim.scenario.call_graph import count_requests_by_endpoint
 from netsim.scenario.load_factor import scale_load
 from netsim.scenario.problems import ScenarioError, format_key_path
@@ -105,7 +105,7 @@ def verify(
     recording: Recording,
     recording_name: str,
     tolerance: float,
-    simulate: Callable[[Scenario], Result],
+    simulate: Callable[[Scenario], ResultData],
 ) -> VerificationData:
     """Compare a scenario with a recording and explain the mismatches.
 
@@ -162,7 +162,7 @@ def verify(
 
 
 def _compare_metrics(
-    scenario: Scenario, result: Result, recording: Recording
+    scenario: Scenario, result: ResultData, recording: Recording
 ) -> list[VerifiedMetric]:
     rps_by_service: dict[str, float] = defaultdict(float)
     for name, workload in result.workload_metrics.items():
@@ -186,7 +186,10 @@ def _estimate_idle_cores(recording: Recording) -> dict[str, float]:
 
 
 def _compare_cpu_usage(
-    scenario: Scenario, result: Result, rps_by_service: Mapping[str, float], recording: Recording
+    scenario: Scenario,
+    result: ResultData,
+    rps_by_service: Mapping[str, float],
+    recording: Recording,
 ) -> Iterator[VerifiedMetric]:
     """Compare the CPU usage that requests cause, by service and then by node.
 
@@ -228,7 +231,7 @@ def _compare_cores(
 
 
 def _compare_requests(
-    scenario: Scenario, result: Result, recording: Recording
+    scenario: Scenario, result: ResultData, recording: Recording
 ) -> Iterator[VerifiedMetric]:
     """Compare the throughput of the external workloads and, if there is only one, its latency."""
     traffic = recording.traffic

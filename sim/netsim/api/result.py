@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, Self
 
 from netsim.report.save import result_to_dict, result_to_json, save_result
 from netsim.results import io
-from netsim.results.result import Result as ResultData
+from netsim.results.result import ResultData
 
 if TYPE_CHECKING:
     import plotly.graph_objects as go

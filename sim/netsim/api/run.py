@@ -9,7 +9,7 @@ from netsim.analysis import run as analysis
 from netsim.analysis.run import Execution, ProgressCallbacks, Stopping
 from netsim.api.result import Result
 from netsim.network.model.entities import Model
-from netsim.results.result import Result as ResultData
+from netsim.results.result import ResultData
 from netsim.scenario.schema.root import Scenario
 
 
@@ -56,8 +56,8 @@ def run(
     Example:
         >>> import netsim
         >>> result = netsim.run("scenarios/quickstart.yaml", runs=2, advice="none")
-        >>> result.status
-        'pass'
+        >>> result.thresholds[1].text, result.thresholds[1].status
+        ('users.errors < 0.1%', 'pass')
         >>> result.workloads.index.tolist()
         ['users']
     """

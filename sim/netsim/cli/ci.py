@@ -11,7 +11,7 @@ from netsim.cli.errors import describe_write_error, is_github_actions, print_std
 from netsim.cli.output import write_output
 
 if TYPE_CHECKING:
-    from netsim.results.result import Result
+    from netsim.results.result import ResultData
 
 
 def write_summary(render_markdown: Callable[[], str], file: Path | None) -> None:
@@ -30,7 +30,9 @@ def write_summary(render_markdown: Callable[[], str], file: Path | None) -> None
             print_warning(describe_write_error("the GitHub job summary", error))
 
 
-def write_ci_reports(result: Result, summary_file: Path | None, sarif_file: Path | None) -> None:
+def write_ci_reports(
+    result: ResultData, summary_file: Path | None, sarif_file: Path | None
+) -> None:
     """Write the requested summary and SARIF files and, in GitHub Actions, the annotations."""
     from netsim.report.ci.annotations import render_github_annotations, render_sarif
     from netsim.report.text.markdown import render_run_markdown

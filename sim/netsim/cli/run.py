@@ -24,7 +24,7 @@ from netsim.core.formatting import format_count, format_list
 if TYPE_CHECKING:
     from netsim.analysis.run import Stopping
     from netsim.network.model.entities import Model
-    from netsim.results.result import Result
+    from netsim.results.result import ResultData
     from netsim.scenario.schema.root import Scenario
 
 ANALYSIS_PANEL = "Analysis options"
@@ -205,7 +205,7 @@ def _build_model_within_limits(file: Path, scenario: Scenario, *, ignore_limits:
     return model if is_complete else build_model(scenario)
 
 
-def _write_stack_override(scenario: Scenario, result: Result, file: Path) -> None:
+def _write_stack_override(scenario: Scenario, result: ResultData, file: Path) -> None:
     """Write the recommendations that a stack file can express as a second stack file."""
     from netsim.importers.stack.include import read_scenario_stack
     from netsim.importers.stack.override import build_override_file

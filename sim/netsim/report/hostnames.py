@@ -11,10 +11,10 @@ from typing import Any, TypeVar
 from pydantic import BaseModel
 
 from netsim.results.metrics.resource_columns import ResourceColumns
-from netsim.results.result import Result
+from netsim.results.result import ResultData
 from netsim.results.schema.manifest import RunCommand, ScenarioIdentity
 
-ResultT = TypeVar("ResultT", bound=Result)
+ResultT = TypeVar("ResultT", bound=ResultData)
 
 
 def with_hostnames(result: ResultT) -> ResultT:

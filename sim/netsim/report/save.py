@@ -19,19 +19,19 @@ from netsim.results.io import (
     write_texts,
 )
 from netsim.results.metrics.timeseries import SeriesRow
-from netsim.results.result import Result
+from netsim.results.result import ResultData
 
 JUNIT_FILE = "junit.xml"
 
 _dump_json = partial(json.dumps, ensure_ascii=False, allow_nan=False)
 
 
-def result_to_dict(result: Result) -> dict[str, Any]:
+def result_to_dict(result: ResultData) -> dict[str, Any]:
     """Return the content of `result.json` as plain data."""
     return result.model_dump(mode="json", by_alias=True, context=render)
 
 
-def result_to_json(result: Result) -> str:
+def result_to_json(result: ResultData) -> str:
     """Return the text of `result.json`. Equal runs give equal text, except for `wall_s`.
 
     Each path, input and list of samples takes a single line, which keeps the file short.
@@ -46,7 +46,7 @@ def result_to_json(result: Result) -> str:
     return _dump_json(document, indent=1).removesuffix("\n}") + compact + "\n}\n"
 
 
-def save_result(result: Result, directory: str | os.PathLike[str]) -> list[str]:
+def save_result(result: ResultData, directory: str | os.PathLike[str]) -> list[str]:
     """Write all files of a result. `netsim.Result.save` documents the details."""
     # The renderers are slow to import, and most callers of this module only need JSON.
     from netsim.report.ci.junit import render_junit

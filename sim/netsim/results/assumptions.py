@@ -20,7 +20,7 @@ from netsim.scenario.schema.root import Scenario
 
 
 def list_assumptions(model: Model, engine: str) -> Iterator[Message]:
-    """Yield the assumptions about the network, hardware, software and measurement, in that order."""
+    """Yield the assumptions about the network, hardware, software and measurement."""
     scenario = model.scenario
     yield _describe_ingress(model)
     yield message(

@@ -22,7 +22,7 @@ from netsim.results.metrics.services import compute_service_metrics
 from netsim.results.metrics.timeseries import compute_timeseries
 from netsim.results.metrics.warmup_warnings import find_warmup_warnings
 from netsim.results.records.run_record import RunRecord
-from netsim.results.result import MAX_RESOURCES_IN_JSON, Result
+from netsim.results.result import MAX_RESOURCES_IN_JSON, ResultData
 from netsim.results.scenario_summary import describe_setup
 from netsim.results.schema.failovers import TimelineEvent
 from netsim.results.schema.manifest import Manifest, ScenarioIdentity
@@ -38,8 +38,8 @@ def build_result(
     engine: str,
     wall_s: float,
     *,
-    baseline: Result | None = None,
-) -> Result:
+    baseline: ResultData | None = None,
+) -> ResultData:
     """Compute all metrics and verdicts of a simulation.
 
     Args:
@@ -67,7 +67,7 @@ def build_result(
     # Latency changes when burst credit runs out, and a longer warm-up would not fix that.
     if not any(nic.exhausted_runs for nic in burst_credit):
         warnings = [*find_warmup_warnings(scenario, records), *warnings]
-    result = Result(
+    result = ResultData(
         scenario=ScenarioIdentity(name=scenario.name, sha256=scenario.sha256),
         thresholds=evaluate_thresholds(scenario, metrics, baseline_samples),
         findings=list(scenario.findings),

@@ -25,7 +25,7 @@ from netsim.results.metrics.resource_columns import (
     ResourceColumns,
 )
 from netsim.results.metrics.timeseries import SeriesRow
-from netsim.results.result import SCHEMA_VERSION, Result
+from netsim.results.result import SCHEMA_VERSION, ResultData
 from netsim.scenario.sanitize import sanitize_strings
 
 RESULT_FILE = "result.json"
@@ -80,7 +80,7 @@ def format_csv(
     return _join_csv([_format_cell(value, digits) for value in row] for row in (columns, *rows))
 
 
-def format_resources_csv(result: Result) -> str:
+def format_resources_csv(result: ResultData) -> str:
     """Return the content of `resources.csv`: all resources, the busiest first."""
     # Format each distinct value once: most of 30,000 resources are idle and have the same values.
     cells = (
@@ -105,10 +105,10 @@ def _format_cell(value: Any, digits: int = CSV_SIGNIFICANT_DIGITS) -> Any:
 def build_json_schema() -> dict[str, Any]:
     """Generate the JSON Schema (draft 2020-12) of `result.json` from the models."""
     dialect = {"$schema": "https://json-schema.org/draft/2020-12/schema"}
-    return dialect | Result.model_json_schema(mode="serialization")
+    return dialect | ResultData.model_json_schema(mode="serialization") | {"title": "netsim result"}
 
 
-def load_result(path: str | os.PathLike[str]) -> Result:
+def load_result(path: str | os.PathLike[str]) -> ResultData:
     """Load and validate a saved result. `netsim.load_result` documents the details.
 
     The files may come from anywhere, so control characters in all their strings are escaped.
@@ -123,7 +123,7 @@ def load_result(path: str | os.PathLike[str]) -> Result:
             f"only schema {SCHEMA_VERSION}. Run the scenario again to create a new result."
         )
     try:
-        result = Result.model_validate(document)
+        result = ResultData.model_validate(document)
     except ValidationError as error:
         raise ResultError(
             f"{file} is damaged. Run the scenario again to create a new result.\n"

@@ -39,7 +39,7 @@ SCHEMA_VERSION: Final = 2
 MAX_RESOURCES_IN_JSON = 200
 
 
-class Result(ResultModel):
+class ResultData(ResultModel):
     """The result of simulating a scenario. A key ends with its unit, such as `_s` or `_bps`."""
 
     schema_version: Literal[2] = Field(default=SCHEMA_VERSION, serialization_alias="schema")
@@ -124,7 +124,7 @@ class Result(ResultModel):
 
     @property
     def status(self) -> Status:
-        """The worst status of any threshold: `fail`, `inconclusive` or, also without any, `pass`."""
+        """The worst status of any threshold: `fail`, `inconclusive` or `pass` (the default)."""
         return combine_statuses(threshold.status for threshold in self.thresholds)
 
     @property

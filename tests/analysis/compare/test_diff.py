@@ -10,7 +10,7 @@ import pytest
 import netsim
 from netsim.analysis.compare.diff import compare_results
 from netsim.analysis.compare.result import ComparisonData, MetricChange
-from netsim.results.result import Result
+from netsim.results.result import ResultData
 from tests.analysis.sample_results import scale_samples
 from tests.results.fake_results import make_result
 
@@ -26,7 +26,7 @@ MIXED_FACTORS = {
 
 
 @pytest.fixture(scope="module")
-def baseline() -> Result:
+def baseline() -> ResultData:
     return make_result()
 
 
@@ -34,11 +34,11 @@ def index_changes(comparison: ComparisonData) -> Mapping[str, MetricChange]:
     return {change.metric: change for change in comparison.differences}
 
 
-def change_manifest(original: Result, **fields: object) -> Result:
+def change_manifest(original: ResultData, **fields: object) -> ResultData:
     return original.model_copy(update={"manifest": original.manifest.model_copy(update=fields)})
 
 
-def test_identical_results_have_no_changes(baseline: Result) -> None:
+def test_identical_results_have_no_changes(baseline: ResultData) -> None:
     comparison = compare_results(baseline, baseline)
 
     assert comparison.paired
@@ -58,13 +58,15 @@ def test_identical_results_have_no_changes(baseline: Result) -> None:
         ("nodes.worker-*.cpu", "worse"),
     ],
 )
-def test_verdict_depends_on_direction_and_size(baseline: Result, metric: str, verdict: str) -> None:
+def test_verdict_depends_on_direction_and_size(
+    baseline: ResultData, metric: str, verdict: str
+) -> None:
     comparison = compare_results(baseline, scale_samples(baseline, MIXED_FACTORS))
 
     assert index_changes(comparison)[metric].verdict == verdict
 
 
-def test_workload_regressions_are_listed_first(baseline: Result) -> None:
+def test_workload_regressions_are_listed_first(baseline: ResultData) -> None:
     comparison = compare_results(baseline, scale_samples(baseline, MIXED_FACTORS))
 
     assert [change.metric for change in comparison.differences[:7]] == [
@@ -78,7 +80,7 @@ def test_workload_regressions_are_listed_first(baseline: Result) -> None:
     ]
 
 
-def test_changed_inputs_start_with_load_and_end_with_options(baseline: Result) -> None:
+def test_changed_inputs_start_with_load_and_end_with_options(baseline: ResultData) -> None:
     inputs = deepcopy(baseline.inputs)
     inputs["name"] = "another name"
     inputs["nodes"]["db"] = {"count": 2, "cores": 4}
@@ -98,7 +100,7 @@ def test_changed_inputs_start_with_load_and_end_with_options(baseline: Result) -
     ]
 
 
-def test_different_seeds_hide_a_small_change(baseline: Result) -> None:
+def test_different_seeds_hide_a_small_change(baseline: ResultData) -> None:
     changed = change_manifest(scale_samples(baseline, {P99: 1.02}), seed=2)
 
     comparison = compare_results(baseline, changed)
@@ -108,14 +110,16 @@ def test_different_seeds_hide_a_small_change(baseline: Result) -> None:
     assert index_changes(comparison)["users.latency.p99"].verdict == "unclear"
 
 
-def test_large_noisy_change_is_a_possible_regression(baseline: Result) -> None:
+def test_large_noisy_change_is_a_possible_regression(baseline: ResultData) -> None:
     comparison = compare_results(baseline, scale_samples(baseline, {P99: (1.05, 1.6, 2.27)}))
 
     assert not comparison.regressions
     assert index_changes(comparison)["users.latency.p99"].is_possible_regression
 
 
-def test_completion_rate_is_judged_instead_of_throughput_if_load_differs(baseline: Result) -> None:
+def test_completion_rate_is_judged_instead_of_throughput_if_load_differs(
+    baseline: ResultData,
+) -> None:
     factors = {"workloads.users.throughput_per_s": 2.0, "workloads.users.offered_per_s": 3.0}
     inputs = deepcopy(baseline.inputs)
     inputs["load"]["users"]["rate"] = "300/s"
@@ -128,13 +132,13 @@ def test_completion_rate_is_judged_instead_of_throughput_if_load_differs(baselin
     assert changes["users.completion_rate"].b == pytest.approx(2 / 3, rel=0.01)
 
 
-def test_errors_that_rise_from_zero_are_a_regression(baseline: Result) -> None:
+def test_errors_that_rise_from_zero_are_a_regression(baseline: ResultData) -> None:
     comparison = compare_results(baseline, make_result(errors=30))
 
     assert index_changes(comparison)["users.errors"].verdict == "worse"
 
 
-def test_disjoint_services_are_noted(baseline: Result) -> None:
+def test_disjoint_services_are_noted(baseline: ResultData) -> None:
     services = [spec.model_copy(update={"name": "other"}) for spec in baseline.setup.services]
     setup = baseline.setup.model_copy(update={"services": services})
 
@@ -143,7 +147,7 @@ def test_disjoint_services_are_noted(baseline: Result) -> None:
     assert note.code == "analysis.no_common_service"
 
 
-def test_workload_on_one_side_only_is_noted(baseline: Result) -> None:
+def test_workload_on_one_side_only_is_noted(baseline: ResultData) -> None:
     workloads = baseline.workload_metrics | {"shop": baseline.workload_metrics["users"]}
     changed = baseline.model_copy(update={"workload_metrics": workloads})
 
@@ -152,7 +156,7 @@ def test_workload_on_one_side_only_is_noted(baseline: Result) -> None:
     assert (note.code, note.params) == ("analysis.unmatched_workloads", {"workloads": ("shop",)})
 
 
-def test_comparison_converts_to_dict_and_frame(baseline: Result) -> None:
+def test_comparison_converts_to_dict_and_frame(baseline: ResultData) -> None:
     comparison = netsim.compare(baseline, scale_samples(baseline, {P99: 1.05}))
 
     document = comparison.to_dict()

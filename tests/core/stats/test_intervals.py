@@ -8,6 +8,7 @@ import sys
 
 import numpy as np
 import pytest
+from pydantic import TypeAdapter
 
 from netsim.core.stats.intervals import (
     Estimate,
@@ -102,7 +103,7 @@ def test_decreasing_function_swaps_bounds() -> None:
 
 
 def test_output_is_rounded_and_non_finite_values_become_none() -> None:
-    assert Estimate(1 / 3, None, math.inf).to_dict() == {
+    assert TypeAdapter(Estimate).dump_python(Estimate(1 / 3, None, math.inf)) == {
         "value": 0.333333333333,
         "low": None,
         "high": None,

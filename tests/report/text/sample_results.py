@@ -8,7 +8,7 @@ from netsim.core.cause import Cause
 from netsim.core.messages import Message, message
 from netsim.core.metrics import LATENCY_STATISTICS
 from netsim.core.stats.intervals import Estimate
-from netsim.results.result import Result
+from netsim.results.result import ResultData
 from netsim.scenario.findings import Finding
 
 RUNS, DURATION_S = 5, 25
@@ -107,7 +107,7 @@ def make_node_failure(**fields: Any) -> dict[str, Any]:
     } | fields
 
 
-def make_result(summary: dict[str, Any] | None = None, **sections: Any) -> Result:
+def make_result(summary: dict[str, Any] | None = None, **sections: Any) -> ResultData:
     """Return a result of 240 req/s on 11 nodes, with the given sections instead of the defaults."""
     text = fixed_text("")
     group = {"role": "worker", "cores": 2, "profile": "stock", "nic_bps": 10**10, "mtu": 1500}
@@ -157,10 +157,10 @@ def make_result(summary: dict[str, Any] | None = None, **sections: Any) -> Resul
             "validity": [],
         },
     }
-    return Result.model_validate(defaults | sections).with_tables(None, [], "shop.yaml")
+    return ResultData.model_validate(defaults | sections).with_tables(None, [], "shop.yaml")
 
 
-def make_near_capacity(**summary: Any) -> Result:
+def make_near_capacity(**summary: Any) -> ResultData:
     """Return a result like the quickstart's: thresholds met, but little headroom."""
     timeouts = {
         "goal": "node_failure",
@@ -201,7 +201,7 @@ def make_near_capacity(**summary: Any) -> Result:
     )
 
 
-def make_overloaded(**sections: Any) -> Result:
+def make_overloaded(**sections: Any) -> ResultData:
     """Return a result in which 80% of the requests time out."""
     pool = message("bottleneck.workload_pool", workload="users", size=50)
     defaults = {
@@ -220,7 +220,7 @@ def make_overloaded(**sections: Any) -> Result:
     return make_result(summary, **defaults | sections)
 
 
-def make_with_faults() -> Result:
+def make_with_faults() -> ResultData:
     """Return a result with one crash that the swarm recovers from and one that it does not."""
     quorum = Cause(code="no_majority", where="managers", message=fixed_text("there is no quorum"))
     undetected = message(
@@ -263,7 +263,7 @@ def make_with_faults() -> Result:
     )
 
 
-def make_stack_estimate() -> Result:
+def make_stack_estimate() -> ResultData:
     """Return the result of a stack file alone, in which the load and the CPU times are assumed."""
 
     def assume(path: str, kind: str, value: str, ends=("", ""), rps=(None, None)) -> dict[str, Any]:
@@ -315,7 +315,7 @@ def make_stack_estimate() -> Result:
     return make_result(summary, findings=findings)
 
 
-def make_batch_work() -> Result:
+def make_batch_work() -> ResultData:
     """Return a result without requests: a transfer, a job, an autoscaled service and a queue."""
     transfer = make_workload(0.04, speed_bps=estimate(9.41e8), transfer_time_s=estimate(None))
     counts = dict.fromkeys(("published", "acknowledged"), estimate(500))

@@ -21,7 +21,7 @@ from netsim.core.errors import ResultError
 from netsim.core.messages import Message, message
 from netsim.core.metrics import COMPARED_METRICS
 from netsim.core.stats.compare import Samples, adjust_p_values_holm, compare_means
-from netsim.results.result import Result
+from netsim.results.result import ResultData
 
 #: Metrics that are listed near the top even if they did not change.
 HEADLINE_SUFFIXES = (".latency.p99", ".errors", ".throughput", ".completion_rate")
@@ -52,7 +52,9 @@ class _SamplePair(NamedTuple):
     is_judged: bool = True
 
 
-def compare_results(a: Result, b: Result, names: tuple[str, str] | None = None) -> ComparisonData:
+def compare_results(
+    a: ResultData, b: ResultData, names: tuple[str, str] | None = None
+) -> ComparisonData:
     """Test every metric that two results share for a change from `a` to `b`.
 
     Results with the same seed use common random numbers, so their runs are compared in pairs.
@@ -92,7 +94,9 @@ def compare_results(a: Result, b: Result, names: tuple[str, str] | None = None) 
     )
 
 
-def _pair_workloads(a: Result, b: Result, inputs: Sequence[InputChange]) -> Iterator[_SamplePair]:
+def _pair_workloads(
+    a: ResultData, b: ResultData, inputs: Sequence[InputChange]
+) -> Iterator[_SamplePair]:
     for workload in a.workload_metrics:
         load_paths = (f"load.{workload}.", "--load.")
         has_other_load = any(f"{item.path}.".startswith(load_paths) for item in inputs)
@@ -112,7 +116,7 @@ def _pair_workloads(a: Result, b: Result, inputs: Sequence[InputChange]) -> Iter
             yield _SamplePair(f"{workload}.completion_rate", "share", *rates, higher_is_worse=False)
 
 
-def _list_completion_rates(result: Result, workload: str) -> Samples:
+def _list_completion_rates(result: ResultData, workload: str) -> Samples:
     """Return the throughput of each run as a fraction of its offered load."""
     completed, offered = (
         result.samples.get(f"workloads.{workload}.{name}", ())
@@ -124,7 +128,7 @@ def _list_completion_rates(result: Result, workload: str) -> Samples:
     ]
 
 
-def _pair_failovers(a: Result, b: Result) -> Iterator[_SamplePair]:
+def _pair_failovers(a: ResultData, b: ResultData) -> Iterator[_SamplePair]:
     """Pair the faults that have the same position and label in both scenarios."""
     for index, (first, second) in enumerate(zip(a.failovers, b.failovers, strict=False)):
         for field in _FAILOVER_TIMES:
@@ -134,7 +138,7 @@ def _pair_failovers(a: Result, b: Result) -> Iterator[_SamplePair]:
                 yield _SamplePair(metric, "s", time_a.samples, time_b.samples)
 
 
-def _pair_utilization(a: Result, b: Result) -> Iterator[_SamplePair]:
+def _pair_utilization(a: ResultData, b: ResultData) -> Iterator[_SamplePair]:
     """Pair the utilization of nodes and resources. Only the mean CPU of a node group is judged."""
     groups = {setup.group for setup in a.setup.nodes}
     cpu_paths_by_group = defaultdict(list)
@@ -150,7 +154,7 @@ def _pair_utilization(a: Result, b: Result) -> Iterator[_SamplePair]:
         yield _SamplePair(f"nodes.{group}-*.cpu", "share", *means)
 
 
-def _average_by_run(result: Result, paths: Sequence[str]) -> Samples:
+def _average_by_run(result: ResultData, paths: Sequence[str]) -> Samples:
     runs = zip(*(result.samples[path] for path in paths), strict=True)
     return [math.fsum(value or 0.0 for value in run) / len(run) for run in runs]
 
@@ -208,7 +212,7 @@ def _rank_change(metric: MetricChange) -> tuple[bool, int, int, float, str]:
     return is_minor_change(metric), section, severity, -metric.effect_size, metric.metric
 
 
-def _list_caveats(a: Result, b: Result) -> Iterator[Message]:
+def _list_caveats(a: ResultData, b: ResultData) -> Iterator[Message]:
     runs = min(a.manifest.runs, b.manifest.runs)
     paired = a.manifest.seed == b.manifest.seed
     if not paired:

@@ -10,7 +10,7 @@ import yaml
 
 from netsim.analysis.compare.result import InputChange
 from netsim.core.messages import Message, message
-from netsim.results.result import Result
+from netsim.results.result import ResultData
 from netsim.scenario.engine_versions import load_engine_behaviors
 from netsim.scenario.problems import PathTuple, format_key_path
 
@@ -21,7 +21,7 @@ _SECTION_ORDER = {"load": 0, "services": 1, "nodes": 2}
 MAX_ENGINE_CHANGES = 3
 
 
-def list_input_changes(a: Result, b: Result) -> tuple[InputChange, ...]:
+def list_input_changes(a: ResultData, b: ResultData) -> tuple[InputChange, ...]:
     """List the scenario keys that differ, followed by the options of the run that differ."""
     changes = _diff_values(_collect_inputs(a), _collect_inputs(b), ())
     return tuple(
@@ -35,7 +35,7 @@ def _rank_section(key: str | int) -> int:
     return _SECTION_ORDER.get(str(key), len(_SECTION_ORDER) + is_option)
 
 
-def _collect_inputs(result: Result) -> dict[str, Any]:
+def _collect_inputs(result: ResultData) -> dict[str, Any]:
     manifest = result.manifest
     return {key: value for key, value in result.inputs.items() if key not in _IGNORED_KEYS} | {
         "--load": (manifest.command and manifest.command.load) or "1x",
@@ -68,7 +68,7 @@ def _to_yaml_line(value: Any) -> str | None:
     return text.removesuffix("...\n").strip()
 
 
-def list_engine_changes(a: Result, b: Result) -> tuple[Message, ...]:
+def list_engine_changes(a: ResultData, b: ResultData) -> tuple[Message, ...]:
     """List the most important effects of a Docker Engine upgrade on these scenarios.
 
     Returns:

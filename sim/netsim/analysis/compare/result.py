@@ -10,7 +10,7 @@ from pydantic import Field, computed_field
 from netsim.analysis.document import AnalysisModel
 from netsim.core.messages import Message
 from netsim.core.stats.intervals import Estimate, RoundedFloat
-from netsim.results.result import Result
+from netsim.results.result import ResultData
 
 #: The significance level, which applies to all metrics of a comparison together.
 SIGNIFICANCE_LEVEL = 0.01
@@ -108,7 +108,7 @@ class ComparisonData(AnalysisModel):
     inputs: tuple[InputChange, ...]
     differences: tuple[MetricChange, ...]
     warnings: tuple[Message, ...] = ()
-    results: tuple[Result, Result] = Field(exclude=True, repr=False)
+    results: tuple[ResultData, ResultData] = Field(exclude=True, repr=False)
 
     @property
     def regressions(self) -> list[MetricChange]:

@@ -13,11 +13,11 @@ from netsim.analysis.loading import load
 from netsim.analysis.run import Execution, ProgressCallbacks, run
 from netsim.core.errors import ResultError
 from netsim.results.io import load_result
-from netsim.results.result import Result
+from netsim.results.result import ResultData
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.schema.root import Scenario
 
-ComparisonInput = Result | Scenario | str | os.PathLike[str]
+ComparisonInput = ResultData | Scenario | str | os.PathLike[str]
 
 
 def compare(
@@ -35,14 +35,14 @@ def compare(
     changes = Overrides.of(overrides)
     names = _get_name(a), " ".join([_get_name(b), *changes.words()])
     first, second = _load_side(a, Overrides()), _load_side(b, changes)
-    if isinstance(second, Result) and changes != Overrides():
+    if isinstance(second, ResultData) and changes != Overrides():
         raise ResultError(f"--set and --add need a scenario, but {_get_name(b)} is a saved result")
     scenarios = [side for side in (first, second) if isinstance(side, Scenario)]
     callbacks = progress or ProgressCallbacks()
 
-    def simulate(scenario: Scenario, other: Result | Scenario, position: int) -> Result:
+    def simulate(scenario: Scenario, other: ResultData | Scenario, position: int) -> ResultData:
         """Simulate with the other side's settings, so that the runs can be paired."""
-        template = other.manifest if isinstance(other, Result) else None
+        template = other.manifest if isinstance(other, ResultData) else None
         on_progress = callbacks.on_progress
         return run(
             scenario,
@@ -69,11 +69,11 @@ def compare(
 
 
 def _get_name(side: ComparisonInput) -> str:
-    return side.name if isinstance(side, (Result, Scenario)) else os.fspath(side)
+    return side.name if isinstance(side, (ResultData, Scenario)) else os.fspath(side)
 
 
-def _load_side(side: ComparisonInput, overrides: Overrides) -> Result | Scenario:
-    if isinstance(side, (Result, Scenario)):
+def _load_side(side: ComparisonInput, overrides: Overrides) -> ResultData | Scenario:
+    if isinstance(side, (ResultData, Scenario)):
         return side
     path = Path(side)
     return load_result(path) if path.is_dir() or path.suffix == ".json" else load(path, overrides)

@@ -15,7 +15,7 @@ from netsim.core.errors import Interrupted
 from netsim.core.messages import message
 from netsim.core.metrics import WORKLOAD_METRICS
 from netsim.core.stats.intervals import Estimate, round_for_output
-from netsim.results.result import Result
+from netsim.results.result import ResultData
 from netsim.results.schema.base import SampledEstimate
 from netsim.results.schema.workloads import WorkloadMetrics
 from netsim.scenario.schema.root import Scenario
@@ -52,7 +52,7 @@ def simulate_point(
     )
 
 
-def _is_load_sustained(scenario: Scenario, result: Result) -> bool | None:
+def _is_load_sustained(scenario: Scenario, result: ResultData) -> bool | None:
     """Check for errors and backlogs. Return None if faults or operations may explain them."""
     if scenario.changes or not scenario.load:
         return None
@@ -65,7 +65,7 @@ def _is_load_sustained(scenario: Scenario, result: Result) -> bool | None:
     )
 
 
-def _has_growing_backlog(scenario: Scenario, workload: str, result: Result) -> bool:
+def _has_growing_backlog(scenario: Scenario, workload: str, result: ResultData) -> bool:
     """Test for a backlog. Only a workload with a constant open-loop rate can show one."""
     rate = scenario.load[workload].rate
     rows = [row for row in result.series if row.workload == workload]
@@ -77,7 +77,7 @@ def _has_growing_backlog(scenario: Scenario, workload: str, result: Result) -> b
     return measure_growth(started, ended, result.manifest.runs) > MAX_BACKLOG_GROWTH
 
 
-def _collect_metrics(result: Result) -> MetricValues:
+def _collect_metrics(result: ResultData) -> MetricValues:
     metrics: MetricValues = {}
     for name, workload in result.workload_metrics.items():
         metrics |= _flatten_workload(name, workload)

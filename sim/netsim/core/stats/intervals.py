@@ -58,14 +58,6 @@ class Estimate:
         default=None, compare=False
     )
 
-    def to_dict(self) -> dict[str, float | None]:
-        """Return `value`, `low` and `high`, rounded to 12 significant digits."""
-        return {
-            "value": round_for_output(self.value),
-            "low": round_for_output(self.low),
-            "high": round_for_output(self.high),
-        }
-
     def clip(self, minimum: float, maximum: float = math.inf) -> Estimate:
         """Limit the interval to the possible range, such as 0 to 1 for a fraction."""
 

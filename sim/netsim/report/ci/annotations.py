@@ -15,7 +15,7 @@ from netsim.network.model.resource_labels import resource_label
 from netsim.report.hostnames import with_hostnames
 from netsim.report.messages import render
 from netsim.report.presentation.verdict import describe_measurement
-from netsim.results.result import Result
+from netsim.results.result import ResultData
 from netsim.scenario.findings import Severity
 
 RULE_DESCRIPTIONS = {
@@ -39,7 +39,7 @@ class SourceAnnotation(NamedTuple):
     column: int = 0
 
 
-def _list_annotations(result: Result) -> Iterator[SourceAnnotation]:
+def _list_annotations(result: ResultData) -> Iterator[SourceAnnotation]:
     result = with_hostnames(result)
     for threshold in result.thresholds:
         text = f"{threshold.text}: {describe_measurement(threshold)}"
@@ -60,7 +60,7 @@ def _list_annotations(result: Result) -> Iterator[SourceAnnotation]:
         yield SourceAnnotation("stack-file", finding.severity, text, finding.file, finding.line)
 
 
-def render_github_annotations(result: Result) -> list[str]:
+def render_github_annotations(result: ResultData) -> list[str]:
     """Return the GitHub Actions workflow commands that annotate a result's source files."""
     return [
         format_github_command(
@@ -118,7 +118,7 @@ def to_relative_path(file: str) -> str:
         return path.as_posix()
 
 
-def render_sarif(result: Result) -> str:
+def render_sarif(result: ResultData) -> str:
     """Return a result's annotations as a SARIF 2.1.0 log, which code scanning views can show."""
     rules = [
         {"id": rule, "shortDescription": {"text": text}} for rule, text in RULE_DESCRIPTIONS.items()

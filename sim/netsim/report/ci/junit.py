@@ -9,12 +9,12 @@ from xml.etree import ElementTree
 from netsim.report.ci.annotations import to_relative_path
 from netsim.report.hostnames import with_hostnames
 from netsim.report.presentation.verdict import describe_measurement
-from netsim.results.result import Result
+from netsim.results.result import ResultData
 
 _INVALID_IN_XML = re.compile("[^\t\n\r\x20-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
 
 
-def render_junit(result: Result) -> str:
+def render_junit(result: ResultData) -> str:
     """Return a JUnit XML report. An inconclusive threshold is a skipped test."""
     result = with_hostnames(result)
     counts = Counter(threshold.status for threshold in result.thresholds)

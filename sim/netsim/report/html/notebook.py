@@ -7,10 +7,10 @@ from netsim.report.html.page import load_template
 from netsim.report.html.run_charts import build_load_curve
 from netsim.report.html.tiles import list_run_tiles
 from netsim.report.presentation import present
-from netsim.results.result import Result
+from netsim.results.result import ResultData
 
 
-def render_notebook(result: Result) -> str:
+def render_notebook(result: ResultData) -> str:
     """Return an HTML fragment with the verdict, the main figures and the load curve.
 
     Embedding Plotly would add 5 MB to every cell, so the curve loads it from Plotly's CDN, in a

@@ -16,7 +16,7 @@ from netsim.report.html.network_layers import LAYER_COLORS, sum_by_component, su
 from netsim.report.html.tiles import find_threshold, rank_workloads
 from netsim.report.html.utilization import list_busiest_resources
 from netsim.report.text.run_sections import MILESTONES
-from netsim.results.result import Result
+from netsim.results.result import ResultData
 from netsim.results.schema.summary import Summary
 from netsim.results.schema.workloads import WorkloadMetrics
 
@@ -52,12 +52,12 @@ def get_error_label(error: str) -> str:
     return _ERROR_LABELS.get(error, error)
 
 
-def select_workloads(result: Result) -> dict[str, WorkloadMetrics]:
+def select_workloads(result: ResultData) -> dict[str, WorkloadMetrics]:
     """Return the most important workloads by name, as many as one chart can show."""
     return dict(list(rank_workloads(result).items())[:MAX_SERIES])
 
 
-def build_load_curve(result: Result) -> Figure:
+def build_load_curve(result: ResultData) -> Figure:
     """Plot latency against load, and mark the threshold, the current load and the maximum."""
     summary = result.summary
     points = [point for point in summary.curve if point.p50_s]
@@ -108,13 +108,13 @@ def _mark_current_and_max_load(figure: Figure, summary: Summary) -> None:
         charts.add_marker_line(figure, load_rps, f"{label}\n{format_rps(load_rps)}", color, anchor)
 
 
-def build_request_rates(result: Result) -> Figure:
+def build_request_rates(result: ResultData) -> Figure:
     """Plot the successful and failed requests per second of all workloads over time."""
     rates = [(row.t_s, row.completed_per_s, row.failed_per_s) for row in result.series]
     return _add_request_rates(_create_time_figure(result, "/s", "req/s"), rates)
 
 
-def build_node_failure_rates(result: Result) -> Figure:
+def build_node_failure_rates(result: ResultData) -> Figure:
     """Plot the successful and failed requests per second around the simulated node failure."""
     figure = charts.create_figure(
         xaxis=charts.build_axis("s", "Time"),
@@ -158,7 +158,7 @@ def _add_area(figure: Figure, name: str, rate_by_time: Mapping[float, float], co
         )
 
 
-def build_error_rates(result: Result) -> Figure:
+def build_error_rates(result: ResultData) -> Figure:
     """Plot the failed requests per second of all workloads over time, by error."""
     rates_by_error = defaultdict(list)
     for workload in result.workload_metrics.values():
@@ -174,7 +174,7 @@ def build_error_rates(result: Result) -> Figure:
     return figure
 
 
-def build_latency_over_time(result: Result) -> Figure:
+def build_latency_over_time(result: ResultData) -> Figure:
     """Plot the latency of the requests that started in each time slice."""
     latencies_s = [value for row in result.series for value in (row.p50_s, row.p99_s)]
     figure = _create_time_figure(result, "s", values=latencies_s)
@@ -196,7 +196,7 @@ def build_latency_over_time(result: Result) -> Figure:
 
 
 def _create_time_figure(
-    result: Result, unit: str, title: str = "", values: Iterable[float | None] = ()
+    result: ResultData, unit: str, title: str = "", values: Iterable[float | None] = ()
 ) -> Figure:
     """Create a figure over the measured period, with a numbered line at each fault or operation."""
     figure = charts.create_figure(
@@ -214,7 +214,7 @@ def _create_time_figure(
     return figure
 
 
-def build_recovery_times(result: Result) -> Figure:
+def build_recovery_times(result: ResultData) -> Figure:
     """Plot the time from each fault or operation to each step of the recovery."""
     series = {}
     for number, event in enumerate(result.failovers[:MAX_SERIES], 1):
@@ -260,12 +260,12 @@ def build_latency_distribution(workloads: Mapping[str, WorkloadMetrics]) -> Figu
     return figure
 
 
-def build_resource_utilization(result: Result) -> Figure:
+def build_resource_utilization(result: ResultData) -> Figure:
     """Plot the utilization of the busiest resources."""
     return charts.build_bar_chart({"Utilization": list_busiest_resources(result)}, "share")
 
 
-def build_node_heatmap(result: Result) -> Figure:
+def build_node_heatmap(result: ResultData) -> Figure:
     """Plot a grid with one cell per node, colored by CPU utilization."""
     nodes = list(result.node_metrics.items())
     columns = 2 * isqrt(len(nodes)) + 1
@@ -289,13 +289,15 @@ def build_node_heatmap(result: Result) -> Figure:
     )
 
 
-def _build_for_main_workload(build: Callable[[WorkloadMetrics], Figure], result: Result) -> Figure:
+def _build_for_main_workload(
+    build: Callable[[WorkloadMetrics], Figure], result: ResultData
+) -> Figure:
     workload = next(iter(rank_workloads(result).values()), None)
     return build(workload) if workload else charts.create_figure()
 
 
 #: The figures that `Result.figure` offers, by name.
-FIGURE_BUILDERS: dict[str, Callable[[Result], Figure]] = {
+FIGURE_BUILDERS: dict[str, Callable[[ResultData], Figure]] = {
     "curve": build_load_curve,
     "throughput": build_request_rates,
     "errors": build_error_rates,
@@ -310,7 +312,7 @@ FIGURE_BUILDERS: dict[str, Callable[[Result], Figure]] = {
 }
 
 
-def build_figure(result: Result, name: str) -> Figure:
+def build_figure(result: ResultData, name: str) -> Figure:
     """Build one figure of a run.
 
     Args:

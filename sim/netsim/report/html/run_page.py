@@ -13,7 +13,7 @@ from netsim.report.html.service_map import lay_out_service_map
 from netsim.report.html.tiles import list_run_tiles
 from netsim.report.presentation import present
 from netsim.report.text.run_sections import list_service_tables
-from netsim.results.result import Result
+from netsim.results.result import ResultData
 
 if TYPE_CHECKING:
     from plotly.graph_objects import Figure
@@ -23,7 +23,7 @@ _VARYING_LOAD_RATIO = 1.5
 _LOAD_PARTS = 5
 
 
-def render_run(result: Result) -> str:
+def render_run(result: ResultData) -> str:
     """Return the report of a run as a self-contained HTML document.
 
     Equal results give equal documents.
@@ -55,7 +55,7 @@ def render_run(result: Result) -> str:
     )
 
 
-def _build_figures(result: Result) -> Iterator[tuple[str, Figure]]:
+def _build_figures(result: ResultData) -> Iterator[tuple[str, Figure]]:
     """Yield the figures by the names that the templates use."""
     names = ["curve", "node_failure", "failover", "distribution", "resources", "heatmap"]
     if has_changes_over_time(result):
@@ -67,7 +67,7 @@ def _build_figures(result: Result) -> Iterator[tuple[str, Figure]]:
         yield f"network/{name}", run_charts.build_network_breakdown(workload)
 
 
-def has_changes_over_time(result: Result) -> bool:
+def has_changes_over_time(result: ResultData) -> bool:
     """Return whether charts over time would show more than a steady state."""
     is_overloaded = result.summary.load_status == "overloaded"
     has_errors = any(workload.failed for workload in result.workload_metrics.values())

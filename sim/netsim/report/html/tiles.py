@@ -16,7 +16,7 @@ from netsim.core.formatting import (
 )
 from netsim.report.presentation.recommendations import HOURS_PER_MONTH
 from netsim.report.presentation.view import EventsView, RunView
-from netsim.results.result import Result
+from netsim.results.result import ResultData
 from netsim.results.schema.thresholds import ThresholdResult
 from netsim.results.schema.workloads import WorkloadMetrics
 
@@ -32,7 +32,7 @@ class StatTile(NamedTuple):
     tone: str = ""
 
 
-def rank_workloads(result: Result) -> dict[str, WorkloadMetrics]:
+def rank_workloads(result: ResultData) -> dict[str, WorkloadMetrics]:
     """Return the workloads by name: the main one first, then by their number of requests."""
     ranked = sorted(
         result.workload_metrics.items(),
@@ -41,13 +41,13 @@ def rank_workloads(result: Result) -> dict[str, WorkloadMetrics]:
     return dict(ranked)
 
 
-def find_threshold(result: Result, metric: str) -> ThresholdResult | None:
+def find_threshold(result: ResultData, metric: str) -> ThresholdResult | None:
     """Return the first absolute threshold on a metric such as `users.latency.p99`, if any."""
     matching = (each for each in result.thresholds if fnmatchcase(metric, each.metric))
     return next((each for each in matching if not each.relative), None)
 
 
-def list_run_tiles(result: Result, view: RunView) -> Iterator[StatTile]:
+def list_run_tiles(result: ResultData, view: RunView) -> Iterator[StatTile]:
     """Yield the tiles that apply to a result: max load, latency, errors, failures and cost."""
     summary = result.summary
     if view.max_load and summary.capacity:
@@ -65,7 +65,7 @@ def list_run_tiles(result: Result, view: RunView) -> Iterator[StatTile]:
         yield StatTile("Cost per month", cost, format_count(len(result.node_metrics), "node"))
 
 
-def _list_workload_tiles(result: Result, name: str) -> Iterator[StatTile]:
+def _list_workload_tiles(result: ResultData, name: str) -> Iterator[StatTile]:
     workload = result.workload_metrics[name]
 
     def build_tile(label: str, metric: str, value: str, detail: str) -> StatTile:
@@ -92,7 +92,7 @@ def _list_workload_tiles(result: Result, name: str) -> Iterator[StatTile]:
         yield build_tile("Error rate", "errors", format_percent(workload.error_rate.value), detail)
 
 
-def _build_event_tile(result: Result, events: EventsView) -> StatTile:
+def _build_event_tile(result: ResultData, events: EventsView) -> StatTile:
     worst = events.rows[0]
     if not result.workload_metrics:
         return StatTile(worst.event, worst.result, tone=worst.tone)

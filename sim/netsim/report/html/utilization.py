@@ -8,7 +8,7 @@ from typing import NamedTuple
 from netsim.core.formatting import format_percent
 from netsim.network.model.resource_labels import resource_label
 from netsim.report.messages import render
-from netsim.results.result import Result
+from netsim.results.result import ResultData
 from netsim.results.schema.resources import NodeMetrics, ResourceMetrics
 from netsim.results.schema.setup import NodeGroupSetup, ServiceSetup
 from netsim.scenario.schema.work import UNLIMITED_WORKERS
@@ -50,7 +50,7 @@ def format_resource_label(name: str) -> str:
     return label[:1].upper() + label[1:]
 
 
-def list_services(result: Result) -> dict[str, ServiceRow]:
+def list_services(result: ResultData) -> dict[str, ServiceRow]:
     """Return the row of each service by name, in the order of the scenario."""
     pools = _group_worker_pools(result)
     rows = {}
@@ -64,7 +64,7 @@ def list_services(result: Result) -> dict[str, ServiceRow]:
     return rows
 
 
-def list_nodes(result: Result) -> list[NodeRow]:
+def list_nodes(result: ResultData) -> list[NodeRow]:
     """Return the row of each node, from the highest CPU utilization to the lowest."""
     tasks_by_node: dict[str, Counter[str]] = defaultdict(Counter)
     for service, node_by_pool in _group_worker_pools(result).items():
@@ -79,7 +79,7 @@ def list_nodes(result: Result) -> list[NodeRow]:
     return sorted(rows, key=lambda row: -round(row.metrics.cpu.value or 0.0, 3))
 
 
-def _group_worker_pools(result: Result) -> dict[str, dict[str, str]]:
+def _group_worker_pools(result: ResultData) -> dict[str, dict[str, str]]:
     """Return, for each service or container, the node of each worker pool, busiest pool first."""
     services = {service.name for service in result.setup.services}
     pools: dict[str, dict[str, str]] = defaultdict(dict)
@@ -91,7 +91,7 @@ def _group_worker_pools(result: Result) -> dict[str, dict[str, str]]:
     return pools
 
 
-def list_busiest_resources(result: Result) -> dict[str, float]:
+def list_busiest_resources(result: ResultData) -> dict[str, float]:
     """Return the utilization of the busiest resources by label, without idle ones.
 
     Single CPUs are left out, because their node's total represents them.
@@ -103,7 +103,7 @@ def list_busiest_resources(result: Result) -> dict[str, float]:
     return dict(list(utilizations.items())[:MAX_BUSIEST_RESOURCES])
 
 
-def list_busy_links(result: Result) -> dict[str, ResourceMetrics]:
+def list_busy_links(result: ResultData) -> dict[str, ResourceMetrics]:
     """Return the NIC queues and switch ports that are not idle or that dropped packets."""
     return {
         name: resource

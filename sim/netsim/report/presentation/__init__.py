@@ -14,10 +14,10 @@ from netsim.report.presentation.findings import list_findings
 from netsim.report.presentation.recommendations import list_recommendations
 from netsim.report.presentation.verdict import describe_measurement, describe_verdict
 from netsim.report.presentation.view import KeyFigure, RunView, ThresholdRow
-from netsim.results.result import Result
+from netsim.results.result import ResultData
 
 
-def present(result: Result) -> RunView:
+def present(result: ResultData) -> RunView:
     """Word a result for people.
 
     Args:

@@ -10,7 +10,7 @@ from netsim.network.model.resource_labels import resource_label
 from netsim.report.messages import render
 from netsim.report.presentation.phrases import format_max_load, format_rps_range
 from netsim.report.presentation.view import AssumptionRow, KeyFigure
-from netsim.results.result import Result
+from netsim.results.result import ResultData
 from netsim.results.schema.summary import AssumedInput, Summary
 
 MEASURED_REASONS = ("overload.threshold", "overload.errors")
@@ -21,7 +21,7 @@ def count_capacity_digits(summary: Summary) -> int:
     return 2 if summary.assumptions else 3
 
 
-def describe_max_load(result: Result) -> KeyFigure | None:
+def describe_max_load(result: ResultData) -> KeyFigure | None:
     """Return the maximum load with its headroom and uncertainty, or None without requests."""
     summary, command = result.summary, result.manifest.command
     if summary.load_rps is None:
@@ -52,7 +52,7 @@ def describe_max_load(result: Result) -> KeyFigure | None:
     return KeyFigure("Max load", prefix + value, (headroom + uncertainty).strip())
 
 
-def describe_bottleneck(result: Result) -> KeyFigure | None:
+def describe_bottleneck(result: ResultData) -> KeyFigure | None:
     """Return the bottleneck or, if the search found none, the busiest resource of the runs."""
     summary, busiest = result.summary, result.bottleneck
     load = "the assumed load" if summary.is_load_assumed else "the current load"
@@ -67,7 +67,7 @@ def describe_bottleneck(result: Result) -> KeyFigure | None:
     return KeyFigure("Busiest resource", render(resource_label(busiest.resource)), detail)
 
 
-def list_capacity_notes(result: Result) -> Iterator[str]:
+def list_capacity_notes(result: ResultData) -> Iterator[str]:
     """Yield sentences that explain an overload or say what the maximum load refers to."""
     summary, capacity = result.summary, result.summary.capacity
     reason = summary.overload_reason

@@ -9,7 +9,7 @@ from netsim.report.messages import render
 from netsim.report.presentation.phrases import format_seconds
 from netsim.report.presentation.view import EventRow, EventsView, Tone
 from netsim.results.docker_releases import list_later_fixes
-from netsim.results.result import Result
+from netsim.results.result import ResultData
 from netsim.results.schema.failovers import FailoverMetrics, RecoveryState
 from netsim.results.schema.summary import NodeFailure
 
@@ -48,7 +48,7 @@ def _format_outage(errors_for_s: float | None, observed_s: float) -> str:
     return ("at least " if is_ongoing else "") + format_seconds(errors_for_s)
 
 
-def describe_events(result: Result) -> EventsView | None:
+def describe_events(result: ResultData) -> EventsView | None:
     """Return the scenario's faults and operations, or else the simulated node failure."""
     if not result.failovers:
         failure = result.summary.node_failure
@@ -69,7 +69,7 @@ def describe_events(result: Result) -> EventsView | None:
     return EventsView("Faults and operations", scope, rows, notes)
 
 
-def _describe_event(result: Result, event: FailoverMetrics) -> EventRow:
+def _describe_event(result: ResultData, event: FailoverMetrics) -> EventRow:
     text = format_outcome(event.outcome, event.recovered_s.value)
     samples = event.recovered_s.samples
     if event.outcome == "recovered" and event.recovered_s.value is not None and None in samples:
@@ -84,7 +84,7 @@ def _describe_event(result: Result, event: FailoverMetrics) -> EventRow:
     )
 
 
-def _describe_node_failure(result: Result, failure: NodeFailure) -> EventsView:
+def _describe_node_failure(result: ResultData, failure: NodeFailure) -> EventsView:
     node, observed = failure.node, format_duration(failure.observed_s)
     text, tone = format_outcome(failure.outcome, failure.recovered_s), OUTCOMES[failure.outcome][1]
     cause = f"After the crash, {render(failure.cause.message)}." if failure.cause else ""

@@ -8,7 +8,7 @@ from typing import get_args
 from netsim.network.limits import Limit
 from netsim.report.messages import render
 from netsim.report.presentation.view import FindingRow
-from netsim.results.result import Result
+from netsim.results.result import ResultData
 from netsim.scenario.findings import REFUSED, Finding, Severity
 
 # Risks that a run does not show or cannot explain. The others are left to `netsim check`.
@@ -23,7 +23,7 @@ HIDDEN_RISKS = (
 )
 
 
-def list_findings(result: Result) -> list[FindingRow]:
+def list_findings(result: ResultData) -> list[FindingRow]:
     """Return everything that the reader should know besides the figures, the most severe first."""
     rows = [
         # The table of assumptions replaces the finding about them.

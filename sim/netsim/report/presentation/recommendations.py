@@ -11,7 +11,7 @@ from netsim.report.presentation.capacity import count_capacity_digits
 from netsim.report.presentation.events import format_event, format_outcome
 from netsim.report.presentation.phrases import format_max_load, to_sentence
 from netsim.report.presentation.view import Effect, RecommendationView
-from netsim.results.result import Result
+from netsim.results.result import ResultData
 from netsim.results.schema.summary import Recommendation
 
 HOURS_PER_MONTH = 730
@@ -19,14 +19,16 @@ HOURS_PER_MONTH = 730
 NOTABLE_SLOWDOWN = 1.5
 
 
-def list_recommendations(result: Result) -> list[RecommendationView]:
+def list_recommendations(result: ResultData) -> list[RecommendationView]:
     """Return all recommendations, including the one against the simulated node failure."""
     failure = result.summary.node_failure
     recommendations = (failure and failure.recommendation, *result.summary.recommendations)
     return [describe_recommendation(result, each) for each in recommendations if each]
 
 
-def describe_recommendation(result: Result, recommendation: Recommendation) -> RecommendationView:
+def describe_recommendation(
+    result: ResultData, recommendation: Recommendation
+) -> RecommendationView:
     """Word one of a result's recommendations."""
     notes = [render(note) for note in recommendation.notes]
     if recommendation.duration_s is not None:
@@ -44,7 +46,7 @@ def describe_recommendation(result: Result, recommendation: Recommendation) -> R
     return RecommendationView(title, " ".join(notes), effects, flags, shell_line)
 
 
-def _list_effects(result: Result, recommendation: Recommendation) -> Iterator[Effect]:
+def _list_effects(result: ResultData, recommendation: Recommendation) -> Iterator[Effect]:
     before, after, failure = (
         recommendation.before,
         recommendation.after,

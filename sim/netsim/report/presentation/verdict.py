@@ -15,7 +15,7 @@ from netsim.core.formatting import (
 from netsim.report.messages import render
 from netsim.report.presentation.events import describe_node_outage, format_event
 from netsim.report.presentation.view import Verdict
-from netsim.results.result import Result
+from netsim.results.result import ResultData
 from netsim.results.schema.thresholds import ThresholdResult
 from netsim.scenario.findings import WILL_NOT_DEPLOY
 
@@ -47,7 +47,7 @@ def describe_measurement(threshold: ThresholdResult) -> str:
     return f"{text}; {reason}" if reason else text
 
 
-def describe_verdict(result: Result) -> Verdict:
+def describe_verdict(result: ResultData) -> Verdict:
     """Return the verdict that matches the exit code, with the most important warning."""
     if result.interrupted:
         runs = format_count(result.manifest.runs, "complete run")
@@ -74,7 +74,7 @@ def describe_verdict(result: Result) -> Verdict:
     return Verdict("PASS", f"No thresholds are set, so nothing was checked.{suffix}", "neutral")
 
 
-def _list_problems(result: Result) -> Iterator[str]:
+def _list_problems(result: ResultData) -> Iterator[str]:
     """Yield a sentence for each thing that went wrong in the runs, the most serious first."""
     summary = result.summary
     if any(finding.code == WILL_NOT_DEPLOY for finding in result.findings):
@@ -96,7 +96,7 @@ def _list_problems(result: Result) -> Iterator[str]:
             yield f"The swarm is degraded after {format_event(event)}."
 
 
-def _describe_node_risk(result: Result) -> str | None:
+def _describe_node_risk(result: ResultData) -> str | None:
     failure = result.summary.node_failure
     if failure is None:
         return None

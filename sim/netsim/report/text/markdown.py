@@ -8,14 +8,14 @@ from collections.abc import Collection, Sequence
 from netsim.report.hostnames import with_hostnames
 from netsim.report.presentation import present
 from netsim.report.text.run_sections import Block, ListEntry, ShellText, TextTable, build_sections
-from netsim.results.result import Result
+from netsim.results.result import ResultData
 
 # Characters with a meaning in GitHub Flavored Markdown 0.29. An underscore in a word has none.
 _MARKUP = re.compile(r"[\\`*\[\]<&|~]|(?<!\w)_|_(?!\w)|(?<=:)//|(?<=www)\.")
 _ICONS = {"good": "✅", "warning": "⚠️", "bad": "❌", "neutral": "ℹ️"}
 
 
-def render_run_markdown(result: Result) -> str:
+def render_run_markdown(result: ResultData) -> str:
     """Render a result with the content of the terminal output, but with the verdict first."""
     result = with_hostnames(result)
     view = present(result)

@@ -17,7 +17,7 @@ from netsim.core.formatting import (
 from netsim.report.messages import render
 from netsim.report.presentation.phrases import format_seconds
 from netsim.report.presentation.view import EventsView, FindingRow, RunView
-from netsim.results.result import Result
+from netsim.results.result import ResultData
 from netsim.results.schema.base import SampledEstimate
 from netsim.results.schema.services import JobMetrics
 from netsim.results.schema.summary import Summary
@@ -75,7 +75,7 @@ class TextSection(NamedTuple):
     blocks: list[Block]
 
 
-def build_sections(result: Result, view: RunView, *, verbose: bool) -> list[TextSection]:
+def build_sections(result: ResultData, view: RunView, *, verbose: bool) -> list[TextSection]:
     """Return the non-empty sections between the header line and the verdict.
 
     Args:
@@ -176,7 +176,7 @@ def _list_capacity(view: RunView, workload: WorkloadMetrics | None) -> Iterator[
     yield from view.capacity_notes
 
 
-def _list_workloads(result: Result, limit: int | None) -> Iterator[Block]:
+def _list_workloads(result: ResultData, limit: int | None) -> Iterator[Block]:
     """Yield tables of requests and transfers. Request rates count by start, so that they add up."""
     measured_s = result.manifest.runs * result.setup.duration_s
     requests: list[tuple[str, WorkloadMetrics]] = []
@@ -212,7 +212,7 @@ def _list_workloads(result: Result, limit: int | None) -> Iterator[Block]:
             yield f'No p99 for "{name}": {render(reason)}.'
 
 
-def list_service_tables(result: Result) -> Iterator[Block]:
+def list_service_tables(result: ResultData) -> Iterator[Block]:
     """Yield a table each for the jobs, autoscaled services and queues that a result has."""
     jobs, scaled = [], []
     for name, service in result.services.items():
@@ -258,7 +258,7 @@ def _build_events_section(events: EventsView, limit: int | None) -> TextSection:
     return TextSection(events.title, events.scope, blocks)
 
 
-def _explain_missing_node_failure(result: Result) -> Iterator[Block]:
+def _explain_missing_node_failure(result: ResultData) -> Iterator[Block]:
     """Yield why a run with a capacity search has no simulated node failure."""
     if result.summary.capacity is None:
         return
@@ -270,7 +270,7 @@ def _explain_missing_node_failure(result: Result) -> Iterator[Block]:
         yield 'Not simulated automatically for this scenario. Add a crash under "faults".'
 
 
-def _list_milestones(result: Result, limit: int | None) -> Iterator[Block]:
+def _list_milestones(result: ResultData, limit: int | None) -> Iterator[Block]:
     rows = []
     for event in result.failovers[:limit]:
         name = f"{event.fault} at {format_duration(event.at_s)}"
@@ -330,7 +330,7 @@ def _list_findings(findings: Sequence[FindingRow], *, verbose: bool) -> Iterator
     yield from _cut_table((), [], hidden=len(findings) - len(shown) if shown else 0)
 
 
-def _list_run_details(result: Result, *, verbose: bool) -> Iterator[Block]:
+def _list_run_details(result: ResultData, *, verbose: bool) -> Iterator[Block]:
     manifest = result.manifest
     if (precision := manifest.precision) is not None:
         target, achieved = format_percent(precision.target), format_percent(precision.achieved, 2)

@@ -6,10 +6,10 @@ from netsim.report.hostnames import with_hostnames
 from netsim.report.presentation import present
 from netsim.report.text.layout import INDENT, format_section, format_table, join_sections, wrap
 from netsim.report.text.run_sections import Block, ListEntry, ShellText, TextTable, build_sections
-from netsim.results.result import Result
+from netsim.results.result import ResultData
 
 
-def render_run(result: Result, report_path: str | None = None, *, verbose: bool = False) -> str:
+def render_run(result: ResultData, report_path: str | None = None, *, verbose: bool = False) -> str:
     """Render a result for the terminal.
 
     Args:

@@ -9,7 +9,7 @@ from typing import Any
 
 from netsim.core.old_formatting import found_text, limit_text, quantity, requests, roughly
 from netsim.results.docker_releases import mended_later
-from netsim.results.result import Result
+from netsim.results.result import ResultData
 from netsim.scenario.overrides import to_yaml_text
 
 MAX_CAUSES = 2
@@ -67,7 +67,7 @@ _ENDINGS = {
 Line = tuple[str, str]
 
 
-def answer_lines(result: Result) -> list[Line]:
+def answer_lines(result: ResultData) -> list[Line]:
     """What did not end well, verdict, causes, advice that was tried, and what other faults cost; each with a word for what it is."""
     answer, events = result.data.get("answer") or {}, result.data["failovers"]
     text = headline(answer)
@@ -96,7 +96,7 @@ def verdict_word(answer: Mapping[str, Any]) -> str:
     return "about" if answer.get("load_guessed") else str(answer["verdict"])
 
 
-def unseen_risks(result: Result) -> list[str]:
+def unseen_risks(result: ResultData) -> list[str]:
     """What may go wrong although the run does not show it, or does not tell why: where, how much, and what helps."""
     told = []
     for limit in result.data.get("limits", ()):
@@ -106,7 +106,7 @@ def unseen_risks(result: Result) -> list[str]:
     return told
 
 
-def node_loss_text(result: Result) -> str:
+def node_loss_text(result: ResultData) -> str:
     """What the death of a node costs, with what runs there, and what comes back without its data."""
     loss = result.data["answer"]["node_loss"]
     node, text = loss["node"], str(loss["text"])
@@ -120,7 +120,7 @@ def node_loss_text(result: Result) -> str:
     return f"{text.replace('all is whole again', 'all runs again')}; {empty}" if empty else text
 
 
-def services_on(result: Result, node: str) -> list[str]:
+def services_on(result: ResultData, node: str) -> list[str]:
     """Services with a task on a node, as far as requests reach them."""
     tasks = [
         name
@@ -130,7 +130,7 @@ def services_on(result: Result, node: str) -> list[str]:
     return sorted({name.partition("/")[0].rpartition(".")[0] for name in tasks})
 
 
-def comes_back_empty(result: Result, node: str) -> str:
+def comes_back_empty(result: ResultData, node: str) -> str:
     """``postgres comes back EMPTY``: of what runs on a node, with its data on that node's disk."""
     local = {
         one["text"].partition(" ")[0]
@@ -178,7 +178,7 @@ def finding_lines(findings: Sequence[Mapping[str, Any]], most: int = MAX_FINDING
     return lines
 
 
-def split_findings(result: Result) -> tuple[list[Mapping[str, Any]], list[Mapping[str, Any]]]:
+def split_findings(result: ResultData) -> tuple[list[Mapping[str, Any]], list[Mapping[str, Any]]]:
     """What is found in stack files: what comes before any capacity, and the rest."""
     listed = result.data.get("findings", ())
     return [one for one in listed if one["code"] in BLOCKING], [

@@ -60,7 +60,7 @@ class ResourceStatistics(Mapping[str, ResourceMetrics]):
     """The metrics of all resources over all runs, by name, the busiest first.
 
     The numbers are kept in arrays with a column for each resource and, where needed, a row for each
-    run. A resource that did not exist in some run, such as a replacement task, counts as idle there.
+    run. A resource that a run did not have, such as a replacement task, counts as idle in it.
     """
 
     def __init__(self, records: Sequence[RunRecord], *, brief: bool = False) -> None:

@@ -30,7 +30,7 @@ class RunMetrics:
 
     @cached_property
     def nodes(self) -> dict[str, NodeMetrics]:
-        """The metrics of every node by name. Computed on first use: most trials do not need them."""
+        """The metrics of every node by name. Computed on first use, since trials rarely need it."""
         return compute_node_metrics(self.model, self.resources, self.records)
 
 

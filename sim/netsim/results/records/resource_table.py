@@ -47,7 +47,7 @@ class ResourceTable(Mapping[str, ResourceRecord]):
         has_slices: Whether each resource's row of `busy_by_slice_ps` was recorded.
         wait_histograms: Rows of resource index, histogram bucket and count, sorted by resource.
             Bucket 0 is left out, because the counter `zero_waits` holds it.
-        burst_credit: `credit_left_bytes` and `credit_exhausted_at_ps` of the links that have credit.
+        burst_credit: `credit_left_bytes` and `credit_exhausted_at_ps` by link, if it has credit.
     """
 
     names: list[str]

@@ -1,6 +1,6 @@
 """The models that define `result.json`. Its JSON Schema is generated from them.
 
-`netsim.results.result.Result` is the root. Its sections are in these modules:
+`netsim.results.result.ResultData` is the root. Its sections are in these modules:
 
 1. `base`: the settings that all models share, and estimates that keep their samples.
 2. `summary`: the verdict, the capacity and the recommendations.

@@ -61,7 +61,7 @@ class NetworkSetup(ResultModel):
     driver: str
     """The network driver."""
     subnet: str
-    """The subnet in CIDR notation. Empty if endpoints have no address of their own."""
+    """The subnet in CIDR notation. Empty if endpoints use the node's address."""
     endpoints: list[str]
     """The services and standalone containers that are attached."""
     groups: list[str]

@@ -1,4 +1,4 @@
-"""Thresholds relative to an earlier result: `users.latency.p99 < baseline + 5%`, `baseline: +5%`."""
+"""Thresholds relative to an earlier result, such as `users.latency.p99 < baseline + 5%`."""
 
 from __future__ import annotations
 

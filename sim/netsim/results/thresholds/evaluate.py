@@ -60,7 +60,7 @@ def check_threshold_resources(model: Model) -> None:
     """Check that the resources named in thresholds exist. Only the built model knows their names.
 
     Raises:
-        ScenarioError: A threshold names a resource that does not exist, or its pattern matches none.
+        ScenarioError: The name or pattern in a threshold matches no resource.
     """
     scenario, problems = model.scenario, []
     for index, threshold in enumerate(_parse_thresholds(scenario)):
@@ -148,5 +148,5 @@ def _get_workload_estimate(threshold: Threshold, workload: WorkloadMetrics) -> E
     samples = workload.samples.get(path, [])
     if threshold.metric == "outage":
         return estimate_quantile_over_runs(samples, RUN_QUANTILES[threshold.detail]).clip(0)
-    # The request counts have samples, but no estimate of their own.
+    # The request counts have samples, but no stored estimate.
     return workload.get_estimates().get(path) or estimate_mean(samples).clip(0)
