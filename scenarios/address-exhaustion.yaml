@@ -1,7 +1,8 @@
-# Not enough addresses: the swarm's pool gives the overlay a /24. 120 nodes with an agent and a load balancer each,
-# 40 web tasks, 2 virtual addresses and the gateway want 283 of 254, so the last tasks stay pending for ever.
-# `netsim check` says so with the line; `netsim run` refuses (exit code 4) unless it is told --ignore-limits.
-# The remedy is in the message: --set networks.shop.subnet=10.20.0.0/23 runs.
+# An overlay network that runs out of IP addresses. The default pool gives it a /24 with 254
+# addresses. It needs 283: an agent task and a load balancer on each of 120 nodes, 40 web tasks, two
+# VIPs and the gateway. The last tasks stay pending forever.
+# `netsim check` reports the problem, and `netsim run` exits with code 4 unless you pass
+# --ignore-limits. To fix it: --set networks.shop.subnet=10.20.0.0/23
 netsim: 1
 name: address-exhaustion
 duration: 5s

@@ -1,7 +1,9 @@
-# Three times the load within 10 s, on a service whose rule looks every 10 s how busy its workers are. They cannot be more than
-# fully busy, so with a target of 70 % a step adds less than half of what is there, and meanwhile the workers are busy
-# with requests that nobody waits for any more: the service collapses until the third step. A rule on requests sees
-# all that comes: "--set services.web.autoscale.target={requests: 70/s}" halves the errors, which its two steps leave.
+# The load triples within 10 s on a service that autoscales on worker utilization every 10 s.
+# Utilization cannot exceed 100%, so with a 70% target each step adds less than half of the current
+# replicas. Meanwhile the workers process requests that have already timed out, and the service
+# collapses until the third step. A target on the request rate sees the full load, needs two steps
+# and halves the errors:
+#   --set 'services.web.autoscale.target={requests: 70/s}'
 netsim: 1
 name: autoscaling
 duration: 120s

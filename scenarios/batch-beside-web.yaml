@@ -1,8 +1,10 @@
-# A job beside a web service: at 20 s three tasks begin on the workers, each with two threads that compute for about 20 s. The kernel shares
-# cores fairly between threads that want them, and requests use 30 % of these, so the job takes 30 s. A request waits for each of its threads as long as it
-# works: half of them take 7.8 instead of 5.1 ms, one in a hundred 49 instead of 25, until the job is over; none fails. A limit of one processor for each task
-# (--set services.batch.resources.limits.cpus=1) helps them little (6.5 and 44 ms) and for longer, since the job then needs 41 s: the p99 of the whole minute
-# is 40 instead of 42 ms.
+# A batch job that competes with a web service for CPU. At 20 s, three tasks start on the workers,
+# each with two threads that need about 20 s of CPU time. Requests use 30% of the cores and the
+# kernel shares them fairly, so the job takes 30 s. While it runs, p50 latency rises from 5.1 to 7.8
+# ms and p99 from 25 to 49 ms, but no request fails.
+# A limit of one CPU per task helps little (6.5 and 44 ms) and stretches the job to 41 s, so the p99
+# of the whole minute only falls from 42 to 40 ms:
+#   --set services.batch.resources.limits.cpus=1
 netsim: 1
 name: batch-beside-web
 duration: 60s

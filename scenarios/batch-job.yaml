@@ -1,6 +1,6 @@
-# A job of 24 tasks, 8 at a time, begins at 5 s; a worker dies at 30 s and is back after two minutes and its boot. What ran
-# there is not moved: the orchestrator of jobs looks at tasks that end, not at nodes. So the job waits for that node,
-# and the last tasks run long after the others are done, nearly three times as late as without the crash.
+# A job of 24 tasks, 8 at a time, starts at 5 s. A worker crashes at 30 s and boots again two
+# minutes later. Its tasks are not rescheduled, because the job orchestrator reacts to tasks that
+# exit, not to nodes that fail. The job waits for that node and takes nearly three times as long.
 netsim: 1
 name: batch-job
 duration: 300s

@@ -1,7 +1,8 @@
-# Three small cloud instances whose cards send 5 Gbit/s while burst credit is left and 256 Mbit/s after it. At 450/s with
-# answers of 256 KiB each card sends about 0.6 Gbit/s, so for two minutes all is well: half of the requests take 11 ms. Then
-# the credit is gone and 256 Mbit/s pass: queues, timeouts, one request in six lost. A load test of one minute never
-# sees this. The credit here is 6 GB, as after a busy hour; new instances have more (docs/machines.md).
+# Three small cloud instances with burstable bandwidth: 5 Gbit/s while they have credit, then 256
+# Mbit/s. At 450 req/s with 256 KiB responses, each NIC sends about 0.6 Gbit/s. For two minutes, p50
+# latency is 11 ms. Then the credit runs out, queues build up and one request in six times out. A
+# one-minute load test would miss this.
+# The credit here is 6 GB, as after a busy hour. New instances have more; see docs/machines.md.
 netsim: 1
 name: cloud-burst
 duration: 4m
@@ -20,5 +21,5 @@ services:
 load:
   users: {from: outside, to: "web:8080", rate: {poisson: 450/s}, response_size: 256KiB, connection: {pool: 300}, timeout: 5s}
 thresholds:
-  - users.latency.p50 < 12ms # as a short test would see it
-  - users.errors < 15% # of the four minutes
+  - users.latency.p50 < 12ms # What a short load test would measure.
+  - users.errors < 15% # Averaged over all four minutes.

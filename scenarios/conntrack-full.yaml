@@ -1,8 +1,9 @@
-# The table of connections of a node is full: what opens a new one is dropped (cause `conntrack_full`), whatever the
-# processors could do. Each connection through the mesh stays in the tables of its entry node for the 120 s of
-# TIME_WAIT, and the kernel compares each namespace's count with nf_conntrack_max: 65,536 entries / 120 s = 546 new
-# connections a second. A larger table helps (--set nodes.manager.profile=stock), more entry nodes, or connections that
-# are kept.
+# A full conntrack table drops new connections (cause `conntrack_full`) although the CPUs are idle.
+# Each connection through the routing mesh stays in the ingress node's table for the 120 s of
+# TIME_WAIT, and nf_conntrack_max applies to each namespace. With 65,536 entries, that allows 546
+# new connections per second.
+# Fixes: more ingress nodes, keep-alive connections, or a larger table:
+#   --set nodes.manager.profile=stock
 netsim: 1
 name: conntrack-full
 duration: 120s

@@ -1,5 +1,6 @@
-# One replica of four crashes again and again, on average every 20 s for each of them. The restart delay of 5 s paces the
-# restarts; the rows of a dead task go with its sandbox, so few requests are refused. Try restart_policy.delay=1s
+# Each of four replicas crashes repeatedly, every 20 s on average, and restarts after the restart
+# delay of 5 s. A dead task is removed from load balancing together with its sandbox, so few
+# requests are refused. Try a shorter restart_policy.delay, such as 1s.
 netsim: 1
 name: crash-loop
 duration: 90s

@@ -1,8 +1,10 @@
-# A worker with two of ten tasks of a service without a virtual address (endpoint_mode: dnsrr) loses its power. Who looks the name up
-# for every connection gets the dead addresses for some 5 to 9 s, until its node's engine has dropped them as gossip buries
-# the worker; a second try mostly meets a living task. Who keeps the answer, as a JVM may do, stays with the address that it
-# has for the 600 s of Docker's TTL: a fifth of these clients fail with every request, long after all else is whole.
-# Compare `--set load.keeps.dns.cache=false`, or the same with a virtual address: `--set services.api.endpoint_mode=vip`.
+# A worker crashes with two of the ten tasks of a service that uses DNS round-robin instead of a
+# VIP. Clients that resolve the name for every connection get dead addresses for 5 to 9 s, until
+# gossip declares the worker dead; a retry usually reaches a live task. Clients that cache the
+# response, as a JVM can, keep their address for Docker's TTL of 600 s. A fifth of them fail every
+# request long after the swarm has recovered. Compare:
+#   --set load.keeps.dns.cache=false
+#   --set services.api.endpoint_mode=vip
 netsim: 1
 name: dnsrr-crash
 duration: 45s

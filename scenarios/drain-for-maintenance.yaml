@@ -1,6 +1,7 @@
-# Maintenance: a worker is drained, its tasks get SIGTERM after 3 s, ignore it, and their grace of 10 s runs out before
-# the replacements start. Clients notice nothing, since nothing new goes there any more. A word to try:
-# --set services.web.image.shutdown_time=1s
+# A worker is drained for maintenance. Its tasks get SIGTERM after 3 s and ignore it, so the
+# replacements start only after the grace period of 10 s. Clients are not affected, because the
+# tasks no longer get new connections. Try tasks that exit promptly:
+#   --set services.web.image.shutdown_time=1s
 netsim: 1
 name: drain-for-maintenance
 duration: 90s

@@ -1,6 +1,6 @@
-# The same load over each network driver, on machines of its own: four users who ask as soon as they are answered.
-# Compare throughput, latency and the nodes' CPU (over throughput: CPU per request) of the six workloads in one report.
-# A bridge belongs to one node, so its client and server share one; all others cross the wire between two.
+# The same load over each network driver, on separate nodes: four users without think time. Compare
+# the throughput, latency and node CPU usage of the six workloads. A bridge is local to one node, so
+# its client and server share a node. All other traffic crosses the physical network.
 netsim: 1
 name: drivers
 duration: 500ms

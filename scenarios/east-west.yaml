@@ -1,5 +1,5 @@
-# Traffic between services through a VIP: every call passes the load-balancer sandbox of the caller's node.
-# Compare the queueing on the callers' cores with the db's own work.
+# Traffic between services through a VIP. Every call passes the load balancer sandbox on the
+# caller's node. Compare the queueing for CPU on the callers' nodes with the work of the database.
 netsim: 1
 name: east-west
 duration: 20s

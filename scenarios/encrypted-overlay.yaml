@@ -1,6 +1,7 @@
-# What encryption costs: the same transfers over a plain and an encrypted overlay, four at a time, on machines of their own.
-# ESP takes wire packets one by one, so the sender's segmentation offload is lost and the cores work per packet:
-# look at the CPU of the nodes and at esp.encrypt, esp.decrypt and gso.segment in the attribution. MTU: 1450 and 1424.
+# The cost of encryption: four parallel transfers over a plain overlay (MTU 1450) and over an
+# encrypted one (MTU 1424), on separate nodes. ESP handles packets one at a time, so the sender
+# loses segmentation offload and spends CPU time on every packet. Compare the nodes' CPU usage and
+# the stages esp.encrypt, esp.decrypt and gso.segment.
 netsim: 1
 name: encrypted-overlay
 duration: 2s

@@ -1,5 +1,6 @@
-# A worker loses its power, without any load: the control plane alone, in a tenth of a second per replication. Gossip drops its rows after 5 to 9 s, seldom later, the managers give it up after 9 to 16.5 s,
-# and its replicas run elsewhere 5 s of restart delay later.
+# A worker crashes without any load, so only the control plane is simulated (0.1 s per run). Gossip
+# usually removes its tasks from load balancing after 5 to 9 s. The managers mark it down after 9 to
+# 16.5 s, and its replicas start on other nodes after the restart delay of 5 s.
 netsim: 1
 name: failover-only
 duration: 60s

@@ -1,6 +1,7 @@
-# A worker's link goes down and up every 4 s for 40 s. A heartbeat gets through in every light phase, so the managers move
-# nothing, and gossip clears the node of each suspicion before its 4 s are over, so its rows stay: for 40 s, connections
-# that meet a dark phase time out, and nobody helps. A dead node would be left out after 6 s.
+# A worker's link goes down and up every 4 s for 40 s. A heartbeat gets through each time the link
+# is up, so the managers reschedule nothing. Gossip clears each suspicion before its 4 s timeout, so
+# the tasks stay in load balancing. For the whole 40 s, connections time out whenever the link is
+# down. A dead node would have been removed after 6 s.
 netsim: 1
 name: flapping-link
 duration: 60s

@@ -1,5 +1,6 @@
-# How soon a dead worker is noticed, by the heartbeat period: the managers wait for three periods. A link that is dark for
-# 12 s is taken for a death if the period is short. The curve: netsim sweep scenarios/sweeps/heartbeat-tradeoff.yaml
+# How the heartbeat period affects failure detection. The managers mark a node down after three
+# missed periods. With a short period, they also mistake a 12 s link outage for a crash. To plot it:
+#   netsim sweep scenarios/sweeps/heartbeat-tradeoff.yaml
 netsim: 1
 name: heartbeat-tradeoff
 duration: 120s

@@ -1,6 +1,7 @@
-# Twelve nodes are VMs on three hypervisors, four on each, with more virtual cores than real ones and one card behind a
-# virtual switch, and one hypervisor fails under load. All that is on it goes at once: a third of the replicas, one of three managers. Since each
-# hypervisor is a label of its VMs and the service is spread over it, the other eight have room and quorum to go on.
+# Twelve VMs on three hypervisors with overcommitted CPUs and one shared NIC each. One hypervisor
+# fails under load and takes a third of the replicas and one of the three managers with it. The
+# service is spread over the hypervisors by a node label, so the other eight nodes have enough
+# capacity and keep the quorum.
 netsim: 1
 name: hypervisor
 duration: 60s

@@ -1,8 +1,9 @@
-# Connections that rest for longer than 15 minutes: IPVS forgets them, so the next request meets nothing and is answered
-# with a reset. `kept` takes 16 connections in turn for a request a minute, so each rests 16 minutes; after a reset the
-# next turn opens a new one, so every other turn fails. The cures: `closed` has clients that close what rested for 10
-# minutes, `fewer` has 14 connections, `direct` goes round IPVS by the addresses of the tasks. TCP keep-alive below
-# 900 s at either end is another.
+# IPVS forgets connections that are idle for more than 15 minutes and resets them on their next use.
+# The workload `kept` sends one request per minute over 16 connections in turn, so each is idle for
+# 16 minutes and every other round fails.
+# The other workloads show fixes: `closed` closes connections after 10 idle minutes, `fewer` has
+# only 14 connections, and `direct` bypasses IPVS by calling the tasks. TCP keepalive with an
+# interval below 900 s also works.
 netsim: 1
 name: idle-900s
 duration: 24h

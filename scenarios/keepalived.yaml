@@ -1,8 +1,9 @@
-# The managers share one virtual address by keepalived, and outside clients know nothing else. manager-1 holds it and
-# loses its power: nobody hears the last goodbye, so manager-2 takes the address after three missed advertisements and its
-# skew, 2.6 to 3.6 s. Requests that begin meanwhile time out, and what was open by manager-1 is reset at its next packet.
-# When manager-1 has booted it takes the address back after 3.4 s: nobody waits, but connections by manager-2 are reset.
-# At 60 s only its dockerd dies. Packets need no dockerd, but the script asks for it, so the address moves within 1.7 s.
+# The managers share a keepalived VIP, which is the only address that clients know. manager-1 holds
+# it and crashes. manager-2 takes over after three missed advertisements plus its skew time, 2.6 to
+# 3.6 s. New requests time out in that window, and open connections are reset.
+# After it has booted, manager-1 takes the VIP back within 3.4 s, which resets the connections
+# through manager-2. At 60 s, only its dockerd dies. Forwarding does not need dockerd, but the track
+# script checks it, so the VIP moves within 1.7 s.
 netsim: 1
 name: keepalived
 duration: 80s

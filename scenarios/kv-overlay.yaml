@@ -1,8 +1,9 @@
-# An overlay without swarm mode, as engines up to 20.10 made it: web and db are containers on two machines, and their
-# network, names and addresses are kept by Consul on three more. At 10 s all three lose power, as with one switch or one
-# careless update: requests go on, since every engine keeps what it knows. What cannot be done is to join: one container
-# asks at 20 s and is refused, another after the store is back. netsim sweep scenarios/sweeps/kv-stores.yaml has the same
-# with etcd and ZooKeeper, and with the store's leader alone dying.
+# An overlay network without swarm mode, as Docker Engine supported up to 20.10. web and db are
+# containers on two nodes, and Consul on three other nodes stores the network's state. At 10 s, all
+# three Consul nodes crash. Requests continue, because each engine caches what it knows, but joining
+# the network fails: one container tries at 20 s, and another after the store is back.
+# To compare etcd, ZooKeeper and the loss of only the store's leader:
+#   netsim sweep scenarios/sweeps/kv-stores.yaml
 netsim: 1
 name: kv-overlay
 duration: 120s

@@ -1,5 +1,5 @@
-# The leading manager loses its power: an election takes 8 to 29 s with three managers, 12 s in half of the cases.
-# Nothing is scheduled meanwhile; what runs goes on.
+# The Raft leader crashes. With three managers, the election takes 8 to 29 s (median 12 s). Running
+# tasks are not affected, but nothing is scheduled until there is a new leader.
 netsim: 1
 name: leader-loss
 duration: 120s

@@ -1,7 +1,8 @@
-# Two racks under two spines, oversubscribed 4 to 1: eight cards of 10 Gbit/s share two uplinks of 10 Gbit/s. web stands in
-# rack a and db in rack b, so every answer of db crosses the spines: at this load the uplinks of rack b are half full. At
-# 6 s a copy of three large flows begins: each connection keeps to one spine (ECMP), so at least two of them share an uplink,
-# and so do answers, which wait. Where the knee is: netsim sweep scenarios/sweeps/leaf-spine-knee.yaml
+# Two racks under two spines, oversubscribed 4:1: eight 10 Gbit/s NICs share two 10 Gbit/s uplinks.
+# web runs in rack a and db in rack b, so every database response crosses a spine, and rack b's
+# uplinks are 50% utilized. At 6 s, a bulk copy with three flows starts. ECMP pins each flow to one
+# spine, so at least two share an uplink and delay the responses on it. To find the knee:
+#   netsim sweep scenarios/sweeps/leaf-spine-knee.yaml
 netsim: 1
 name: leaf-spine
 duration: 10s

@@ -1,7 +1,8 @@
-# Connections that never end: a service that grows from two to four tasks keeps them where they are, since IPVS balances
-# connections, not requests. Round robin, which Docker sets, gives each task a quarter of the short ones beside them, so the
-# two old tasks' nodes are three times as busy as the new ones'. Least connections would give the short ones to the new
-# tasks, and all four are evenly busy: --set services.web.ipvs.scheduler=lc
+# IPVS balances connections, not requests. When a service scales from two to four tasks, its
+# long-lived connections stay on the old tasks. Docker's round-robin also gives each task a quarter
+# of the short connections, so the old tasks' nodes are three times as busy as the new ones. The
+# least-connections scheduler would even out the load:
+#   --set services.web.ipvs.scheduler=lc
 netsim: 1
 name: long-connections
 duration: 60s

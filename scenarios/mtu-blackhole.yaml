@@ -1,10 +1,9 @@
-# An overlay over cards of two sizes: the managers' carry 1500 bytes, as Docker thinks, those of a cloud's workers 1450.
-# A worker's TCP learns of its own card and sends less. A manager's sends full packets of 1450 bytes, 1500 on the wire,
-# which vanish at the workers' cards, and nobody is told: small ones pass, large ones do not.
-# `netsim check` finds it before anybody waits for a timeout, and names the MTU with which it works:
-# `netsim run scenarios/mtu-blackhole.yaml --set networks.door.mtu=1400`.
-# `netsim run scenarios/mtu-blackhole.yaml --ignore-limits` shows what users see without it: `status` answers as ever,
-# `upload` hangs until its time-out at each connection that enters by a manager and is served by a worker (cause `mtu`).
+# An MTU black hole. The managers' NICs have the MTU of 1500 that Docker assumes, but the cloud
+# workers' NICs have 1450. A full-size packet from a manager is 1500 bytes with its VXLAN header,
+# and the workers drop it silently. Small packets get through, and so do the workers' own.
+# `netsim check` finds the problem and names an MTU that works: --set networks.door.mtu=1400
+# With --ignore-limits you see what users would: `status` works, but `upload` times out whenever it
+# enters through a manager and is served by a worker (cause `mtu`).
 netsim: 1
 name: mtu-blackhole
 duration: 20s

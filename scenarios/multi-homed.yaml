@@ -1,7 +1,9 @@
-# Containers on several networks. The proxy takes requests on the LAN and asks the app on a bridge of its node; the
-# network of its default route is the LAN by its gateway priority (the bridge would come first by name). The app has
-# an internal network and a bridge, so it leaves by the bridge, masqueraded; the vault has no way out at all.
-# `netsim trace scenarios/multi-homed.yaml proxy outside` and `... app outside` show the two ways.
+# Containers on several networks. The proxy accepts requests on the LAN and calls the app over a
+# local bridge. Its gw_priority makes the LAN its default route; by name, the bridge would win. The
+# app is on an internal network and a bridge, so its outbound traffic is masqueraded through the
+# bridge. The vault has no route out. To see the paths:
+#   netsim trace scenarios/multi-homed.yaml proxy outside
+#   netsim trace scenarios/multi-homed.yaml app outside
 netsim: 1
 name: multi-homed
 duration: 10s

@@ -1,5 +1,5 @@
-# Containers that call a service outside the swarm leave through docker_gwbridge and source NAT.
-# Every call is a new connection: the handshake's round trip to the outside dominates its latency.
+# Containers call an external service through docker_gwbridge and source NAT. Every call opens a new
+# connection, so the round trip of the TCP handshake dominates the latency.
 netsim: 1
 name: nat-egress
 duration: 20s

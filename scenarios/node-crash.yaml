@@ -1,7 +1,7 @@
-# A worker loses its power under load. The entry leaves it out after its health check, but the other nodes go on
-# choosing its tasks until gossip drops their rows, 5 to 9 s after the crash: those connections get no answer.
-# The four other workers carry the load meanwhile, at three quarters of their cores instead of three fifths; replacements
-# run within 24 s, and all is whole again long before the end.
+# A worker crashes under load. The external load balancer removes it after its health check fails,
+# but the other nodes keep sending connections to its tasks until gossip removes them, 5 to 9 s
+# after the crash. Those connections get no response. CPU usage on the four other workers rises from
+# 60% to 75%, and replacement tasks are running within 24 s.
 netsim: 1
 name: node-crash
 duration: 45s

@@ -1,8 +1,8 @@
-# What a card's offloads save: 200 MB each between four pairs of equal machines with cards of 100 Gbit/s. The first pair cuts and takes
-# every packet of 1500 B by itself; the second has TSO and GRO; the third receives on the core that reads (rfs, as `ethtool ntuple on`);
-# the fourth sends jumbo frames, too. Look at how long each takes
-# beside the CPU of each pair's second machine: a rate per core.
-# netsim run scenarios/offload-ladder.yaml; docs/validation.md compares the steps with published measurements.
+# What NIC offloads save: a 200 MB transfer between each of four pairs of identical nodes with 100
+# Gbit/s NICs. The first pair handles every 1500-byte packet individually. The second adds TSO and
+# GRO, the third adds receive flow steering (`ethtool ntuple on`), and the fourth adds jumbo frames.
+# Compare the transfer times with the receivers' CPU usage to get the throughput per core.
+# docs/validation.md compares each step with published measurements.
 netsim: 1
 name: offload-ladder
 duration: 250ms

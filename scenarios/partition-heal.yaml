@@ -1,4 +1,5 @@
-# A rack of two workers is cut off for a minute: both sides run tasks of the same slots until it heals.
+# A rack with two workers is partitioned from the rest for a minute. Until the partition heals, both
+# sides run tasks for the same slots.
 netsim: 1
 name: partition-heal
 duration: 200s

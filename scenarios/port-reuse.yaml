@@ -1,7 +1,8 @@
-# A load generator with one address opens 200 connections a second through the mesh: it uses each of the 14,116 ports that its
-# kernel takes first again after 71 s, while IPVS remembers the last connection from there for 120 s. Kernels before 5.9
-# with conn_reuse_mode 1 drop the SYN that meets the old entry and the client tries again after a second. Kernels since
-# then, and Docker's own setting 0, do not: --set nodes.manager.profile=stock
+# A load generator with one IP address opens 200 connections per second through the routing mesh. It
+# reuses each of the 14,116 source ports that its kernel prefers after 71 s, but IPVS remembers the
+# old connection for 120 s. With conn_reuse_mode=1, kernels before 5.9 drop the new SYN, and the
+# client retransmits it after a second. Newer kernels and Docker's setting of 0 avoid this:
+#   --set nodes.manager.profile=stock
 netsim: 1
 name: port-reuse
 duration: 60s

@@ -1,6 +1,6 @@
-# A web shop on eleven nodes: users call web through the ingress mesh, web calls api, api calls db.
-# It shows what a first capacity question looks like: what is the latency, what is busiest, how much more
-# would fit? The api tier is the busiest one, near 70 % of its nodes' cores.
+# A web shop on eleven nodes. Users reach web through the routing mesh, web calls api, and api calls
+# db. The run answers the first capacity questions: what is the latency, what is the bottleneck, and
+# how much headroom is left? The api nodes are the busiest, at about 70% CPU.
 netsim: 1
 name: quickstart
 duration: 25s

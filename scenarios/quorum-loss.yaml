@@ -1,5 +1,5 @@
-# Two of three managers are lost, then a worker: gossip still drops the worker's rows, but nobody replaces its tasks
-# until a manager is back.
+# Two of three managers fail, and then a worker. Gossip still removes the worker's tasks from load
+# balancing, but without a quorum they are not replaced until a manager returns.
 netsim: 1
 name: quorum-loss
 duration: 150s

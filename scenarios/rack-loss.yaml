@@ -1,5 +1,6 @@
-# A rack of three workers loses its power under load, and has it back 20 s later. Spread over three racks, a third
-# of the replicas are gone at once; gossip drops their rows after 6 to 11 s, and until then every third connection hangs.
+# A rack with three workers loses power under load for 20 s. The service is spread over three racks,
+# so a third of its replicas fail at once. Every third connection hangs until gossip removes those
+# replicas from load balancing, after 6 to 11 s.
 netsim: 1
 name: rack-loss
 duration: 60s

@@ -1,6 +1,8 @@
-# A rolling update, one task at a time, the old one first: with a health check every 10 s each step waits for its first probe.
-# Clients notice nothing: weight 0 comes 2 s before SIGTERM. Try --set services.web.update_config.order=start-first, or with
-# a single replica: --set services.web.replicas=1
+# A rolling update of one task at a time, in stop-first order. Each step waits for the new task's
+# first health check, which runs after 10 s. Clients are not affected, because a task's IPVS weight
+# drops to 0 two seconds before it gets SIGTERM. Try:
+#   --set services.web.update_config.order=start-first
+#   --set services.web.replicas=1
 netsim: 1
 name: rolling-update
 duration: 240s

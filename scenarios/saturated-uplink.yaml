@@ -1,9 +1,10 @@
-# An office hangs on the swarm by a line of 10 Mbit/s, and somebody uploads to the archive there with sixteen transfers. The
-# port in front of the line holds 12 MiB, which are 10 s of it: there the answers to the node's heartbeats wait, and
-# gossip's probes. An agent gives up a heartbeat after 5 s and opens no session in that time, so after half a minute the
-# managers take a node for down that is well, and when the line is free for a moment and it registers again they end its
-# archive, and with it the uploads. At 40 s an update lets the workers pull an image of 100 MB over the links that bring
-# uploads of pages: for ten seconds these take a sixth longer.
+# Bufferbloat makes a healthy node look dead. An office node has a 10 Mbit/s link, and sixteen
+# uploads to the archive on it fill the switch port's 12 MiB buffer, which is 10 s of traffic.
+# Heartbeat responses and gossip probes wait in that queue, but the agent times out after 5 s. After
+# half a minute, the managers mark the node down. When it registers again, they stop its archive
+# task, which ends the uploads.
+# At 40 s, an update makes the workers pull a 100 MB image over the links that also carry page
+# uploads. For ten seconds, those uploads take a sixth longer.
 netsim: 1
 name: saturated-uplink
 duration: 70s

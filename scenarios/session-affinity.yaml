@@ -1,8 +1,9 @@
-# Sessions are kept in the tasks' memory, so somebody balances with persistence instead of Docker's plain round robin: a client
-# stays with its task as long as it comes within ten minutes. An address is all that IPVS sees of a client, and all users sit
-# behind the addresses of six offices: of four tasks two get two offices each, and are twice as busy as the others. They are
-# full at 750 requests a second, where round robin would carry 1000, evenly, but keep no sessions:
-# --set 'services.shop.ipvs={}'
+# Sessions are stored in the tasks' memory, so IPVS uses persistence: a client stays with its task
+# as long as it returns within ten minutes. IPVS identifies clients by IP address, and all users
+# share the addresses of six offices. Two of the four tasks get two offices each and are twice as
+# busy as the others. They saturate at 750 req/s. Docker's round-robin would handle 1,000 req/s, but
+# without affinity:
+#   --set 'services.shop.ipvs={}'
 netsim: 1
 name: session-affinity
 duration: 60s

@@ -1,5 +1,5 @@
-# Two containers on one host and one user-defined bridge: no VXLAN, no IPVS, no wire.
-# Twenty users think for 50 ms between requests (a closed loop), so throughput follows latency.
+# Two containers on one host and one user-defined bridge, without VXLAN, IPVS or a physical link.
+# Twenty users pause for 50 ms between requests (a closed loop), so throughput depends on latency.
 netsim: 1
 name: single-host-bridge
 duration: 20s

@@ -1,5 +1,6 @@
-# Ten workers lose power together and come back together: their agents register at once and everything starts at once.
-# The scheduler has put what it could on the two workers that are left; nothing is moved back when the others return.
+# Ten workers lose power and come back at the same time, so their agents all register and start
+# tasks at once. In the meantime, the scheduler has placed what it could on the two remaining
+# workers. It does not rebalance those tasks when the others return.
 netsim: 1
 name: thundering-restart
 duration: 120s

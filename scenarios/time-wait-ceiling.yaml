@@ -1,7 +1,9 @@
-# Short connections through the routing mesh: the entry node gives each a source port of its own towards the task, and
-# keeps that for the 120 s of TIME_WAIT. 64,512 ports / 120 s = 537 new connections a second from one node to one task;
-# what comes beyond finds no port (cause `snat_exhausted`). Nothing is busy: processors do not help, but more entries and more tasks do
-# (--set outside.load_balancer.nodes='[manager-1, manager-2]'), or connections that are kept (--set 'load.users.connection={pool: 50}').
+# Short connections exhaust the source ports of the routing mesh. The ingress node gives each
+# connection a source port and holds it for the 120 s of TIME_WAIT. 64,512 ports allow 537 new
+# connections per second from one node to one task, and the rest fail (cause `snat_exhausted`). More
+# CPU does not help. More tasks, more ingress nodes or keep-alive connections do:
+#   --set outside.load_balancer.nodes='[manager-1, manager-2]'
+#   --set 'load.users.connection={pool: 50}'
 netsim: 1
 name: time-wait-ceiling
 duration: 120s

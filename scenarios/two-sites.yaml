@@ -1,8 +1,9 @@
-# A swarm over two sites, 15 ms and 1 Gbit/s apart. db runs in the east only, so tasks of web in the west call it over the
-# WAN, 30 ms there and back; a request that enters on the other site than its task is on crosses it once more. Two of three
-# managers are in the west: while one of those leads, a commit takes no longer than on one site; a leader in the east waits
-# for the WAN. At 5 s a worker in the east dies; gossip tells both sites, and its tasks run elsewhere about as soon as on one
-# site, since heartbeats take seconds.
+# A swarm across two sites, connected with 1 Gbit/s and 15 ms one-way latency. db runs only in the
+# east, so web tasks in the west add a 30 ms round trip. A request that enters at the other site
+# from its task crosses the WAN again. Two of the three managers are in the west, so Raft commits
+# wait for the WAN only if the leader is in the east.
+# At 5 s, a worker in the east crashes. Its tasks are replaced about as fast as on a single site,
+# because heartbeat timeouts are much longer than the WAN latency.
 netsim: 1
 name: two-sites
 duration: 40s

@@ -1,9 +1,10 @@
-# Logs over UDP: each sender opens one socket and never another one, and its flow keeps its entry in the IPVS of its node. A worker with
-# two of ten collectors loses its power. A fifth of all datagrams goes on to it, until gossip has removed its rows on the senders' nodes
-# (failover.gossip_removed); then the entries go with their back end, and each flow is balanced anew. Where
-# net.ipv4.vs.expire_nodest_conn is 0, which Docker sets to 1, the fifth is lost for as long as the senders go on, since an
-# entry lives for 300 s after the last datagram that passed. Later another worker is drained: weight 0 keeps new flows away, but
-# those that are open are sent to collectors that have had their SIGTERM, until the rows are gone.
+# Log shipping over UDP. Each sender uses a single socket, so IPVS pins its flow to one collector. A
+# worker with two of the ten collectors crashes, and a fifth of all datagrams are lost until gossip
+# removes those backends (failover.gossip_removed). The flows are then rebalanced, because Docker
+# sets net.ipv4.vs.expire_nodest_conn=1. With 0, the loss would never end, as each datagram keeps
+# the IPVS entry alive for another 300 s.
+# Later, another worker is drained. Weight 0 keeps new flows away, but existing flows still go to
+# collectors that have received SIGTERM, until those are removed.
 netsim: 1
 name: udp-stale-flow
 duration: 120s

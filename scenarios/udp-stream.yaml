@@ -1,8 +1,9 @@
-# Datagrams that nobody sends again. Tasks of a shop report what they do to a collector over an overlay, and callers outside send
-# voice to a published port. The collector works with one thread: at 4,000 datagrams a second it is busy for four fifths of
-# the time, and its receive buffer (net.core.rmem_default) holds every burst: some 90 datagrams from other nodes, since what
-# counts is the memory of their skbs. A collector with a buffer of 8 KiB, room for a handful, loses 7 % of the same load, and while
-# reports are flushed at 15,000 a second for half a second, the default one overflows, too. Voice asks for little.
+# UDP traffic, which is never retransmitted. Shop tasks send metrics to a collector over an overlay,
+# and external callers send a light voice stream to a published port. The collector has one thread
+# and is 80% busy at 4,000 datagrams per second. Its default receive buffer (net.core.rmem_default)
+# holds about 90 datagrams, counted by skb size, which absorbs every burst. A collector with an 8
+# KiB buffer loses 7% of the same load. A half-second flush at 15,000 datagrams per second overflows
+# the default buffer too.
 netsim: 1
 name: udp-stream
 seed: 1

@@ -1,7 +1,8 @@
-# Containers on VLANs that the switch already has: macvlan on 802.1Q sub-interfaces, with addresses of the plant's own.
-# No NAT, no published ports: the outside asks the sensor gateway at its address, by VLAN 20's router. VLAN 30 has
-# no router, so the historian there is reached only by what stands on it too. No container reaches its own node:
-# try `netsim trace scenarios/vlan-macvlan.yaml gateway plant-1`.
+# Containers on existing VLANs: macvlan on 802.1Q subinterfaces, with addresses from the plant's
+# network. There is no NAT and no published port. Clients reach the sensor gateway directly through
+# the router of VLAN 20. VLAN 30 has no router, so only containers on it can reach the historian.
+# With macvlan, a container cannot reach its own node:
+#   netsim trace scenarios/vlan-macvlan.yaml gateway plant-1
 netsim: 1
 name: vlan-macvlan
 duration: 10s

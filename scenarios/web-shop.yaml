@@ -1,5 +1,5 @@
-# A web shop as it is: a proxy, three kinds of requests, a cache that misses one time in ten, a database that takes so many
-# queries at a time, orders that are packed later, and mails that nobody waits for. What is it like on a busy day?
+# A realistic web shop on a busy day: a proxy, three routes, a cache with a 10% miss rate, a
+# database with limited concurrency, a queue of orders and fire-and-forget calls to a mailer.
 netsim: 1
 name: web-shop
 duration: 30s

@@ -1,6 +1,7 @@
-# Tasks that stop: first their weight becomes 0 on every node, so that nothing new goes there while what is open goes on;
-# SIGTERM comes 2 s later. Short requests lose nothing. A download of 6 s that began up to 4 s before is still running at
-# SIGTERM, and ends with it, unless the process lets it finish: --set services.files.image.shutdown_time=10s
+# How a task is stopped. First its IPVS weight drops to 0 on every node, so it gets no new
+# connections while open ones continue. SIGTERM follows 2 s later. Short requests are not affected.
+# A 6 s download that started up to 4 s earlier is aborted, unless the process lets it finish:
+#   --set services.files.image.shutdown_time=10s
 netsim: 1
 name: weight-zero-drain
 duration: 40s

@@ -1,160 +1,339 @@
-"""The page ``docs/scenario.md``: every word of a scenario, from the schema. ``python -m tools.docs_scenario``."""
+"""Generates `docs/scenario.md`: `python -m tools.docs_scenario > docs/scenario.md`."""
 
 from __future__ import annotations
 
-from typing import Any
+from collections.abc import Iterator
+from typing import Any, NamedTuple
 
-from netsim.core.units import BIT_RATE_UNITS, SIZE_UNITS, format_exact_duration
+from netsim.core.units import BIT_RATE_UNITS, DURATION_UNITS, SIZE_UNITS
+from netsim.scenario.renamed_keys import RENAMED
+from netsim.scenario.schema.load import ArrivalsForm
 from netsim.scenario.schema.root import Scenario
+from netsim.scenario.schema.work import DistributionForm, PoolForm
 
-INTRO = """# Scenario reference
+Schema = dict[str, Any]
 
-Every word that a scenario may say. This page is made from the schema by `python -m tools.docs_scenario`; a test holds
-it equal. `netsim schema` prints the JSON Schema, with which editors complete and check.
+INTRO = """<!-- Generated from the schema by `python -m tools.docs_scenario`. Do not edit. -->
 
-| kind | how it is written |
+# Scenario reference
+
+A scenario is a YAML file that describes a swarm, the load on it, and the thresholds that it must
+meet. This page lists every key. Each example is a complete scenario that you can pass to
+`netsim check`. For completion in your editor, `netsim schema` prints the JSON Schema.
+
+Quantities always need a unit:
+
+| Type | Examples |
 |---|---|
-| duration | a number with its unit, several in a row: `250us`, `5s`, `1m30s` |
+| duration | `250us`, `5s`, `1m30s` |
 | bit rate | `800Mbit`, `10Gbit` |
-| size | `1500B`, `64KiB`, `20GiB` |
-| rate | a number per time: `1000/s`, `30/m` |
-| share | from 0 to 1, or `0.1%` |
-| distribution | a duration, which is then always the same, or one of `constant`, `exponential`, `lognormal`, `uniform`: `{lognormal: {mean: 2ms, cv: 1}}` |
-| name | letters, digits, `-` and `_` |
+| size | `1500B`, `64KiB` (powers of 1024), `64kB` (powers of 1000) |
+| memory | `512M`, `8GiB` (always powers of 1024, as in Docker) |
+| rate | `1000/s`, `30/m` |
+| fraction | `0.001`, `0.1%` |
+| name | `web`, `db_1`: up to 63 letters, digits, hyphens and underscores |"""
 
-A bare number where a unit belongs is an error that says what to write. Lists and mappings may be written as in compose.
-"""
-#: How a pattern of the schema is called, by a part that no other has.
-_PATTERNS = (
-    ("(ps|ns|us", "duration"), ("KiB", "size"), ("kKmMgGtT", "size"), ("bit(/s)", "bit rate"), ("*/ *(s|m|h)", "rate"), ("*/ *h", "price, like `0.34/h`"),
-    ("%$", "share"), ("{3}/[0-9]", "subnet"), ("(\\d+:)?", "port, like `8080:80`"), ("{0,61}", "name"),
-)  # fmt: skip
+_MANAGER = "nodes:\n  manager: {role: manager}\n"
+_CLUSTER = f"{_MANAGER}  worker: {{count: 3}}\n"
+_WEB = 'services:\n  web: {replicas: 3, ports: ["8080:80"]}\n'
+_USERS = 'load:\n  users: {from: outside, to: "web:8080", rate: 100/s}\n'
 
 
-def page() -> str:
-    """The page as text."""
-    schema = Scenario.model_json_schema(by_alias=True)
-    rooms = schema["$defs"]
-    parts = [INTRO, "## The file\n", *_table(schema, rooms)]
-    for name in sorted(rooms):
-        described = _object(rooms[name])
-        if described is not None:
-            parts += [
-                f"\n## {name}\n",
-                f"{described.get('description', '')}\n",
-                *_table(described, rooms),
-            ]
-    return "\n".join(parts).rstrip() + "\n"
+class ReferenceSection(NamedTuple):
+    """A section of the page.
+
+    Attributes:
+        title: The heading.
+        example: A scenario without its first line, `netsim: 1`.
+        tables: The heading of each table, by the name of the model that it documents.
+    """
+
+    title: str
+    example: str
+    tables: dict[str, str]
 
 
-def _object(schema: dict[str, Any]) -> dict[str, Any] | None:
-    """The form of a definition that has words, among the forms that it may take."""
-    forms = [schema, *schema.get("anyOf", ())]
-    return next((form for form in forms if form.get("properties")), None)
+SECTIONS = (
+    ReferenceSection(
+        "Run settings",
+        f"name: shop\nduration: 30s\nruns: 3\nprecision: 5%\n{_MANAGER}",
+        {"Scenario": "Top-level keys"},
+    ),
+    ReferenceSection(
+        "Nodes",
+        """\
+swarm: {engine: "28.5"}
+nodes:
+  manager: {count: 3, role: manager, cores: 2}
+  worker:
+    count: 4
+    cores: 8
+    memory: 16GiB
+    nic: {rate: 25Gbit, mtu: 9000}
+    labels: {zone: [a, b]}
+  cloud: {count: 2, machine: aws/c5.xlarge}
+""",
+        {
+            "NodeGroup": "Node group",
+            "NicSpec": "NIC",
+            "BondSpec": "Bond",
+            "Burst": "Burst credit",
+            "Hypervisor": "Hypervisor",
+            "SwarmSpec": "Swarm settings",
+            "ClusterStore": "Cluster store",
+        },
+    ),
+    ReferenceSection(
+        "Networks",
+        f"""{_CLUSTER}\
+networks:
+  backend: {{driver: overlay, encrypted: true, subnet: 10.20.0.0/23}}
+services:
+  db:
+    networks:
+      backend: {{aliases: [database]}}
+""",
+        {"NetworkSpec": "Network"},
+    ),
+    ReferenceSection(
+        "Services",
+        f"""{_CLUSTER}\
+services:
+  web:
+    image: {{name: "shop/web:2", startup_time: 2s, shutdown_time: 1s}}
+    replicas: 4
+    ports: ["8080:80"]
+    placement: {{constraints: [node.role == worker]}}
+    resources: {{limits: {{cpus: 0.5, memory: 512M}}}}
+    healthcheck: {{interval: 5s}}
+    update_config: {{parallelism: 2, order: start-first}}
+containers:
+  probe: {{node: worker-1}}
+""",
+        {
+            "ServiceSpec": "Service",
+            "Image": "Image",
+            "PortSpec": "Port",
+            "Placement": "Placement",
+            "Resources": "Resources",
+            "ResourceAmounts": "Resource amounts",
+            "MemoryUse": "Memory use",
+            "Healthcheck": "Health check",
+            "RestartPolicy": "Restart policy",
+            "UpdateConfig": "Update config",
+            "Autoscale": "Autoscaling",
+            "ScaleTarget": "Autoscaling target",
+            "Ipvs": "IPVS",
+            "ContainerSpec": "Container",
+        },
+    ),
+    ReferenceSection(
+        "Work and calls",
+        f"""{_CLUSTER}\
+queues:
+  orders: {{at: broker, size: 10000}}
+services:
+  web:
+    work: {{cpu: {{lognormal: {{mean: 3ms, cv: 1}}}}, workers: 8}}
+    calls:
+      - {{to: db, share: 10%, timeout: 1s, retries: {{max: 2, backoff: 50ms}}}}
+    routes:
+      /browse: {{share: 90%}}
+      /order: {{work: {{cpu: 8ms}}, calls: [{{to: db}}, {{publish: orders}}]}}
+  db: {{work: {{cpu: 1ms, io_wait: 2ms}}}}
+  broker: {{}}
+  packer: {{consume: orders, work: {{cpu: 20ms}}}}
+""",
+        {
+            "WorkSpec": "Work",
+            "CallSpec": "Call",
+            "RouteSpec": "Route",
+            "RouteWork": "Route work",
+            "PoolForm": "Connection",
+            "RetrySpec": "Retries",
+            "PassiveCheck": "Passive health check",
+            "DnsSpec": "DNS",
+            "QueueSpec": "Queue",
+            "DistributionForm": "Distribution",
+            "Exponential": "Exponential",
+            "Lognormal": "Lognormal",
+            "Uniform": "Uniform",
+        },
+    ),
+    ReferenceSection(
+        "Load",
+        f"""{_CLUSTER}{_WEB}\
+load:
+  visitors:
+    from: outside
+    to: "web:8080"
+    rate: {{poisson: [[0s, 100/s], [60s, 400/s]]}}
+    response_size: 12KiB
+    connection: {{pool: 50}}
+    timeout: 2s
+  staff: {{from: outside, to: "web:8080", users: 20, think_time: 5s}}
+  backup: {{from: web, to: outside, bulk: 1GiB, flows: 4, start: 10s}}
+""",
+        {"WorkloadSpec": "Workload", "ArrivalsForm": "Rate", "LognormalGaps": "Lognormal arrivals"},
+    ),
+    ReferenceSection(
+        "Faults and operations",
+        f"""{_CLUSTER}{_WEB}\
+faults:
+  - {{at: 10s, crash: worker-1, for: 30s}}
+  - {{at: 20s, link: worker-2, loss: 1%, for: 5s}}
+operations:
+  - {{at: 30s, scale: {{web: 6}}}}
+  - {{at: 40s, update: {{web: {{image: "web:2"}}}}}}
+""",
+        {"FaultSpec": "Fault", "OperationSpec": "Operation"},
+    ),
+    ReferenceSection(
+        "Thresholds",
+        f"""{_CLUSTER}{_WEB}{_USERS}\
+faults: [{{at: 10s, crash: worker-1}}]
+thresholds:
+  - users.latency.p99 < 200ms     # Workload: latency, errors, throughput, outage, ...
+  - users.errors < 5%
+  - nodes.worker-*.cpu < 80%      # Node: cpu, nic_tx, nic_rx
+  - bottleneck.utilization < 80%  # The busiest resource: utilization, headroom
+  - failover.recovery_time < 30s  # Fault: node_down, replaced, recovery_time, ...
+""",
+        {},
+    ),
+    ReferenceSection(
+        "Clients and load balancer",
+        f"""{_CLUSTER}\
+outside:
+  clients: 500
+  rtt: 40ms
+  load_balancer:
+    nodes: [worker-1, worker-2]
+    healthcheck: {{interval: 2s, failures: 3}}
+""",
+        {
+            "OutsideSpec": "Outside",
+            "LoadBalancerSpec": "Load balancer",
+            "LoadBalancerHealthcheck": "Load balancer health check",
+            "VrrpSpec": "VRRP",
+            "TrackScript": "Track script",
+        },
+    ),
+    ReferenceSection(
+        "Physical network",
+        """\
+nodes:
+  manager: {role: manager, labels: {rack: a}}
+  worker: {count: 8, labels: {rack: [a, b]}}
+fabric:
+  leaf_spine: {spines: 2, uplink: 40Gbit}
+""",
+        {"FabricSpec": "Fabric", "LeafSpine": "Leaf-spine", "Wan": "WAN", "Vlan": "VLAN"},
+    ),
+)
+HEADING_BY_MODEL = {model: title for section in SECTIONS for model, title in section.tables.items()}
+
+#: The name of each string type, by a fragment that occurs only in its pattern.
+_TYPE_BY_PATTERN_FRAGMENT = {
+    "(ps|ns|us": "duration",
+    "KiB": "size",
+    "kKmMgGtT": "memory",
+    "bit(/s)": "bit rate",
+    "*/ *(s|m|h)": "rate",
+    "*/ *h": "price per hour",
+    "%$": "fraction",
+    "{3}/[0-9]": "subnet",
+    "{0,61}": "name",
+    "[cC][sS][vV]": "CSV file",
+}
+_BINARY_UNITS = {unit: size for unit, size in SIZE_UNITS.items() if "i" in unit or unit == "B"}
+_UNITS_BY_TYPE = {
+    # Go, and therefore Docker, has no unit for days.
+    "duration": {unit: ps for unit, ps in DURATION_UNITS.items() if unit.isascii() and unit != "d"},
+    "bit rate": BIT_RATE_UNITS,
+    "size": _BINARY_UNITS,
+    "memory": _BINARY_UNITS,
+}
 
 
-def _table(schema: dict[str, Any], rooms: dict[str, Any]) -> list[str]:
-    lines = ["| word | what | default | meaning |", "|---|---|---|---|"]
-    for word, field in schema["properties"].items():
-        default = "**needed**" if word in schema.get("required", ()) else _default(field)
-        meaning = field.get("description") or rooms.get(
-            field.get("$ref", "").rpartition("/")[2], {}
-        ).get("description", "")
-        lines.append(f"| `{word}` | {_kind(field)} | {default} | {_cell(meaning)} |")
-    return lines
+def render_page() -> str:
+    """Return the page as Markdown."""
+    root = Scenario.model_json_schema(by_alias=True)
+    models = {**root["$defs"], "Scenario": root}
+    # These forms are inlined wherever they are used, so they have no definition.
+    models |= {
+        form.__name__: form.model_json_schema()
+        for form in (ArrivalsForm, DistributionForm, PoolForm)
+    }
+    blocks = [INTRO]
+    for section in SECTIONS:
+        blocks += [f"## {section.title}", f"```yaml\nnetsim: 1\n{section.example}```"]
+        for name, heading in section.tables.items():
+            forms = (models[name], *models[name].get("anyOf", ()))
+            model = next(form for form in forms if form.get("properties"))
+            blocks += [f"### {heading}", model["description"], "\n".join(_iter_table_lines(model))]
+    renamed = dict.fromkeys(pair for names in RENAMED.values() for pair in names.items())
+    blocks += [
+        "## Deprecated spellings",
+        "These names still work, with a warning. Giving both spellings of a key is an error.",
+        "| Old | New |\n|---|---|\n" + "\n".join(f"| `{old}` | `{new}` |" for old, new in renamed),
+    ]
+    return "\n\n".join(blocks) + "\n"
 
 
-def _cell(text: str) -> str:
-    return " ".join(text.split()).replace("|", "\\|")
+def _iter_table_lines(model: Schema) -> Iterator[str]:
+    yield "| Key | Type | Default | Description |\n|---|---|---|---|"
+    for key, field in model["properties"].items():
+        default = "**required**" if key in model.get("required", ()) else _format_default(field)
+        description = field["description"].replace("|", "\\|")
+        yield f"| `{key}` | {_describe_type(field)} | {default} | {description} |"
 
 
-def _kind(schema: dict[str, Any]) -> str:
-    """What may be written, in a few words."""
-    if "$ref" in schema:
-        return _link(schema["$ref"])
-    if "anyOf" in schema:
-        forms = [_kind(form) for form in schema["anyOf"] if form.get("type") != "null"]
-        return " or ".join(dict.fromkeys(forms))
-    if "enum" in schema:
-        return ", ".join(f"`{value}`" for value in schema["enum"])
-    if "const" in schema:
-        return f"`{schema['const']}`"
+def _describe_type(schema: Schema) -> str:
+    if "$ref" in schema or ("properties" in schema and "title" in schema):
+        heading = HEADING_BY_MODEL[schema.get("$ref", "").rpartition("/")[2] or schema["title"]]
+        return f"[{heading}](#{heading.lower().replace(' ', '-')})"
     kind = schema.get("type")
-    if isinstance(kind, list):
-        return " or ".join(
-            dict.fromkeys(_kind({**schema, "type": one}) for one in kind if one != "null")
-        )
+    if "anyOf" in schema or isinstance(kind, list):
+        forms = schema.get("anyOf") or [{**schema, "type": name} for name in schema["type"]]
+        names = dict.fromkeys(_describe_type(form) for form in forms if form.get("type") != "null")
+        return "fraction" if "fraction" in names else " or ".join(names)
+    if "enum" in schema or "const" in schema:
+        return ", ".join(f"`{value}`" for value in schema.get("enum") or [schema["const"]])
     if kind == "array":
-        return f"list of {_kind(schema.get('items', {}))}"
+        return f"list of {_describe_type(schema['items'])}"
     if kind == "object":
-        return _mapping(schema)
-    if kind == "integer":
-        return f"whole number{_bounds(schema)}"
-    if kind == "number":
-        return f"number{_bounds(schema)}"
-    if kind == "boolean":
-        return "true or false"
-    return next((text for part, text in _PATTERNS if part in schema.get("pattern", "")), "text")
-
-
-def _mapping(schema: dict[str, Any]) -> str:
-    inner = schema.get("patternProperties") or (
-        {"": schema["additionalProperties"]} if _typed(schema) else {}
+        values = [*schema.get("patternProperties", {}).values(), schema.get("additionalProperties")]
+        if "properties" in schema or not isinstance(values[0], dict):
+            return (
+                f"`{{{', '.join(schema['properties'])}}}`" if "properties" in schema else "mapping"
+            )
+        return f"mapping of names to {_describe_type(values[0])}"
+    if "minimum" in schema and schema["maximum"] < 10**9:
+        return f"{kind} ({schema['minimum']:,} to {schema['maximum']:,.10g})"
+    pattern = schema.get("pattern", "")
+    return next(
+        (name for part, name in _TYPE_BY_PATTERN_FRAGMENT.items() if part in pattern), f"{kind}"
     )
-    values = " or ".join(dict.fromkeys(_kind(form) for form in inner.values()))
-    if schema.get("properties"):
-        return "mapping of " + ", ".join(f"`{word}`" for word in schema["properties"])
-    return f"mapping of names to {values}" if values else "mapping"
 
 
-def _typed(schema: dict[str, Any]) -> bool:
-    return isinstance(schema.get("additionalProperties"), dict)
-
-
-def _bounds(schema: dict[str, Any]) -> str:
-    low, high = schema.get("minimum"), schema.get("maximum")
-    if low is None and high is None:
-        return ""
-    if high is None:
-        return f" from {low:,}"
-    return f" from {low:,} to {high:,}" if low is not None else f" to {high:,}"
-
-
-def _link(reference: str) -> str:
-    name = reference.rpartition("/")[2]
-    return f"[{name}](#{name.lower()})"
-
-
-def _default(schema: dict[str, Any]) -> str:
-    """The default as a scenario would say it; a dash for none, for nothing, and for what has its own table."""
-    value, kind = schema.get("default"), _kind(schema)
-    if value is None or value in ([], {}, "") or "$ref" in schema:
+def _format_default(schema: Schema) -> str:
+    """Format a default in scenario notation, or as a dash if it is empty or has its own table."""
+    value, units = schema.get("default"), _UNITS_BY_TYPE.get(_describe_type(schema))
+    if isinstance(value, dict) and "kind" in value:
+        forms = {"constant": "0s", "new": "new", "pool": f"{{pool: {value.get('pool')}}}"}
+        return f"`{forms[value['kind']]}`"
+    if value in (None, []) or isinstance(value, dict):
         return "-"
-    if isinstance(value, dict):
-        return (
-            "-" if value.get("kind") != "constant" else f"`{format_exact_duration(value['mean'])}`"
-        )
-    if isinstance(value, bool):
-        return f"`{str(value).lower()}`"
-    if isinstance(value, int) and kind.startswith("duration"):
-        return f"`{format_exact_duration(value)}`"
-    if isinstance(value, int) and kind.startswith("bit rate"):
-        return f"`{_largest(value, BIT_RATE_UNITS)}`"
-    if isinstance(value, int) and "size" in kind:
-        binary = {unit: size for unit, size in SIZE_UNITS.items() if "i" in unit or unit == "B"}
-        return f"`{_largest(value, binary)}`"
-    return ", ".join(f"`{item}`" for item in value) if isinstance(value, list) else f"`{value}`"
-
-
-def _largest(value: int, units: dict[str, int]) -> str:
-    """A whole number of the largest unit that divides it."""
-    if not value:
-        return f"0{next(iter(units))}"
-    unit = max(
-        (unit for unit, size in units.items() if value % size == 0), key=lambda unit: units[unit]
-    )
-    return f"{value // units[unit]}{unit}"
+    if isinstance(value, list):
+        return f"`[{', '.join(value)}]`"
+    if units is None:
+        return f"`{value:g}`" if isinstance(value, float) else f"`{str(value).lower()}`"
+    if value == 0:
+        return "`0s`" if "s" in units else "`0B`"
+    unit = max((unit for unit in units if value % units[unit] == 0), key=units.__getitem__)
+    return f"`{value // units[unit]}{unit}`"
 
 
 if __name__ == "__main__":
-    print(page(), end="")
+    print(render_page(), end="")

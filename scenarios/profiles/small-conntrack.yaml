@@ -1,4 +1,4 @@
-# A small machine: 1 GiB of memory, for which the kernel makes a small table of connections.
+# A machine with 1 GiB of memory, for which the kernel chooses a small conntrack table.
 name: small-conntrack
 description: nf_conntrack_max of 65,536
 base: stock

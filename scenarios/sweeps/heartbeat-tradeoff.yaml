@@ -1,6 +1,6 @@
-# Detection against false alarms, by the heartbeat period. Event 1 is a link that is dark for 12 s: failover.1.node_down.reached
-# is the share of replications in which its node is taken for dead. Event 2 is a real death: failover.2.node_down is when it
-# is noticed.
+# Detection time versus false alarms, by heartbeat period. Event 1 is a 12 s link outage, and
+# failover.1.node_down.reached is the fraction of runs that mistake it for a crash. Event 2 is a
+# real crash, and failover.2.node_down is the time until it is detected.
 #   netsim sweep scenarios/sweeps/heartbeat-tradeoff.yaml --out out/heartbeat
 sweep:
   scenario: ../heartbeat-tradeoff.yaml

@@ -1,5 +1,6 @@
-# The same overlay on each of the three stores, all of which or only the leader of which dies: requests go on in every case;
-# how long nobody can join differs by the store's elections, and how soon a dead engine is forgotten by its expiry.
+# The same overlay on Consul, etcd and ZooKeeper, where either the whole store or only its leader
+# crashes. Requests continue in every case. The stores differ in how long containers cannot join,
+# which depends on elections, and in how soon a dead engine's registration expires.
 #   netsim sweep scenarios/sweeps/kv-stores.yaml --out out/stores
 sweep:
   scenario: ../kv-overlay.yaml

@@ -1,4 +1,5 @@
-# Where the knee of an oversubscribed fabric is: two uplinks of 10 Gbit/s carry 9,200 answers of 256 KiB a second at the most.
+# The latency knee of an oversubscribed fabric. Two 10 Gbit/s uplinks can deliver at most 9,200
+# responses of 256 KiB per second.
 #   netsim sweep scenarios/sweeps/leaf-spine-knee.yaml --out out/knee
 sweep:
   scenario: ../leaf-spine.yaml

@@ -1,4 +1,4 @@
-# How many replicas does the quickstart need, and how far does a load grow? A grid of 4 x 3 points.
+# How many replicas does the quickstart scenario need as its load grows? A grid of 4 x 3 points.
 #   netsim sweep scenarios/sweeps/quickstart-replicas.yaml --out out/replicas
 sweep:
   scenario: ../quickstart.yaml

@@ -171,11 +171,11 @@ def test_every_page_is_in_the_navigation() -> None:
 
 
 def test_the_scenario_reference_is_current() -> None:
-    assert (ROOT / "docs" / "scenario.md").read_text(encoding="utf-8") == describe.page()
+    assert (ROOT / "docs" / "scenario.md").read_text(encoding="utf-8") == describe.render_page()
 
 
 def test_the_scenario_reference_has_every_word() -> None:
-    text = describe.page()
+    text = describe.render_page()
     for word in (
         "netsim",
         "hypervisors",

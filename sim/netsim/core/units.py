@@ -1,7 +1,8 @@
-"""Quantities as people write them, as exact integers.
+"""Parsing and formatting of quantities in the notation of scenario files.
 
-Durations become integer picoseconds, rates integer bit/s, sizes integer bytes, event rates events per
-second. A bare number where a unit is needed is an error: nobody should have to guess what ``5`` is.
+Durations become integer picoseconds, bandwidths integer bit/s, sizes integer bytes, and event
+rates floats per second. A number without a unit is an error wherever a unit is expected. Every
+`parse_` function takes a YAML value of any type and raises `UnitError` if it is invalid.
 """
 
 from __future__ import annotations
@@ -9,6 +10,7 @@ from __future__ import annotations
 import math
 import re
 from fractions import Fraction
+from typing import NamedTuple
 
 from netsim.core.errors import NetsimError
 from netsim.core.time_units import PS_PER_S
@@ -49,240 +51,9 @@ SIZE_UNITS: dict[str, int] = {
     "GiB": 2**30,
     "TiB": 2**40,
 }
-PERIODS: dict[str, int] = {"s": 1, "m": 60, "h": 3_600}
-
-_NUMBER = r"[0-9]{1,24}(?:\.[0-9]{1,24})?"
-_MEMORY = re.compile(rf"({_NUMBER})\s*(?:([kmgt])(?:i?b)?|b)", re.IGNORECASE)
-_DURATION_PART = re.compile(rf"({_NUMBER})(ps|ns|us|µs|μs|ms|s|m|h|d)")
-_QUANTITY = re.compile(rf"(-?)({_NUMBER})\s*([^\s0-9.].*)?", re.DOTALL)
-_PER = re.compile(rf"({_NUMBER})\s*/\s*(s|m|h)")
-_PERCENT = re.compile(rf"({_NUMBER})\s*%")
-
-DURATION_EXPECTED = "a duration with a unit, like 250us, 5s or 2m"
-RATE_EXPECTED = "a rate with a unit, like 800Mbit or 10Gbit"
-SIZE_EXPECTED = "a size with a unit, like 1500B or 64KiB"
-MEMORY_EXPECTED = "an amount of memory with a unit, like 512M or 8GiB"
-PER_SECOND_EXPECTED = "a number per time, like 1000/s or 30/m"
-SHARE_EXPECTED = "a share from 0 to 1, or a percentage like 0.1%"
-
-
-class UnitError(NetsimError, ValueError):
-    """A value that is not the quantity it should be. ``found`` replaces the text of the value if set."""
-
-    def __init__(
-        self, code: str, expected: str, help: str | None = None, found: str | None = None
-    ) -> None:
-        super().__init__(f"expected {expected}")
-        self.code = code
-        self.expected = expected
-        self.help = help
-        self.found = found
-
-
-def parse_duration(value: object, *, positive: bool = False) -> int:
-    """Picoseconds from ``250us``, ``5s``, ``1m30s`` (Go's and compose's notation), at most 100 days."""
-    text = _text(value, DURATION_EXPECTED, "s")
-    parts = _DURATION_PART.findall(text)
-    if not parts or "".join(n + u for n, u in parts) != text:
-        raise _unit_error(text, DURATION_UNITS, DURATION_EXPECTED, "s")
-    exact = sum((Fraction(number) * DURATION_UNITS[unit] for number, unit in parts), Fraction(0))
-    ps = round(exact)
-    if exact > 0 and ps == 0:
-        raise UnitError("OUT_OF_RANGE", "a duration of at least 1ps")
-    if ps > MAX_DURATION_PS:
-        raise UnitError("OUT_OF_RANGE", "a duration of at most 100d")
-    if positive and ps == 0:
-        raise UnitError("OUT_OF_RANGE", "a duration above zero")
-    return ps
-
-
-def parse_bit_rate(value: object) -> int:
-    """bit/s from ``10Gbit`` (decimal prefixes, as link speeds are)."""
-    text = _text(value, RATE_EXPECTED, "Mbit")
-    bps = _exact(text.removesuffix("/s"), BIT_RATE_UNITS, RATE_EXPECTED, "Mbit")
-    if bps == 0:
-        raise UnitError("OUT_OF_RANGE", "a rate above zero")
-    if bps > MAX_RATE_BPS:
-        raise UnitError("OUT_OF_RANGE", "a rate of at most 100Tbit")
-    return bps
-
-
-def parse_size(value: object, *, positive: bool = False) -> int:
-    """Bytes from ``1500B``, ``64KiB`` (powers of 1024) or ``64kB`` (powers of 1000)."""
-    text = _text(value, SIZE_EXPECTED, "B")
-    size = _exact(text, SIZE_UNITS, SIZE_EXPECTED, "B")
-    if positive and size == 0:
-        raise UnitError("OUT_OF_RANGE", "a size above zero")
-    if size > MAX_SIZE_BYTES:
-        raise UnitError("OUT_OF_RANGE", "a size of at most 1024TiB")
-    return size
-
-
-def parse_memory(value: object, *, positive: bool = True) -> int:
-    """Bytes of memory as Docker reads them (go-units RAMInBytes): ``512M``, ``512MB``, ``512m`` and ``512MiB`` are the same."""
-    text = _text(value, MEMORY_EXPECTED, "M")
-    match = _MEMORY.fullmatch(text)
-    if match is None:
-        raise _unit_error(text, SIZE_UNITS, MEMORY_EXPECTED, "M")
-    power = " kmgt".index((match[2] or " ").lower())
-    size: int = round(Fraction(match[1]) * 2 ** (10 * power))
-    if not int(positive) <= size <= MAX_SIZE_BYTES:
-        raise UnitError(
-            "OUT_OF_RANGE", f"{'more than 0B and ' if positive else ''}at most 1024TiB of memory"
-        )
-    return size
-
-
-def parse_per_second(value: object) -> float:
-    """Events per second from ``1000/s``, ``30/m`` or ``5/h``."""
-    text = _text(value, PER_SECOND_EXPECTED, "/s")
-    match = _PER.fullmatch(text)
-    if match is None:
-        raise _unit_error(text, {f"/{p}": n for p, n in PERIODS.items()}, PER_SECOND_EXPECTED, "/s")
-    rate = float(Fraction(match[1]) / PERIODS[match[2]])
-    if rate > MAX_PER_S:
-        raise UnitError("OUT_OF_RANGE", "at most 1000000000/s")
-    return rate
-
-
-def parse_price(value: object) -> float:
-    """Money per hour from ``0.34/h``."""
-    expected = "a price per hour, like 0.34/h"
-    text = _text(value, expected, "/h")
-    match = _PER.fullmatch(text)
-    if match is None or match[2] != "h":
-        raise _unit_error(text, {"/h": 1}, expected, "/h")
-    return float(match[1])
-
-
-def parse_fraction(value: object) -> float:
-    """A share between 0 and 1 from ``0.001`` or ``0.1%``."""
-    if isinstance(value, str):
-        match = _PERCENT.fullmatch(value)
-        if match is None:
-            raise UnitError("UNIT", SHARE_EXPECTED)
-        number = float(match[1]) / 100
-    else:
-        number = parse_number(value, expected=SHARE_EXPECTED)
-    if not 0 <= number <= 1:
-        raise UnitError("OUT_OF_RANGE", SHARE_EXPECTED)
-    return number
-
-
-def parse_precision(value: object) -> float:
-    """A share between 0 and 1, both left out, from ``0.05`` or ``5%``."""
-    expected = "a precision between 0 and 100 %, like 5%"
-    try:
-        share = parse_fraction(value)
-    except UnitError as error:
-        raise UnitError(error.code, expected, error.help) from None
-    if not 0 < share < 1:
-        raise UnitError("OUT_OF_RANGE", expected)
-    return share
-
-
-def parse_number(
-    value: object,
-    *,
-    low: float | None = None,
-    high: float | None = None,
-    expected: str = "a number",
-) -> float:
-    """A plain finite number without a unit."""
-    if isinstance(value, bool) or not isinstance(value, (int, float)):
-        raise UnitError("WRONG_TYPE", expected)
-    if not math.isfinite(value):
-        raise UnitError("NOT_A_NUMBER", expected)
-    if low is not None and value < low:
-        raise UnitError("OUT_OF_RANGE", f"{expected} of at least {low:g}")
-    if high is not None and value > high:
-        raise UnitError("OUT_OF_RANGE", f"{expected} of at most {high:g}")
-    return float(value)
-
-
-def parse_integer(value: object, *, low: int, high: int) -> int:
-    """A whole number without a unit, inside its limits."""
-    expected = f"a whole number from {low} to {high}"
-    if isinstance(value, float) and not math.isfinite(value):
-        raise UnitError("NOT_A_NUMBER", expected)
-    if isinstance(value, bool) or not isinstance(value, int):
-        raise UnitError("WRONG_TYPE", expected)
-    if not low <= value <= high:
-        raise UnitError("OUT_OF_RANGE", expected)
-    return value
-
-
-def format_memory(size_bytes: float) -> str:
-    """An amount of memory in the largest unit of which there is one: ``1.5GiB``."""
-    for unit in ("TiB", "GiB", "MiB", "KiB"):
-        if size_bytes >= SIZE_UNITS[unit]:
-            return f"{size_bytes / SIZE_UNITS[unit]:.3g}{unit}"
-    return f"{size_bytes:g}B"
-
-
-def format_exact_duration(ps: int) -> str:
-    """The shortest exact notation of a duration: ``1500ms`` for 1.5 s, ``90s``, ``2m``."""
-    for unit in ("d", "h", "m", "s", "ms", "us", "ns"):
-        if ps and ps % DURATION_UNITS[unit] == 0:
-            return f"{ps // DURATION_UNITS[unit]}{unit}"
-    return f"{ps}ps" if ps else "0s"
-
-
-def _text(value: object, expected: str, unit: str) -> str:
-    """The trimmed text of a quantity; numbers, lists and the like are errors that say why."""
-    if isinstance(value, str):
-        return value.strip()
-    if isinstance(value, bool) or not isinstance(value, (int, float)):
-        raise UnitError("WRONG_TYPE", expected)
-    if not math.isfinite(value):
-        raise UnitError("NOT_A_NUMBER", expected)
-    if value < 0:
-        raise UnitError("NEGATIVE", expected)
-    raise UnitError("UNIT", expected, help=f"write {value}{unit} if that is what you mean")
-
-
-def _exact(text: str, units: dict[str, int], expected: str, default_unit: str) -> int:
-    match = _QUANTITY.fullmatch(text)
-    if match is None or match[1] or match[3] not in units:
-        raise _unit_error(text, units, expected, default_unit)
-    exact = Fraction(match[2]) * units[match[3]]
-    result = round(exact)
-    if exact > 0 and result == 0:
-        raise UnitError("OUT_OF_RANGE", f"at least 1{next(iter(units))}")
-    return result
-
-
-def _unit_error(text: str, units: dict[str, int], expected: str, default_unit: str) -> UnitError:
-    """What is wrong with ``text``: negative, no unit, a unit spelled otherwise, or no quantity at all."""
-    if text.lower().lstrip("+-.") in ("nan", "inf", "infinity"):
-        return UnitError("NOT_A_NUMBER", expected)
-    match = _QUANTITY.fullmatch(text)
-    if match is None:
-        return UnitError("UNIT", expected)
-    sign, number, unit = match.groups()
-    if sign:
-        return UnitError("NEGATIVE", expected)
-    if unit is None:
-        return UnitError(
-            "UNIT", expected, help=f"write {number}{default_unit} if that is what you mean"
-        )
-    wanted = unit.lower().removesuffix("/s").removesuffix("ps") if "bit" in units else unit.lower()
-    wanted = _SPOKEN.get(wanted, wanted)
-    for known in units:
-        if known.lower() == wanted or known.lower() == _SPOKEN.get(wanted.rstrip("s"), wanted):
-            return UnitError("UNIT", expected, help=f"write {number}{known}")
-    if "bit" in units and unit.lower().endswith("bps"):
-        wanted = unit.lower().removesuffix("bps")
-    if "bit" in units and wanted + "bit" in {u.lower() for u in units}:
-        right = next(u for u in units if u.lower() == wanted + "bit")
-        return UnitError("UNIT", expected, help=f"write {number}{right}")
-    if "KiB" in units and wanted + "ib" in {u.lower() for u in units}:
-        right = next(u for u in units if u.lower() == wanted + "ib")
-        return UnitError("UNIT", expected, help=f"write {number}{right}")
-    return UnitError("UNIT", expected, help=f"units: {', '.join(u for u in units if u.isascii())}")
-
-
-_SPOKEN: dict[str, str] = {
+SECONDS_PER_PERIOD: dict[str, int] = {"s": 1, "m": 60, "h": 3_600}
+#: Common spellings of units, in lower case, and the unit to suggest instead.
+_UNIT_SYNONYMS = {
     "sec": "s",
     "second": "s",
     "min": "m",
@@ -294,7 +65,244 @@ _SPOKEN: dict[str, str] = {
     "nsec": "ns",
     "byte": "b",
     "rps": "/s",
+    "req/s": "/s",
     "/sec": "/s",
     "/min": "/m",
     "/hour": "/h",
 }
+
+_NUMBER = r"[0-9]{1,24}(?:\.[0-9]{1,24})?"
+_MEMORY = re.compile(rf"({_NUMBER})\s*(?:([kmgt])(?:i?b)?|b)", re.IGNORECASE)
+_DURATION_PART = re.compile(rf"({_NUMBER})(ps|ns|us|µs|μs|ms|s|m|h|d)")
+_QUANTITY = re.compile(rf"(-?)({_NUMBER})\s*([^\s0-9.].*)?", re.DOTALL)
+_PER_PERIOD = re.compile(rf"({_NUMBER})\s*/\s*(s|m|h)")
+_PERCENT = re.compile(rf"({_NUMBER})\s*%")
+
+
+class UnitError(NetsimError, ValueError):
+    """A value is not a valid quantity of the expected kind.
+
+    Attributes:
+        code: The code of the resulting problem, such as `OUT_OF_RANGE`.
+        expected: A noun phrase that describes the valid values.
+        help: What to write instead.
+        found: A description of the actual value. If None, the caller shows the value itself.
+    """
+
+    def __init__(
+        self, code: str, expected: str, help: str | None = None, found: str | None = None
+    ) -> None:
+        super().__init__(f"expected {expected}")
+        self.code = code
+        self.expected = expected
+        self.help = help
+        self.found = found
+
+
+class _Notation(NamedTuple):
+    """How one kind of quantity is written.
+
+    Attributes:
+        expected: The description for error messages.
+        units: The size of each unit, by its symbol.
+        usual_unit: The unit to suggest for a number that has none.
+    """
+
+    expected: str
+    units: dict[str, int]
+    usual_unit: str
+
+    def require_string(self, value: object) -> str:
+        """Return the value without surrounding whitespace, if it is a string."""
+        if isinstance(value, str):
+            return value.strip()
+        if parse_number(value, expected=self.expected) < 0:
+            raise UnitError("NEGATIVE", self.expected)
+        help = f"write {value}{self.usual_unit} if that is what you mean"
+        raise UnitError("UNIT", self.expected, help)
+
+    def parse_to_base_unit(self, text: str) -> int:
+        """Convert a number with one unit to an integer number of the smallest unit."""
+        match = _QUANTITY.fullmatch(text)
+        if match is None or match[1] or match[3] not in self.units:
+            raise self.diagnose(text)
+        return self.round_exact(Fraction(match[2]) * self.units[match[3]])
+
+    def round_exact(self, amount: Fraction) -> int:
+        """Round an amount of the smallest unit, but refuse to round it down to zero."""
+        if amount > 0 and round(amount) == 0:
+            raise UnitError("OUT_OF_RANGE", f"at least 1{next(iter(self.units))}")
+        return round(amount)
+
+    def diagnose(self, text: str) -> UnitError:
+        """Return the error for an invalid string, with the likely intended spelling as help."""
+        if text.lower().lstrip("+-.") in ("nan", "inf", "infinity"):
+            return UnitError("NOT_A_NUMBER", self.expected)
+        match = _QUANTITY.fullmatch(text)
+        if match is None or match[1]:
+            return UnitError("UNIT" if match is None else "NEGATIVE", self.expected)
+        _, number, unit = match.groups()
+        if unit is None:
+            help = f"write {number}{self.usual_unit} if that is what you mean"
+        elif intended := self._find_intended_unit(unit.lower()):
+            help = f"write {number}{intended}"
+        else:
+            help = f"valid units: {', '.join(filter(str.isascii, self.units))}"
+        return UnitError("UNIT", self.expected, help)
+
+    def _find_intended_unit(self, unit: str) -> str | None:
+        """Map a lower-case misspelling such as `gbps`, `k` or `minutes` to a valid unit."""
+        valid = {known.lower(): known for known in reversed(self.units)}
+        synonyms = _UNIT_SYNONYMS.get(unit), _UNIT_SYNONYMS.get(unit.rstrip("s"))
+        stem = unit.removesuffix("/s").removesuffix("bps")
+        candidates = (unit, *synonyms, f"{unit}ib", f"{stem}bit", stem if "bit" in stem else None)
+        return next((valid[name] for name in candidates if name in valid), None)
+
+
+_DURATION = _Notation("a duration with a unit, such as 250us, 5s or 2m", DURATION_UNITS, "s")
+_BIT_RATE = _Notation("a bit rate with a unit, such as 800Mbit or 10Gbit", BIT_RATE_UNITS, "Mbit")
+_SIZE = _Notation("a size with a unit, such as 1500B or 64KiB", SIZE_UNITS, "B")
+_MEMORY_SIZE = _Notation("an amount of memory with a unit, such as 512M or 8GiB", SIZE_UNITS, "M")
+_EVENT_RATE = _Notation("a rate such as 1000/s or 30/m", {"/s": 1, "/m": 60, "/h": 3_600}, "/s")
+_PRICE = _Notation("a price per hour, such as 0.34/h", {"/h": 1}, "/h")
+
+
+def parse_duration(value: object, *, positive: bool = False) -> int:
+    """Convert a duration in Go's notation, such as `250us` or `1m30s`, to picoseconds.
+
+    The maximum is 100 days. If `positive` is true, zero is rejected.
+    """
+    text = _DURATION.require_string(value)
+    parts = _DURATION_PART.findall(text)
+    if not parts or "".join(number + unit for number, unit in parts) != text:
+        raise _DURATION.diagnose(text)
+    amounts = (Fraction(number) * DURATION_UNITS[unit] for number, unit in parts)
+    duration_ps = _DURATION.round_exact(sum(amounts, Fraction(0)))
+    if duration_ps > MAX_DURATION_PS:
+        raise UnitError("OUT_OF_RANGE", "a duration of at most 100d")
+    if positive and duration_ps == 0:
+        raise UnitError("OUT_OF_RANGE", "a duration greater than zero")
+    return duration_ps
+
+
+def parse_bit_rate(value: object) -> int:
+    """Convert a positive bandwidth such as `10Gbit` to bit/s. Prefixes are decimal."""
+    rate_bps = _BIT_RATE.parse_to_base_unit(_BIT_RATE.require_string(value).removesuffix("/s"))
+    if not 0 < rate_bps <= MAX_RATE_BPS:
+        raise UnitError("OUT_OF_RANGE", "a bit rate from 1bit to 100Tbit")
+    return rate_bps
+
+
+def parse_size(value: object, *, positive: bool = False) -> int:
+    """Convert a size such as `64KiB` (powers of 1024) or `64kB` (powers of 1000) to bytes.
+
+    If `positive` is true, zero is rejected.
+    """
+    size_bytes = _SIZE.parse_to_base_unit(_SIZE.require_string(value))
+    return _check_size_range(size_bytes, positive=positive)
+
+
+def parse_memory(value: object, *, positive: bool = True) -> int:
+    """Convert an amount of memory to bytes, as Docker does (`RAMInBytes` in go-units).
+
+    All prefixes are powers of 1024: `512M`, `512MB`, `512m` and `512MiB` are equal. If `positive`
+    is true, zero is rejected.
+    """
+    text = _MEMORY_SIZE.require_string(value)
+    match = _MEMORY.fullmatch(text)
+    if match is None:
+        raise _MEMORY_SIZE.diagnose(text)
+    power = " kmgt".index((match[2] or " ").lower())
+    return _check_size_range(round(Fraction(match[1]) * 1024**power), positive=positive)
+
+
+def _check_size_range(size_bytes: int, *, positive: bool) -> int:
+    if not int(positive) <= size_bytes <= MAX_SIZE_BYTES:
+        raise UnitError("OUT_OF_RANGE", f"a size from {int(positive)}B to 1024TiB")
+    return size_bytes
+
+
+def parse_per_second(value: object) -> float:
+    """Convert a rate such as `1000/s`, `30/m` or `5/h` to events per second."""
+    text = _EVENT_RATE.require_string(value)
+    match = _PER_PERIOD.fullmatch(text)
+    if match is None:
+        raise _EVENT_RATE.diagnose(text)
+    rate_per_s = float(Fraction(match[1]) / SECONDS_PER_PERIOD[match[2]])
+    if rate_per_s > MAX_PER_S:
+        raise UnitError("OUT_OF_RANGE", f"a rate of at most {MAX_PER_S:.0f}/s")
+    return rate_per_s
+
+
+def parse_price(value: object) -> float:
+    """Convert an hourly price such as `0.34/h` to a number. The currency is not specified."""
+    text = _PRICE.require_string(value)
+    match = _PER_PERIOD.fullmatch(text)
+    if match is None or match[2] != "h":
+        raise _PRICE.diagnose(text)
+    return float(match[1])
+
+
+def parse_fraction(
+    value: object, expected: str = "a number from 0 to 1 or a percentage such as 0.1%"
+) -> float:
+    """Convert `0.001` or `0.1%` to a number from 0 to 1. Errors describe it as `expected`."""
+    if not isinstance(value, str):
+        fraction = parse_number(value, expected=expected)
+    elif match := _PERCENT.fullmatch(value):
+        fraction = float(match[1]) / 100
+    else:
+        raise UnitError("UNIT", expected)
+    if not 0 <= fraction <= 1:
+        raise UnitError("OUT_OF_RANGE", expected)
+    return fraction
+
+
+def parse_precision(value: object) -> float:
+    """Convert `0.05` or `5%` to a number strictly between 0 and 1."""
+    expected = "a precision between 0% and 100%, such as 5%"
+    fraction = parse_fraction(value, expected)
+    if not 0 < fraction < 1:
+        raise UnitError("OUT_OF_RANGE", expected)
+    return fraction
+
+
+def parse_number(
+    value: object, *, low: float = -math.inf, high: float = math.inf, expected: str = "a number"
+) -> float:
+    """Accept a finite number from `low` to `high`. Errors describe it as `expected`."""
+    if isinstance(value, bool) or not isinstance(value, (int, float)):
+        raise UnitError("WRONG_TYPE", expected)
+    if not math.isfinite(value):
+        raise UnitError("NOT_A_NUMBER", expected)
+    if not low <= value <= high:
+        raise UnitError("OUT_OF_RANGE", f"{expected} from {low:g} to {high:g}")
+    return float(value)
+
+
+def parse_integer(value: object, *, low: int, high: int, noun: str = "an integer") -> int:
+    """Accept an integer from `low` to `high`. Errors describe it as `noun`."""
+    expected = f"{noun} from {low} to {high}"
+    if isinstance(value, float) and not math.isfinite(value):
+        raise UnitError("NOT_A_NUMBER", expected)
+    if isinstance(value, bool) or not isinstance(value, int):
+        raise UnitError("WRONG_TYPE", expected)
+    if not low <= value <= high:
+        raise UnitError("OUT_OF_RANGE", expected)
+    return value
+
+
+def format_memory(size_bytes: float) -> str:
+    """Format an amount of memory in scenario notation with three digits, such as `1.5GiB`."""
+    for unit in ("TiB", "GiB", "MiB", "KiB"):
+        if size_bytes >= SIZE_UNITS[unit]:
+            return f"{size_bytes / SIZE_UNITS[unit]:.3g}{unit}"
+    return f"{size_bytes:g}B"
+
+
+def format_exact_duration(duration_ps: int) -> str:
+    """Format a duration in scenario notation without rounding: `1500ms`, `90s` or `2m`."""
+    for unit in ("d", "h", "m", "s", "ms", "us", "ns"):
+        if duration_ps and duration_ps % DURATION_UNITS[unit] == 0:
+            return f"{duration_ps // DURATION_UNITS[unit]}{unit}"
+    return f"{duration_ps}ps" if duration_ps else "0s"

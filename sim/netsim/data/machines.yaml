@@ -1,8 +1,15 @@
-# Machines by name, for the word `machine` of a group of nodes. Each value: what it is, key of its source, confidence.
-# cpu_model: its generation in generations.yaml. cores: what the guest sees; of most clouds' types one is a hardware thread, half a core. memory: of the machine. rate: line rate of the card, in
-# each direction; baseline and credit: what passes for good, and how much passes at the line rate before. offloads: of the card, where they are other than a server's. price: on
-# demand, Linux, US dollars, of the region that the source names; left out where it is not published.
-# Packets per second are not published by any of these clouds: set nic.pps from a measurement of your own.
+# Instance types for the `machine` key of a node group.
+#
+# Each property is [value, key in `sources`, confidence]:
+#   cores             vCPUs. On most cloud instances, a vCPU is one of the two threads of a core.
+#   cpu_model         The CPU generation in generations.yaml.
+#   memory            Total memory.
+#   rate              The line rate of the NIC in each direction.
+#   baseline, credit  The sustained bandwidth, and the data that can be sent at line rate first.
+#   offloads          The NIC's offloads, if they differ from the default.
+#   price             The on-demand Linux price in US dollars, in the region that the source names.
+#
+# None of these clouds publishes a packet rate limit. Set nic.pps from your own measurement.
 sources:
   aws: "Amazon EC2 User Guide, specifications of instance types: vCPUs, memory, baseline and burst bandwidth"
   aws-price: "Amazon EC2, on-demand prices, us-east-1, Linux, as of 2024"
@@ -10,20 +17,20 @@ sources:
   ena: "Linux, ena_set_dev_offloads in drivers/net/ethernet/amazon/ena/ena_netdev.c: checksums and TSO, none for tunnels"
   gve: "Linux, gve_probe in drivers/net/ethernet/google/gve/gve_main.c, and virtio_net: checksums and TSO, none for tunnels"
   netvsc: "Linux, NETVSC_SUPPORTED_HW_FEATURES in drivers/net/hyperv/hyperv_net.h: checksums and TSO, none for tunnels"
-  guess: "not published and not measured here: five minutes at the line rate"
+  assumed: "Assumed to be five minutes at line rate; not published and not measured"
   gcp: "Google Compute Engine, machine families: vCPUs, memory and egress bandwidth to internal addresses"
   gcp-price: "Google Compute Engine, on-demand prices, us-central1, as of 2024"
   azure: "Azure, sizes of virtual machines: vCPUs, memory and expected network bandwidth"
   azure-price: "Azure, pay as you go, East US, Linux, as of 2024"
   board: "Raspberry Pi 4 and 5, product briefs: four cores, Gigabit Ethernet"
-  usual: "what such servers are usually sold with"
+  usual: "Typical configuration of such servers"
 machines:
-  aws/t3.micro: {cores: [2, aws, high], memory: [1GiB, aws, high], rate: [5Gbit, aws, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], ena, high], baseline: [64Mbit, aws, high], credit: [185GB, guess, low], price: [0.0104/h, aws-price, medium]}
-  aws/t3.small: {cores: [2, aws, high], memory: [2GiB, aws, high], rate: [5Gbit, aws, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], ena, high], baseline: [128Mbit, aws, high], credit: [183GB, guess, low], price: [0.0208/h, aws-price, medium]}
-  aws/t3.medium: {cores: [2, aws, high], memory: [4GiB, aws, high], rate: [5Gbit, aws, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], ena, high], baseline: [256Mbit, aws, high], credit: [178GB, guess, low], price: [0.0416/h, aws-price, medium]}
-  aws/t3.large: {cores: [2, aws, high], memory: [8GiB, aws, high], rate: [5Gbit, aws, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], ena, high], baseline: [512Mbit, aws, high], credit: [168GB, guess, low], price: [0.0832/h, aws-price, medium]}
-  aws/t3.xlarge: {cores: [4, aws, high], memory: [16GiB, aws, high], rate: [5Gbit, aws, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], ena, high], baseline: [1024Mbit, aws, high], credit: [149GB, guess, low], price: [0.1664/h, aws-price, medium]}
-  aws/t3.2xlarge: {cores: [8, aws, high], memory: [32GiB, aws, high], rate: [5Gbit, aws, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], ena, high], baseline: [2048Mbit, aws, high], credit: [111GB, guess, low], price: [0.3328/h, aws-price, medium]}
+  aws/t3.micro: {cores: [2, aws, high], memory: [1GiB, aws, high], rate: [5Gbit, aws, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], ena, high], baseline: [64Mbit, aws, high], credit: [185GB, assumed, low], price: [0.0104/h, aws-price, medium]}
+  aws/t3.small: {cores: [2, aws, high], memory: [2GiB, aws, high], rate: [5Gbit, aws, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], ena, high], baseline: [128Mbit, aws, high], credit: [183GB, assumed, low], price: [0.0208/h, aws-price, medium]}
+  aws/t3.medium: {cores: [2, aws, high], memory: [4GiB, aws, high], rate: [5Gbit, aws, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], ena, high], baseline: [256Mbit, aws, high], credit: [178GB, assumed, low], price: [0.0416/h, aws-price, medium]}
+  aws/t3.large: {cores: [2, aws, high], memory: [8GiB, aws, high], rate: [5Gbit, aws, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], ena, high], baseline: [512Mbit, aws, high], credit: [168GB, assumed, low], price: [0.0832/h, aws-price, medium]}
+  aws/t3.xlarge: {cores: [4, aws, high], memory: [16GiB, aws, high], rate: [5Gbit, aws, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], ena, high], baseline: [1024Mbit, aws, high], credit: [149GB, assumed, low], price: [0.1664/h, aws-price, medium]}
+  aws/t3.2xlarge: {cores: [8, aws, high], memory: [32GiB, aws, high], rate: [5Gbit, aws, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], ena, high], baseline: [2048Mbit, aws, high], credit: [111GB, assumed, low], price: [0.3328/h, aws-price, medium]}
   aws/c5.large: {cores: [2, aws, high], memory: [4GiB, aws, high], rate: [10Gbit, aws, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], ena, high], baseline: [750Mbit, aws, high], credit: [394GB, uta, low], price: [0.085/h, aws-price, medium]}
   aws/c5.xlarge: {cores: [4, aws, high], memory: [8GiB, aws, high], rate: [10Gbit, aws, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], ena, high], baseline: [1250Mbit, aws, high], credit: [656GB, uta, medium], price: [0.17/h, aws-price, medium]}
   aws/c5.2xlarge: {cores: [8, aws, high], memory: [16GiB, aws, high], rate: [10Gbit, aws, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], ena, high], baseline: [2500Mbit, aws, high], credit: [1310GB, uta, low], price: [0.34/h, aws-price, medium]}

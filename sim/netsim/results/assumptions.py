@@ -146,10 +146,10 @@ def _list_software_assumptions(scenario: Scenario) -> Iterator[Message]:
     for preset in scenario.habits:
         yield message(
             "modeling.software_preset",
-            endpoint=preset.party,
-            software=preset.what,
-            is_explicit=preset.said,
-            settings=[(setting.word, setting.value) for setting in preset.values],
+            endpoint=preset.endpoint,
+            software=preset.description,
+            is_explicit=preset.is_explicit,
+            settings=[(setting.key, setting.value) for setting in preset.values],
         )
     if depth := compute_call_depth_limit(scenario):
         yield message("modeling.call_cycle", depth=depth)

@@ -1,207 +1,164 @@
-"""Aliases: further names by which DNS finds a service or container on one network (compose's ``aliases``, ``--network name=..,alias=..``).
+"""Resolution of network aliases: additional DNS names of a service or container on one network.
 
-An engine answers an alias with what it answers the own name with: a service's virtual address, or the addresses of its
-tasks, and ``tasks.ALIAS`` with these (``addEndpointNameResolution`` in libnetwork/service_common.go). So once it is known
-whose alias somebody asks for, that is the same as to ask for the own name, which is then what the scenario says.
+Docker resolves an alias exactly like the real name, including `tasks.ALIAS`
+(`addEndpointNameResolution` in libnetwork/service_common.go). Calls and workloads can therefore be
+rewritten to use the real name, and the rest of netsim never sees an alias.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from typing import TYPE_CHECKING, TypeVar
+from collections import defaultdict
+from typing import TypeVar
 
-from netsim.scenario.problems import PathTuple
+from netsim.core.formatting import format_list
+from netsim.scenario.call_graph import map_calls, map_endpoints
+from netsim.scenario.problems import PathTuple, Problem
 from netsim.scenario.schema.attachments import get_aliases
 from netsim.scenario.schema.load import WorkloadSpec
-from netsim.scenario.schema.work import LOCALHOST, TASKS_PREFIX, CallSpec, RouteSpec
+from netsim.scenario.schema.networks import BUILT_IN_NETWORKS
+from netsim.scenario.schema.root import Scenario
+from netsim.scenario.schema.services import EndpointSpec
+from netsim.scenario.schema.work import LOCALHOST, TASKS_PREFIX, CallSpec
+from netsim.scenario.yaml_tree import YamlNode
 
-if TYPE_CHECKING:
-    from netsim.scenario.schema.root import Scenario
-
-#: Way, code, what is expected, what was found, help.
-Finding = tuple[PathTuple, str, str, str, str]
-#: (network, party) of an alias.
-Known = tuple[str, str]
-Asks = TypeVar("Asks", WorkloadSpec, CallSpec)
-#: Networks on which engines keep no aliases.
-WITHOUT = ("bridge", "host", "none")
+_Client = TypeVar("_Client", WorkloadSpec, CallSpec)
 
 
-def by_own_names(scenario: Scenario) -> tuple[Scenario, list[Finding]]:
-    """The scenario with own names for aliases in all that calls and loads ask for, and what is wrong with aliases."""
-    aliases = _Aliases(scenario)
-    problems = [*aliases.clashes(), *aliases.updates()]
-    if not aliases.known:
-        return scenario, problems
-    services = {
-        name: spec.model_copy(
-            update={
-                "calls": aliases.calls(("services", name), name, spec.calls, problems),
-                "routes": aliases.routes(name, spec.routes, problems),
-            }
-        )
-        for name, spec in scenario.services.items()
-    }
-    containers = {
-        name: spec.model_copy(
-            update={"calls": aliases.calls(("containers", name), name, spec.calls, problems)}
-        )
-        for name, spec in scenario.containers.items()
-    }
+def resolve_aliases(scenario: Scenario, tree: YamlNode) -> tuple[Scenario, list[Problem]]:
+    """Replace aliases in the targets of calls and workloads with real names.
+
+    Args:
+        scenario: The scenario to rewrite.
+        tree: Its YAML tree, for the positions of problems.
+
+    Returns:
+        The rewritten scenario, and the problems with its aliases.
+    """
+    resolver = _AliasResolver(scenario, tree)
+    resolver.check_definitions()
+    resolver.check_updates()
+    if not resolver.owners:
+        return scenario, resolver.problems
+
+    def rewrite_calls(name: str, spec: EndpointSpec) -> EndpointSpec:
+        base = scenario.get_endpoint_path(name)
+        return map_calls(spec, lambda path, call: resolver.rewrite((*base, *path), name, call))
+
+    rewritten = map_endpoints(scenario, rewrite_calls)
     load = {
-        name: aliases.asked(("load", name, "to"), load.from_, load, problems)
-        for name, load in scenario.load.items()
+        name: resolver.rewrite(("load", name), workload.from_, workload)
+        for name, workload in scenario.load.items()
     }
-    new = scenario.model_copy(update={"services": services, "containers": containers, "load": load})
-    return new, problems
+    return rewritten.model_copy(update={"load": load}), resolver.problems
 
 
-class _Aliases:
-    """``known``: of each alias, on which network it is whose."""
+class _AliasResolver:
+    """An index of a scenario's aliases.
 
-    def __init__(self, scenario: Scenario) -> None:
+    Attributes:
+        networks: The networks that each endpoint is on at any time during the run.
+        owners: The (network, endpoint) pairs that define each alias.
+        definitions: The path, alias, network and endpoint of each definition.
+    """
+
+    def __init__(self, scenario: Scenario, tree: YamlNode) -> None:
         self.scenario = scenario
-        self.own = {*scenario.services, *scenario.containers}
-        self.networks: dict[str, set[str]] = {
-            **{name: set(spec.networks) for name, spec in scenario.services.items()},
-            **{name: set(scenario.container_networks(name)) for name in scenario.containers},
-        }
-        self.known: dict[str, list[Known]] = {}
-        self._said: list[tuple[PathTuple, str, Known]] = []
-        for room, parties in (("services", scenario.services), ("containers", scenario.containers)):
-            for name, spec in parties.items():
-                for network in spec.networks:
-                    self._add((room, name, "networks", str(network), "aliases"), network, name)
-        for i, operation in enumerate(scenario.operations):
-            for name, network in (operation.connect or {}).items():
-                self._add(
-                    ("operations", i, "connect", name, str(network), "aliases"), network, name
-                )
+        self.tree = tree
+        self.problems: list[Problem] = []
+        self.networks: dict[str, set[str]] = {name: set() for name in scenario.parties}
+        self.owners: dict[str, list[tuple[str, str]]] = defaultdict(list)
+        self.definitions: list[tuple[PathTuple, str, str, str]] = []
+        for name, spec in scenario.parties.items():
+            for attachment in spec.networks:
+                self._add((*scenario.get_endpoint_path(name), "networks"), attachment, name)
+        for index, operation in enumerate(scenario.operations):
+            for name, attachment in (operation.connect or {}).items():
+                self._add(("operations", index, "connect", name), attachment, name)
             for name, networks in operation.new_networks():
-                if name in self.networks:
-                    self.networks[name] |= set(networks)
+                self.networks.get(name, set()).update(networks)
 
-    def _add(self, path: PathTuple, network: str, party: str) -> None:
-        for k, alias in enumerate(get_aliases(network)):
-            one = str(network), party
-            self._said.append(((*path, k), alias, one))
-            if one not in self.known.setdefault(alias, []):
-                self.known[alias].append(one)
+    def _add(self, path: PathTuple, attachment: str, endpoint: str) -> None:
+        network = str(attachment)
+        self.networks.get(endpoint, set()).add(network)
+        for index, alias in enumerate(get_aliases(attachment)):
+            self.definitions.append(((*path, network, "aliases", index), alias, network, endpoint))
+            self.owners[alias].append((network, endpoint))
 
-    def clashes(self) -> Iterator[Finding]:
-        """Aliases that mean something else, too, and those where none are kept."""
-        taken = {"outside", LOCALHOST, *self.scenario.node_names()}
-        for path, alias, (network, party) in self._said:
-            others = [p for n, p in self.known[alias] if n == network and p != party]
-            if alias in self.own and alias != party and network in self.networks[alias]:
-                others.append(alias)
-            if network in WITHOUT:
-                help = "make a network of your own"
-                yield (
-                    path,
-                    "BAD_VALUE",
-                    "a network that keeps aliases",
-                    f"{alias} on {network}",
-                    help,
-                )
-            elif alias in taken:
-                help = "give it another alias"
-                yield path, "BAD_VALUE", "a name that nothing else has", alias, help
-            elif others:
-                what = f"{alias} as a name of {party} and of {others[0]} on {network}, among whose addresses DNS takes turns"
-                yield (
-                    path,
-                    "UNSUPPORTED",
-                    "what can be simulated",
-                    what,
-                    "give each an alias of its own",
-                )
+    def _report(self, path: PathTuple, code: str, text: str, help: str) -> None:
+        self.problems.append(self.tree.create_problem(path, code, text, help))
 
-    def updates(self) -> Iterator[Finding]:
-        """Aliases come and go with the networks of an update, and nobody follows that."""
-        for i, operation in enumerate(self.scenario.operations):
-            for name, words in (operation.update or {}).items():
-                new = words.get("networks")
-                given = isinstance(new, dict) and any(
-                    isinstance(settings, dict) and "aliases" in settings
-                    for settings in new.values()
+    def check_definitions(self) -> None:
+        """Report aliases that are ambiguous, reserved, or on a network without DNS."""
+        reserved = {"outside", LOCALHOST, *self.scenario.node_names()}
+        for path, alias, network, endpoint in self.definitions:
+            rivals = [
+                name for net, name in self.owners[alias] if net == network and name != endpoint
+            ]
+            if alias != endpoint and network in self.networks.get(alias, ()):
+                rivals.append(alias)
+            if network in BUILT_IN_NETWORKS:
+                text = f'the built-in network "{network}" does not support aliases'
+                self._report(path, "BAD_VALUE", text, "use a user-defined network")
+            elif alias in reserved:
+                text = f'the alias "{alias}" is a reserved name or the name of a node'
+                self._report(path, "BAD_VALUE", text, "choose another alias")
+            elif rivals:
+                text = (
+                    f'"{alias}" names both {endpoint} and {rivals[0]} on {network}, and DNS '
+                    "round-robin between them cannot be simulated"
                 )
-                had = any(party == name for owners in self.known.values() for _, party in owners)
-                if given or (new is not None and had):
-                    path = ("operations", i, "update", name, "networks")
-                    what, help = (
-                        f"an update of networks of {name} beside aliases",
-                        "leave out the aliases",
+                self._report(path, "UNSUPPORTED", text, "give each a different alias")
+
+    def check_updates(self) -> None:
+        """Report updates that would add or remove aliases during the run."""
+        aliased = {endpoint for *_, endpoint in self.definitions}
+        for index, operation in enumerate(self.scenario.operations):
+            for name, update in (operation.update or {}).items():
+                networks = update.get("networks")
+                adds_aliases = isinstance(networks, dict) and any(
+                    isinstance(options, dict) and "aliases" in options
+                    for options in networks.values()
+                )
+                if adds_aliases or (networks is not None and name in aliased):
+                    self._report(
+                        ("operations", index, "update", name, "networks"),
+                        "UNSUPPORTED",
+                        f"cannot simulate an update of the networks of {name}, which has aliases",
+                        "remove the aliases and call the service by its name",
                     )
-                    yield path, "UNSUPPORTED", "what can be simulated", what, help
 
-    def calls(
-        self, path: PathTuple, source: str, calls: tuple[CallSpec, ...], problems: list[Finding]
-    ) -> tuple[CallSpec, ...]:
-        """Calls by own names."""
-        return tuple(
-            self.asked((*path, "calls", i, "to"), source, call, problems)
-            for i, call in enumerate(calls)
-        )
+    def rewrite(self, path: PathTuple, source: str, client: _Client) -> _Client:
+        """Return the call or workload at `path` with the real name as its target."""
+        name, colon, port = client.to.partition(":")
+        alias = name if name in self.owners else name.removeprefix(TASKS_PREFIX)
+        caller = source if source in self.networks else source.rpartition(".")[0]
+        if alias in self.networks or alias not in self.owners or caller not in self.networks:
+            return client
+        owner = self._find_owner((*path, "to"), caller, alias)
+        if owner is None:
+            return client
+        prefix = "" if alias == name else TASKS_PREFIX
+        return client.model_copy(update={"to": f"{prefix}{owner}{colon}{port}"})
 
-    def routes(
-        self, source: str, routes: dict[str, RouteSpec], problems: list[Finding]
-    ) -> dict[str, RouteSpec]:
-        """Routes whose calls are by own names."""
-        return {
-            name: route
-            if route.calls is None
-            else route.model_copy(
-                update={
-                    "calls": self.calls(
-                        ("services", source, "routes", name), source, route.calls, problems
-                    )
-                }
+    def _find_owner(self, path: PathTuple, caller: str, alias: str) -> str | None:
+        """Return the endpoint that an alias means to a caller, or report why there is none."""
+        visible = [pair for pair in self.owners[alias] if pair[0] in self.networks[caller]]
+        network, owner = (visible or self.owners[alias])[0]
+        shared = self.networks[caller] & self.networks.get(owner, set())
+        without_alias = sorted(shared - {net for net, _ in visible})
+        candidates = sorted({name for _, name in visible})
+        if not visible:
+            text = f'{caller} cannot resolve "{alias}", an alias of {owner} on {network} only'
+            help = f"attach {caller} to {network}, or add the alias on a network of {caller}"
+            self._report(path, "UNKNOWN_TARGET", text, help)
+        elif without_alias or len(candidates) > 1:
+            reason = (
+                f"{owner} has it on {network} but not on {without_alias[0]}"
+                if without_alias
+                else f"it names {format_list(candidates)} on different networks of {caller}"
             )
-            for name, route in routes.items()
-        }
-
-    def asked(self, path: PathTuple, source: str, ask: Asks, problems: list[Finding]) -> Asks:
-        """A call or load by its target's own name."""
-        name, colon, port = ask.to.partition(":")
-        short = name.removeprefix(TASKS_PREFIX) if name not in self.known else name
-        party = source.rpartition(".")[0] if source not in self.networks else source
-        if short in self.own or short not in self.known or party not in self.networks:
-            return ask
-        target = self._means(path, party, short, problems)
-        if target is None:
-            return ask
-        return ask.model_copy(
-            update={"to": f"{TASKS_PREFIX if short != name else ''}{target}{colon}{port}"}
-        )
-
-    def _means(
-        self, path: PathTuple, source: str, alias: str, problems: list[Finding]
-    ) -> str | None:
-        """Whose alias it is to a service or container."""
-        mine, known = self.networks[source], self.known[alias]
-        here = [(network, party) for network, party in known if network in mine]
-        if not here:
-            network, party = known[0]
-            help = (
-                f"attach {source} to {network}, or give {party} the alias on a network of {source}"
-            )
-            found = f"{alias}, an alias of {party} on {network}"
-            problems.append(
-                (path, "UNKNOWN_TARGET", f"a name on a network of {source}", found, help)
-            )
-            return None
-        parties = {party for _, party in here}
-        target = here[0][1]
-        without = sorted((mine & self.networks[target]) - {network for network, _ in here})
-        if len(parties) > 1 or without:
-            what = f"{alias}, an alias of {' and of '.join(sorted(parties))}"
-            what += (
-                f" on {here[0][0]} and not on {without[0]}"
-                if without
-                else f" on different networks of {source}"
-            )
-            help = f"call {target} by its own name"
-            problems.append((path, "UNSUPPORTED", "what can be simulated", what, help))
-            return None
-        return target
+            text = f'cannot simulate a call to the alias "{alias}": {reason}'
+            self._report(path, "UNSUPPORTED", text, f"call {owner} by its name")
+        else:
+            return owner
+        return None

@@ -1,109 +1,125 @@
-"""Who is meant by a target, what a service does for its requests, and who is asked how often by the calls that they lead to."""
+"""Targets and calls: which endpoint a target names, and which calls a request causes.
+
+An endpoint is a service or a standalone container. A target is the `to` of a call or workload.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections import defaultdict
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import Any, NamedTuple
 
-from netsim.scenario.schema.work import LOCALHOST, NODE_SEPARATOR, TASKS_PREFIX
+from netsim.scenario.problems import PathTuple
+from netsim.scenario.schema.root import Scenario
+from netsim.scenario.schema.services import EndpointSpec, ServiceSpec
+from netsim.scenario.schema.work import (
+    LOCALHOST,
+    NODE_SEPARATOR,
+    TASKS_PREFIX,
+    CallSpec,
+    Distribution,
+)
 
-if TYPE_CHECKING:
-    from netsim.scenario.problems import PathTuple
-    from netsim.scenario.schema.root import Scenario
-    from netsim.scenario.schema.services import ContainerSpec, ServiceSpec
-    from netsim.scenario.schema.work import CallSpec, Distribution
-
-#: Rounds in a circle of calls after which what is left of a request is no more than a rounding error, unless it never ends.
+#: A cycle of calls that has not died out at this depth is considered endless.
 MAX_CALL_DEPTH = 2000
+#: An expected number of requests below this counts as zero.
 NEGLIGIBLE_REQUESTS = 1e-9
+
+#: An endpoint's name and an index into its `list_route_handlers`.
+HandlerKey = tuple[str, int]
 
 
 def resolve_endpoint(scenario: Scenario, target: str, source: str = "") -> str:
-    """The service or container that a target means: ``web``, ``web:8080``, ``tasks.web`` and the task ``web.1`` all mean
-    web, and ``localhost:8080`` who publishes the port at the node ``source``: a container there, or a service in the mesh; the
-    first without either. Any other name is given back without its port."""
+    """Return the name of the endpoint that a target refers to.
+
+    Args:
+        scenario: The scenario that defines the endpoints.
+        target: A target. `web`, `web:8080`, `tasks.web` and `web.1` all refer to `web`.
+        source: The node that sends to `localhost:PORT`. A container on that node takes precedence
+            over a service that publishes the port.
+
+    Returns:
+        The endpoint's name or, if the target is not an endpoint, the target without its port.
+    """
     name, _, port = target.partition(":")
     if name == LOCALHOST:
-        parties = list_port_publishers(scenario, port)
-        here = [
-            one
-            for one in parties
-            if one in scenario.containers and scenario.containers[one].node == source
+        publishers = list_port_publishers(scenario, port)
+        local = [
+            p for p in publishers if getattr(scenario.containers.get(p), "node", None) == source
         ]
-        return next(
-            iter([*here, *(one for one in parties if one in scenario.services), *parties]), name
-        )
-    short = name.removeprefix(TASKS_PREFIX)
-    if name not in scenario.services and short in scenario.services:
-        return short
-    service, dot, slot = name.rpartition(".")
-    return service if dot and slot.isdigit() and service in scenario.services else name
+        return [*local, *publishers, name][0]  # Services come first among the publishers.
+    without_prefix = name.removeprefix(TASKS_PREFIX)
+    if name not in scenario.services and without_prefix in scenario.services:
+        return without_prefix
+    service, _, slot = name.rpartition(".")
+    return service if slot.isdigit() and service in scenario.services else name
 
 
 def list_port_publishers(scenario: Scenario, port: str) -> list[str]:
-    """The services and containers that publish a port by its number; of containers there may be one on each node."""
-    specs = scenario.parties
+    """Return the services, then the containers, that publish a port number."""
     return [
         name
-        for name, spec in specs.items()
-        if any(str(one.published) == port for one in spec.ports)
+        for name, spec in scenario.parties.items()
+        if any(str(entry.published) == port for entry in spec.ports)
     ]
 
 
 def find_port_owner(scenario: Scenario, target: str, protocol: str = "tcp") -> str | None:
-    """Who has a port of a node, for ``node-2:80``: a container there, a service in the mesh, or one in mode host, which may have a
-    task there. None if nothing does, or if the target is none of a node."""
+    """Return the endpoint that listens on a node's port, given a target such as `node-2:80`.
+
+    A container on that node takes precedence over a service in the routing mesh, and that over a
+    service in host mode. The result is None if the target is not a node or the port is closed.
+    """
     node, _, port = target.partition(":")
-    if (
-        not port
-        or node in scenario.services
-        or node in scenario.containers
-        or node not in scenario.node_names()
-    ):
+    if not port or get_endpoint_spec(scenario, node) or node not in scenario.node_names():
         return None
-    specs = scenario.parties
     owners = [
-        (one.mode == "host", name)
-        for name, spec in specs.items()
-        for one in spec.ports
-        if str(one.published) == port
-        and one.protocol == protocol
-        and (name not in scenario.containers or scenario.containers[name].node == node)
+        (name in scenario.services, name in scenario.services and entry.mode == "host", name)
+        for name, spec in scenario.parties.items()
+        for entry in spec.ports
+        if (str(entry.published), entry.protocol) == (port, protocol)
+        and getattr(spec, "node", node) == node
     ]
-    here = [name for _, name in owners if name in scenario.containers]
-    return next(iter([*here, *(name for _, name in sorted(owners, key=lambda one: one[0]))]), None)
+    return min(owners, key=lambda owner: owner[:2])[2] if owners else None
 
 
 def format_target(target: str) -> str:
-    """A target as somebody writes it: ``node-2:80`` for ``web:80@node-2``."""
-    party, _, node = target.partition(NODE_SEPARATOR)
-    return f"{node}:{party.partition(':')[2]}" if node else target
+    """Return a target as the user wrote it: `node-2:80` for the internal `web:80@node-2`."""
+    endpoint, _, node = target.partition(NODE_SEPARATOR)
+    return f"{node}:{endpoint.partition(':')[2]}" if node else target
 
 
 def resolve_node_ports(scenario: Scenario) -> Scenario:
-    """The scenario with ports of nodes as those of who publishes them: ``web:80@node-2`` for ``node-2:80``."""
-    load = {}
-    for name, spec in scenario.load.items():
-        node, _, port = spec.to.partition(":")
-        party = find_port_owner(scenario, spec.to, "tcp" if spec.datagram is None else "udp")
-        load[name] = (
-            spec
-            if party is None
-            else spec.model_copy(update={"to": f"{party}:{port}{NODE_SEPARATOR}{node}"})
-        )
-    return scenario if load == scenario.load else scenario.model_copy(update={"load": load})
+    """Rewrite workload targets such as `node-2:80` to name the port's owner: `web:80@node-2`."""
+    rewritten = {}
+    for name, workload in scenario.load.items():
+        if owner := find_port_owner(scenario, workload.to, workload.protocol):
+            node, _, port = workload.to.partition(":")
+            target = f"{owner}:{port}{NODE_SEPARATOR}{node}"
+            rewritten[name] = workload.model_copy(update={"to": target})
+    return (
+        scenario.model_copy(update={"load": scenario.load | rewritten}) if rewritten else scenario
+    )
 
 
-def get_endpoint_spec(scenario: Scenario, party: str) -> ServiceSpec | ContainerSpec | None:
-    """What the scenario says of a service or container; None for anything else."""
-    return scenario.services.get(party) or scenario.containers.get(party)
+def get_endpoint_spec(scenario: Scenario, name: str) -> EndpointSpec | None:
+    """Return the service or container with this name, or None if there is none."""
+    return scenario.services.get(name) or scenario.containers.get(name)
 
 
 @dataclass(frozen=True, slots=True)
 class RouteHandler:
-    """What is done for the requests of one route, or for all of a service without any (``route`` is empty). ``share``: of the requests that
-    ask for no route in particular. ``calls`` stand among `iter_calls` from ``first`` on."""
+    """The work and calls for one route of an endpoint, with the service's defaults applied.
+
+    Attributes:
+        route: The route's name. Empty for an endpoint without routes.
+        share: The fraction of requests that it gets when the caller names no route.
+        cpu: The CPU time per request.
+        wait: The I/O wait per request.
+        first: The index of its first call among the endpoint's `iter_calls`.
+        calls: The calls that it makes.
+    """
 
     route: str
     share: float
@@ -113,114 +129,144 @@ class RouteHandler:
     calls: tuple[CallSpec, ...]
 
 
-def list_route_handlers(spec: ServiceSpec | ContainerSpec) -> tuple[RouteHandler, ...]:
-    """What a service or container does, route by route."""
+def list_route_handlers(spec: EndpointSpec) -> tuple[RouteHandler, ...]:
+    """Return one handler for each route of an endpoint, or a single one if it has no routes."""
     work, routes = spec.work, getattr(spec, "routes", None)
     if not routes:
         return (RouteHandler("", 1.0, work.cpu, work.io_wait, 0, spec.calls),)
-    left = max(0.0, 1 - sum(route.share or 0.0 for route in routes.values()))
-    without = sum(route.share is None for route in routes.values())
-    ways, first = [], len(spec.calls)
+    remainder = max(0.0, 1 - sum(route.share or 0.0 for route in routes.values()))
+    unweighted_count = sum(route.share is None for route in routes.values())
+    handlers, next_index = [], len(spec.calls)
     for name, route in routes.items():
-        share = left / without if route.share is None else route.share
-        own = route.calls is not None
-        calls = spec.calls if route.calls is None else route.calls
-        cpu, wait = route.work.cpu or work.cpu, route.work.io_wait or work.io_wait
-        ways.append(RouteHandler(name, share, cpu, wait, first if own else 0, calls))
-        first += len(calls) if own else 0
-    return tuple(ways)
+        share = remainder / unweighted_count if route.share is None else route.share
+        first, calls = (0, spec.calls) if route.calls is None else (next_index, route.calls)
+        cpu, io_wait = route.work.cpu or work.cpu, route.work.io_wait or work.io_wait
+        handlers.append(RouteHandler(name, share, cpu, io_wait, first, calls))
+        next_index += len(route.calls or ())
+    return tuple(handlers)
 
 
-def iter_calls(spec: ServiceSpec | ContainerSpec) -> Iterator[tuple[PathTuple, CallSpec]]:
-    """All calls that are written at a service or container, with their ways from there: its own, then those of its routes."""
-    yield from ((("calls", k), call) for k, call in enumerate(spec.calls))
+def iter_calls(spec: EndpointSpec) -> Iterator[tuple[PathTuple, CallSpec]]:
+    """Yield an endpoint's calls, then those of its routes, each with its relative key path."""
+    for index, call in enumerate(spec.calls):
+        yield ("calls", index), call
     for name, route in getattr(spec, "routes", {}).items():
-        yield from (
-            (("routes", name, "calls", k), call) for k, call in enumerate(route.calls or ())
-        )
+        for index, call in enumerate(route.calls or ()):
+            yield ("routes", name, "calls", index), call
 
 
-def count_calls_per_request(spec: ServiceSpec | ContainerSpec, call: CallSpec) -> float:
-    """How often one of its written calls is made for a request that asks for no route in particular."""
+def map_calls(
+    spec: EndpointSpec, transform: Callable[[PathTuple, CallSpec], CallSpec]
+) -> EndpointSpec:
+    """Return a copy of an endpoint with each call replaced by `transform(path, call)`."""
+
+    def transform_all(calls: tuple[CallSpec, ...], *base: str) -> dict[str, Any]:
+        new = (transform((*base, "calls", index), call) for index, call in enumerate(calls))
+        return {"calls": tuple(new)}
+
+    update = transform_all(spec.calls)
+    if isinstance(spec, ServiceSpec):
+        update["routes"] = spec.routes | {
+            name: route.model_copy(update=transform_all(route.calls, "routes", name))
+            for name, route in spec.routes.items()
+            if route.calls is not None
+        }
+    return spec.model_copy(update=update)
+
+
+def map_endpoints(
+    scenario: Scenario, transform: Callable[[str, EndpointSpec], EndpointSpec]
+) -> Scenario:
+    """Return a copy of a scenario with each endpoint replaced by `transform(name, spec)`."""
+    services = {name: transform(name, spec) for name, spec in scenario.services.items()}
+    containers = {name: transform(name, spec) for name, spec in scenario.containers.items()}
+    return scenario.model_copy(update={"services": services, "containers": containers})
+
+
+def count_calls_per_request(spec: EndpointSpec, call: CallSpec) -> float:
+    """Return how often an endpoint makes one of its calls, averaged over its mix of routes."""
     return call.per_request * sum(
-        one.share for one in list_route_handlers(spec) if any(call is c for c in one.calls)
+        handler.share
+        for handler in list_route_handlers(spec)
+        if any(call is other for other in handler.calls)
     )
 
 
-def list_broker_queues(scenario: Scenario, party: str) -> list[str]:
-    """The queues whose broker a service is, in the order of the file."""
-    return [name for name, queue in scenario.queues.items() if queue.at == party]
+def list_broker_queues(scenario: Scenario, broker: str) -> list[str]:
+    """Return the names of the queues that a service is the broker of, in file order."""
+    return [name for name, queue in scenario.queues.items() if queue.at == broker]
 
 
 def list_consumers(scenario: Scenario, queue: str | None) -> list[str]:
-    """The services that work a queue off."""
-    return [
-        name
-        for name, one in scenario.services.items()
-        if queue is not None and one.consume == queue
-    ]
+    """Return the names of the services that consume a queue; none if `queue` is None."""
+    services = scenario.services.items() if queue is not None else ()
+    return [name for name, service in services if service.consume == queue]
 
 
-def list_workload_routes(scenario: Scenario, load: str) -> list[str]:
-    """The routes among which the requests of a workload are spread; none if its target has none, or it asks for a certain one."""
-    spec = scenario.load[load]
-    service = scenario.services.get(resolve_endpoint(scenario, spec.to, spec.from_))
-    single = spec.bulk is not None or spec.datagram is not None or spec.route is not None
-    return [] if service is None or single else list(service.routes)
+def list_workload_routes(scenario: Scenario, name: str) -> list[str]:
+    """Return the routes over which a workload spreads its requests; none if there is no choice."""
+    workload = scenario.load[name]
+    service = scenario.services.get(resolve_endpoint(scenario, workload.to, workload.from_))
+    if service is None or workload.bulk or workload.datagram or workload.route:
+        return []
+    return list(service.routes)
 
 
 def has_task_discovery(scenario: Scenario) -> bool:
-    """Whether somebody asks managers for the tasks of a service."""
+    """Return whether any service keeps a list of another service's tasks (`discovery`)."""
     return any(
         call.discovery is not None
-        for one in scenario.services.values()
-        for _, call in iter_calls(one)
+        for service in scenario.services.values()
+        for _, call in iter_calls(service)
     )
 
 
 def has_conditional_calls(scenario: Scenario) -> bool:
-    """Whether requests differ in what they lead to, make calls for which nobody waits, or choose addresses or attempts in a way of their own."""
-    specs: list[ServiceSpec | ContainerSpec] = [
-        *scenario.services.values(),
-        *scenario.containers.values(),
-    ]
-    calls = [call for spec in specs for _, call in iter_calls(spec)]
+    """Return whether there are routes, optional or unawaited calls, or backend policies."""
+    calls = [call for spec in scenario.parties.values() for _, call in iter_calls(spec)]
     return (
         any(service.routes for service in scenario.services.values())
         or any(call.share < 1 or not call.wait or call.discovery is not None for call in calls)
-        or any(has_backend_policy(one) for one in (*calls, *scenario.load.values()))
+        or any(map(has_backend_policy, (*calls, *scenario.load.values())))
     )
 
 
-def has_backend_policy(one: Any) -> bool:
-    """Whether a call or a workload takes certain addresses, leaves some out, or repeats only some of its attempts."""
-    retries, passive = one.retries, getattr(one, "passive_check", None)
+def has_backend_policy(client: Any) -> bool:
+    """Return whether a call or workload departs from the default choice of backends or retries."""
+    retries = client.retries
     return (
-        one.dns.address_selection != "any"
+        client.dns.address_selection != "any"
         or retries.retry_on != "any"
         or retries.try_all_backends
         or retries.same_backend
-        or passive is not None
+        or getattr(client, "passive_check", None) is not None
     )
 
 
 def compute_call_depth_limit(scenario: Scenario) -> int:
-    """How many calls deep a request leads to others where calls that nobody waits for go round in a circle that never ends: as deep as there are
-    services and containers; 0 if there is no such circle."""
-    specs: list[ServiceSpec | ContainerSpec] = [
-        *scenario.services.values(),
-        *scenario.containers.values(),
-    ]
+    """Return the depth at which endless cycles of fire-and-forget calls are cut off.
+
+    The limit is the number of endpoints, or 0 if no workload reaches such a cycle.
+    """
+    specs = scenario.parties.values()
     if all(call.wait for spec in specs for _, call in iter_calls(spec)):
         return 0
-    courses = (
-        RequestFanOut(scenario, load.to, load.from_, load.route) for load in scenario.load.values()
+    fan_outs = (
+        RequestFanOut(scenario, workload.to, workload.from_, workload.route)
+        for workload in scenario.load.values()
     )
-    return len(specs) if any(course.endless for course in courses) else 0
+    return len(specs) if any(fan_out.endless for fan_out in fan_outs) else 0
 
 
 class ReachableCall(NamedTuple):
-    """A call that requests of a workload lead to: who makes it, where it is written there, and how often for one request."""
+    """A call that a request can cause, directly or through other calls.
+
+    Attributes:
+        party: The name of the endpoint that makes the call.
+        path: The key path of the call, relative to that endpoint.
+        call: The call.
+        times: The expected number of such calls per original request.
+    """
 
     party: str
     path: PathTuple
@@ -228,120 +274,131 @@ class ReachableCall(NamedTuple):
     times: float
 
 
-#: A party and the place of a route among what it serves.
-_Served = tuple[str, int]
-
-
 class RequestFanOut:
-    """What one request to a target leads to. ``route``: that it asks for. ``circular``: whether some calls lead back. ``endless``: whether calls that nobody waits for go round in a
-    circle that never ends; then those are made up to a certain depth alone (`compute_call_depth_limit`)."""
+    """The expected requests and calls that one request to a target causes.
+
+    Args:
+        scenario: The scenario that defines the endpoints and their calls.
+        target: The target of the request.
+        source: The sending node, if the target is `localhost`.
+        route: The route to request, or None for the target's mix of routes.
+
+    Attributes:
+        order: The reachable endpoints, with callers before their callees.
+        circular: Whether the calls form a cycle.
+        endless: Whether fire-and-forget calls form a cycle that never dies out. Such calls are
+            counted only up to `compute_call_depth_limit`.
+        times: The expected number of requests to each handler.
+    """
 
     def __init__(
         self, scenario: Scenario, target: str, source: str = "", route: str | None = None
     ) -> None:
         self.scenario = scenario
-        self._served: dict[str, tuple[RouteHandler, ...]] = {}
-        self.order: list[str] = []
-        first = resolve_endpoint(scenario, target, source)
-        self._visit(first)
-        self.order.reverse()
-        rounds = self._rounds(dict(self._asks(first, route)))
-        self.circular = len(rounds) > sum(len(one) for one in self._served.values())
-        self.endless = len(rounds) > MAX_CALL_DEPTH
+        self._handlers: dict[str, tuple[RouteHandler, ...]] = {}
+        root = resolve_endpoint(scenario, target, source)
+        self.order = self._sort_topologically(root)
+        first_level = dict(self._split_over_routes(root, route))
+        levels = self._expand_levels(first_level)
+        self.circular = len(levels) > sum(map(len, self._handlers.values()))
+        self.endless = len(levels) > MAX_CALL_DEPTH
         if self.endless:
-            most = len(scenario.services) + len(scenario.containers)
-            rounds = self._rounds(dict(self._asks(first, route)), most)
-        self.times: dict[_Served, float] = {}
-        for group in rounds:
-            for who, times in group.items():
-                self.times[who] = self.times.get(who, 0.0) + times
+            levels = self._expand_levels(first_level, len(scenario.parties))
+        self.times: dict[HandlerKey, float] = {}
+        for level in levels:
+            for key, count in level.items():
+                self.times[key] = self.times.get(key, 0.0) + count
 
-    def _visit(self, party: str) -> None:
-        """Note whom a party leads to, then the party: callers stand before whom they call once all is turned round."""
-        seen, stack = {party}, [(party, self._calls(party))]
+    def _sort_topologically(self, root: str) -> list[str]:
+        """Return the reachable endpoints in reverse postorder of a depth-first search."""
+        seen, stack, postorder = {root}, [(root, self._iter_callees(root))], []
         while stack:
-            name, calls = stack[-1]
-            target = next(calls, None)
-            if target is None:
+            name, callees = stack[-1]
+            callee = next(callees, None)
+            if callee is None:
                 stack.pop()
-                if name in self._served:
-                    self.order.append(name)
-            elif target not in seen:
-                seen.add(target)
-                stack.append((target, self._calls(target)))
+                postorder.append(name)
+            elif callee not in seen:
+                seen.add(callee)
+                stack.append((callee, self._iter_callees(callee)))
+        return [name for name in reversed(postorder) if name in self._handlers]
 
-    def _calls(self, party: str) -> Iterator[str]:
-        spec = get_endpoint_spec(self.scenario, party)
+    def _iter_callees(self, name: str) -> Iterator[str]:
+        """Record an endpoint's handlers, and yield its callees and its messages' consumers."""
+        spec = get_endpoint_spec(self.scenario, name)
         if spec is not None:
-            self._served[party] = list_route_handlers(spec)
+            self._handlers[name] = list_route_handlers(spec)
             for _, call in iter_calls(spec):
                 yield resolve_endpoint(self.scenario, call.to)
                 yield from list_consumers(self.scenario, call.publish)
 
-    def _asks(self, party: str, route: str | None) -> Iterator[tuple[_Served, float]]:
-        """What of a party one request to it asks for."""
-        for k, one in enumerate(self._served.get(party, ())):
-            share = one.share if route is None else float(one.route in ("", route))
+    def _split_over_routes(
+        self, name: str, route: str | None
+    ) -> Iterator[tuple[HandlerKey, float]]:
+        """Yield the handlers that a request to an endpoint can reach, with their probabilities."""
+        for index, handler in enumerate(self._handlers.get(name, ())):
+            share = handler.share if route is None else float(handler.route in ("", route))
             if share:
-                yield (party, k), share
+                yield (name, index), share
 
-    def _rounds(
-        self, now: dict[_Served, float], deepest: int = MAX_CALL_DEPTH + 1
-    ) -> list[dict[_Served, float]]:
-        """What is asked by the request itself, by that, and so on until nothing is left; ``compute_call_depth_limit``: where calls that nobody waits for end."""
-        rounds: list[dict[_Served, float]] = []
-        while now and len(rounds) <= MAX_CALL_DEPTH:
-            rounds.append(now)
-            following: dict[_Served, float] = {}
-            for (party, k), times in now.items():
-                for call in self._served[party][k].calls:
-                    if not call.wait and len(rounds) >= deepest:
-                        continue
-                    asked = [
-                        resolve_endpoint(self.scenario, call.to),
-                        *list_consumers(self.scenario, call.publish),
-                    ]
-                    for k, target in enumerate(
-                        asked
-                    ):  # a message goes to one of those who work its queue off
-                        each = times * call.per_request / (1 if k == 0 else len(asked) - 1)
-                        for who, share in self._asks(target, call.route):
-                            following[who] = following.get(who, 0.0) + each * share
-            now = {who: times for who, times in following.items() if times > NEGLIGIBLE_REQUESTS}
-        return rounds
+    def _expand_levels(
+        self, level: dict[HandlerKey, float], unawaited_depth_limit: int = MAX_CALL_DEPTH + 1
+    ) -> list[dict[HandlerKey, float]]:
+        """Return the expected requests to each handler at each call depth, until they die out."""
+        levels: list[dict[HandlerKey, float]] = []
+        while level and len(levels) <= MAX_CALL_DEPTH:
+            levels.append(level)
+            next_level: dict[HandlerKey, float] = defaultdict(float)
+            for (name, index), count in level.items():
+                for call in self._handlers[name][index].calls:
+                    if call.wait or len(levels) < unawaited_depth_limit:
+                        self._add_callees(next_level, call, count * call.per_request)
+            level = {key: count for key, count in next_level.items() if count > NEGLIGIBLE_REQUESTS}
+        return levels
+
+    def _add_callees(self, level: dict[HandlerKey, float], call: CallSpec, count: float) -> None:
+        """Count calls at their target. Each published message also goes to one consumer."""
+        consumers = list_consumers(self.scenario, call.publish)
+        callees = [(resolve_endpoint(self.scenario, call.to), count)]
+        callees += [(consumer, count / len(consumers)) for consumer in consumers]
+        for callee, requests in callees:
+            for key, share in self._split_over_routes(callee, call.route):
+                level[key] += requests * share
 
     def asked(self) -> dict[str, float]:
-        """How many requests each service and container gets; callers stand before whom they call."""
-        rates = dict.fromkeys(self.order, 0.0)
-        for (party, _), times in self.times.items():
-            rates[party] += times
-        return rates
+        """Return the expected number of requests to each endpoint, with callers first."""
+        counts = dict.fromkeys(self.order, 0.0)
+        for (name, _), count in self.times.items():
+            counts[name] += count
+        return counts
 
     def made(self) -> list[ReachableCall]:
-        """All calls that are written at them, each with how often it is made."""
-        calls = []
-        for party in self.order:
-            spec = get_endpoint_spec(self.scenario, party)
-            for place, (path, call) in enumerate(iter_calls(spec) if spec is not None else ()):
-                times = sum(
-                    self.times.get((party, k), 0.0)
-                    for k, one in enumerate(self._served[party])
-                    if one.first <= place < one.first + len(one.calls)
+        """Return every call of the reachable endpoints, with how often it is made."""
+        calls, specs = [], self.scenario.parties
+        for name in self.order:
+            for position, (path, call) in enumerate(iter_calls(specs[name])):
+                requests = sum(
+                    self.times.get((name, index), 0.0)
+                    for index, handler in enumerate(self._handlers[name])
+                    if handler.first <= position < handler.first + len(handler.calls)
                 )
-                calls.append(ReachableCall(party, path, call, times * call.per_request))
+                calls.append(ReachableCall(name, path, call, requests * call.per_request))
         return calls
 
     def work_ps(self) -> float:
-        """Processor time and waiting of all that is asked, one after the other."""
-        return sum(
-            times * (self._served[party][k].cpu.mean + self._served[party][k].wait.mean)
-            for (party, k), times in self.times.items()
+        """Return the mean CPU time plus I/O wait of all requests, as if they ran in sequence."""
+        handlers = (
+            (self._handlers[name][index], count) for (name, index), count in self.times.items()
         )
+        return sum(count * (handler.cpu.mean + handler.wait.mean) for handler, count in handlers)
 
 
 def count_requests_by_endpoint(
     scenario: Scenario, target: str, source: str = "", route: str | None = None
 ) -> dict[str, float]:
-    """How many requests each service and container gets for one request of ``source`` to ``target``, by calls of calls; callers stand
-    before whom they call. Empty if the target is neither."""
+    """Return the expected number of requests that each endpoint gets for one request to a target.
+
+    Callers come before their callees. The result is empty if the target is not an endpoint. See
+    `RequestFanOut` for the arguments.
+    """
     return RequestFanOut(scenario, target, source, route).asked()

@@ -1,4 +1,4 @@
-"""Services that name no network and call each other share the network ``default``, as `docker stack deploy` attaches them."""
+"""The implicit `default` overlay network, which `docker stack deploy` also creates."""
 
 from __future__ import annotations
 
@@ -8,40 +8,36 @@ from netsim.scenario.call_graph import iter_calls, resolve_endpoint
 from netsim.scenario.schema.networks import NetworkSpec
 from netsim.scenario.schema.root import Scenario
 
-DEFAULT = "default"
+DEFAULT_NETWORK = "default"
 
 
-def on_default_network(scenario: Scenario) -> Scenario:
-    """The scenario with what Docker attaches by itself. Who calls nobody and is called by nobody needs no network, and gets none."""
-    apart = {
+def attach_default_network(scenario: Scenario) -> Scenario:
+    """Attach services that list no networks to `default` if they talk to another service."""
+    services = scenario.services
+    unattached = {
         name
-        for pair in _pairs(scenario)
-        if not any(scenario.services[name].networks == ("host",) for name in pair)
+        for pair in _iter_communicating_pairs(scenario)
+        if pair[0] != pair[1]
+        and all(name in services and services[name].networks != ("host",) for name in pair)
         for name in pair
-        if not scenario.services[name].networks
+        if not services[name].networks
     }
-    if not apart:
+    if not unattached:
         return scenario
-    services = {
-        name: one.model_copy(update={"networks": (DEFAULT,)}) if name in apart else one
-        for name, one in scenario.services.items()
+    attached = {
+        name: services[name].model_copy(update={"networks": (DEFAULT_NETWORK,)})
+        for name in unattached
     }
-    networks = {**scenario.networks, DEFAULT: scenario.networks.get(DEFAULT, NetworkSpec())}
-    return scenario.model_copy(update={"services": services, "networks": networks})
+    default = {DEFAULT_NETWORK: scenario.networks.get(DEFAULT_NETWORK, NetworkSpec())}
+    return scenario.model_copy(
+        update={"services": services | attached, "networks": scenario.networks | default}
+    )
 
 
-def _pairs(scenario: Scenario) -> Iterator[tuple[str, str]]:
-    """Which services talk to which others."""
-    for source, target in _talks(scenario):
-        if source != target and source in scenario.services and target in scenario.services:
-            yield source, target
-
-
-def _talks(scenario: Scenario) -> Iterator[tuple[str, str]]:
+def _iter_communicating_pairs(scenario: Scenario) -> Iterator[tuple[str, str]]:
     for name, service in scenario.services.items():
         yield from ((name, resolve_endpoint(scenario, call.to)) for _, call in iter_calls(service))
         if service.consume in scenario.queues:
             yield name, scenario.queues[service.consume].at
-    yield from (
-        (load.from_, resolve_endpoint(scenario, load.to)) for load in scenario.load.values()
-    )
+    for workload in scenario.load.values():
+        yield workload.from_, resolve_endpoint(scenario, workload.to)

@@ -1,4 +1,4 @@
-"""Releases of Docker Engine, and what differs between them: ``data/engines.yaml``."""
+"""Docker Engine versions and the behavior that differs between them (`data/engines.yaml`)."""
 
 from __future__ import annotations
 
@@ -10,13 +10,22 @@ from netsim.core.data_files import load_data_table
 from netsim.core.units import UnitError
 from netsim.scenario.problems import suggest
 
-#: A release without a patch stands for its newest one.
-NEWEST = 10**6
+#: Sorts after every real version part. A version without a patch level means its latest patch.
+_LATEST = 10**6
 
 
 @dataclass(frozen=True, slots=True)
 class EngineBehaviorStep:
-    """How something is from a release on: its value, and in words; ``how`` that is known (measured, read), and from where."""
+    """The behavior of Docker Engine from one version until the next change.
+
+    Attributes:
+        since: The first version with this behavior.
+        value: The behavior as a flag, number or keyword that the simulation reads.
+        text: The behavior in English. It completes a sentence that starts with the subject.
+        how: The evidence: "measured", "read" (in the source code) or "reported".
+        source: The measurement, source file or commit.
+        confidence: "high", "medium" or "low".
+    """
 
     since: str
     value: Any
@@ -27,7 +36,15 @@ class EngineBehaviorStep:
 
 
 class EngineBehavior(NamedTuple):
-    """Something that is not the same in all releases. ``matters``: to whom; ``hurts``: the value that costs requests, if one does."""
+    """An aspect of Docker Engine that differs between versions.
+
+    Attributes:
+        name: The key in `data/engines.yaml`.
+        what: The subject of the behavior, as a noun phrase.
+        matters: The condition under which the behavior is relevant to a scenario.
+        steps: The behavior over time, oldest first.
+        hurts: The value with which requests fail that another version would serve, if any.
+    """
 
     name: str
     what: str
@@ -36,23 +53,30 @@ class EngineBehavior(NamedTuple):
     hurts: Any = None
 
     def at(self, release: str) -> EngineBehaviorStep:
-        """How it is in a release."""
-        return next(step for step in reversed(self.steps) if _order(step.since) <= _order(release))
+        """Return the behavior in the given version."""
+        return next(
+            step
+            for step in reversed(self.steps)
+            if _get_sort_key(step.since) <= _get_sort_key(release)
+        )
 
     def after(self, release: str) -> EngineBehaviorStep | None:
-        """How it is next, in a later release; None if it stays so."""
-        return next((step for step in self.steps if _order(step.since) > _order(release)), None)
+        """Return the next change after the given version, or None if there is none."""
+        return next(
+            (step for step in self.steps if _get_sort_key(step.since) > _get_sort_key(release)),
+            None,
+        )
 
 
 @cache
 def list_releases() -> tuple[str, ...]:
-    """Those that are known, in order; the last one is in no release yet."""
+    """Return the known release series, oldest first. The last is `next`, which is unreleased."""
     return tuple(str(name) for name in load_data_table("engines.yaml")["releases"])
 
 
 @cache
 def load_engine_behaviors() -> dict[str, EngineBehavior]:
-    """What differs, by name; the first change the most."""
+    """Return the version-dependent behaviors by name, the most important first."""
     return {
         name: EngineBehavior(
             name,
@@ -67,40 +91,44 @@ def load_engine_behaviors() -> dict[str, EngineBehavior]:
 
 @cache
 def load_measured_releases() -> dict[str, str]:
-    """Releases that were run, with what exactly was."""
-    return {str(name): str(what) for name, what in load_data_table("engines.yaml")["run"].items()}
+    """Map each release series that was measured to the exact version that was used."""
+    return {str(name): str(exact) for name, exact in load_data_table("engines.yaml")["run"].items()}
 
 
 def get_default_release() -> str:
-    """The newest release that was run: the default."""
+    """Return the newest released version that was measured."""
     return [name for name in load_measured_releases() if name != list_releases()[-1]][-1]
 
 
 def get_engine_value(name: str, release: str) -> Any:
-    """The value of something in a release."""
+    """Return the value that the named behavior has in a Docker Engine version."""
     return load_engine_behaviors()[name].at(release).value
 
 
 def restore_release(value: Any) -> Any:
-    """A release without quotes is a number in YAML, which drops the last zero of 20.10."""
+    """Convert a version that YAML read as a float back to a string, so that 20.1 is "20.10"."""
     return {"20.1": "20.10"}.get(str(value), str(value)) if isinstance(value, float) else value
 
 
 def restore_release_at(path: str, value: Any) -> Any:
-    """The same for the value, or the values, that are put at a path of a scenario, like ``swarm.engine``."""
+    """Apply `restore_release` to a value, or a list of them, if the path ends in `engine`."""
     if path.rpartition(".")[2] != "engine":
         return value
     return (
-        [restore_release(one) for one in value]
+        [restore_release(item) for item in value]
         if isinstance(value, list)
         else restore_release(value)
     )
 
 
 def parse_release(value: Any) -> str:
-    """A release as a scenario writes it, like ``"29.7"`` or ``29.1.4``. Raises ``UnitError``."""
+    """Validate a Docker Engine version such as `"29.7"` or `29.1.4` and return it as a string.
+
+    Raises:
+        UnitError: The version is malformed or its release series is not known.
+    """
     known = list_releases()
-    expected = f"a release of Docker Engine from {known[0]} to {known[-2]}, or {known[-1]}"
+    expected = f"a Docker Engine version from {known[0]} to {known[-2]}, or {known[-1]}"
     value = str(value) if type(value) is int else restore_release(value)
     if not isinstance(value, str):
         raise UnitError("WRONG_TYPE", expected)
@@ -110,22 +138,24 @@ def parse_release(value: Any) -> str:
         or len(patch) > 1
         or not all(part.isascii() and part.isdigit() for part in patch)
     ):
-        raise UnitError("BAD_VALUE", expected, help=_nearest(value) or suggest(series, known))
+        raise UnitError(
+            "BAD_VALUE", expected, help=_suggest_known_release(value) or suggest(series, known)
+        )
     return value
 
 
-def _nearest(value: str) -> str | None:
-    """Which release to write in place of a number that is none: the newest that is known and not newer, or else the oldest."""
+def _suggest_known_release(value: str) -> str | None:
+    """Suggest the newest known series that is not newer than a version, or else the oldest."""
     parts = value.split(".")
     if not all(part.isascii() and part.isdigit() for part in parts):
         return None
-    wanted = (*map(int, parts), NEWEST)
+    wanted = (*map(int, parts), _LATEST)
     before = [name for name in list_releases()[:-1] if tuple(map(int, name.split("."))) <= wanted]
-    return f"the nearest that is known is {(before or list_releases())[-1 if before else 0]}"
+    return f"the closest known version is {(before or list_releases())[-1 if before else 0]}"
 
 
-def _order(release: str) -> tuple[int, ...]:
+def _get_sort_key(release: str) -> tuple[int, ...]:
     if release == list_releases()[-1]:
-        return (NEWEST,)
+        return (_LATEST,)
     parts = tuple(int(part) for part in release.split("."))
-    return parts if len(parts) == 3 else (*parts, NEWEST)
+    return parts if len(parts) == 3 else (*parts, _LATEST)

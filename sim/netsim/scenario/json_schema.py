@@ -1,4 +1,7 @@
-"""The JSON Schema of scenarios, for editors that complete and check (draft-07): ``python -m netsim.scenario.json_schema``."""
+"""The JSON Schema (draft-07) of scenario files, for completion and validation in editors.
+
+`python -m netsim.scenario.json_schema` prints the contents of `data/scenario.schema.json`.
+"""
 
 from __future__ import annotations
 
@@ -12,38 +15,35 @@ DRAFT = "http://json-schema.org/draft-07/schema#"
 
 
 def build_schema() -> dict[str, Any]:
-    """The schema, made from the models."""
-    schema = _draft07(Scenario.model_json_schema(by_alias=True))
-    return {
-        "$schema": DRAFT,
-        "title": "netsim scenario",
-        **{k: v for k, v in schema.items() if k != "title"},
-    }
+    """Generate the schema from the Pydantic models."""
+    schema = _convert_to_draft07(Scenario.model_json_schema(by_alias=True))
+    return {"$schema": DRAFT, **schema, "title": "netsim scenario"}
 
 
 def format_schema() -> str:
-    """The schema as text, as it is shipped."""
+    """Generate the schema as the JSON text that is shipped in the package."""
     return json.dumps(build_schema(), indent=1, ensure_ascii=False) + "\n"
 
 
 def read_shipped_schema() -> str:
-    """The schema in the package, without building it."""
+    """Return the JSON text of the schema in the package, which is faster than generating it."""
     return (files("netsim") / "data" / "scenario.schema.json").read_text(encoding="utf-8")
 
 
-def _draft07(value: Any) -> Any:
-    """Pydantic writes draft 2020-12; what differs here is the name of the definitions and siblings of $ref."""
+def _convert_to_draft07(value: Any) -> Any:
+    """Convert Pydantic's draft 2020-12, and drop the defaults, which are in internal units."""
     if isinstance(value, list):
-        return [_draft07(item) for item in value]
+        return [_convert_to_draft07(item) for item in value]
     if not isinstance(value, dict):
         return value.replace("#/$defs/", "#/definitions/") if isinstance(value, str) else value
-    new = {
-        ("definitions" if key == "$defs" else key): _draft07(item) for key, item in value.items()
+    schema = {
+        ("definitions" if key == "$defs" else key): _convert_to_draft07(item)
+        for key, item in value.items()
     }
-    if "$ref" in new and len(new) > 1:
-        new["allOf"] = [{"$ref": new.pop("$ref")}]
-    new.pop("default", None)
-    return new
+    if "$ref" in schema and len(schema) > 1:  # Draft-07 ignores the siblings of $ref.
+        schema["allOf"] = [{"$ref": schema.pop("$ref")}]
+    schema.pop("default", None)
+    return schema
 
 
 if __name__ == "__main__":

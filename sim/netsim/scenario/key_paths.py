@@ -1,230 +1,184 @@
-"""Paths like ``services.web.replicas``: values are put where they lead, and wrong ones told with the nearest."""
+"""Application of `--set` and `--add` overrides to the YAML tree, by key path."""
 
 from __future__ import annotations
 
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
-from itertools import islice
-from typing import Any
+from itertools import islice, pairwise
+from typing import NoReturn
 
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import (
     PathTuple,
     Problem,
     ScenarioError,
-    describe_mismatch,
     find_closest_name,
     format_key_path,
     format_yaml_value,
 )
 from netsim.scenario.renamed_keys import KeyRenamer, current_name
-from netsim.scenario.schema.introspection import keys_at
+from netsim.scenario.schema.introspection import list_keys_at
 from netsim.scenario.yaml_tree import YamlEntry, YamlNode, parse_yaml
 
-_PART = re.compile(r"\[[^\]]*\]?|[^.\[]+")
-_NULL = ("null", "~")
-#: Of larger scenarios, only so many paths are looked through for the nearest one.
-MAX_PATHS = 20_000
+_PATH_PART = re.compile(r"\[[^\]]*\]?|[^.\[]+")
+#: The number of paths to search for a "did you mean" suggestion.
+MAX_SUGGESTION_CANDIDATES = 20_000
 
 
 def filter_path_problems(error: ScenarioError) -> list[Problem]:
-    """Those problems that are options with a path that the scenario has not."""
-    return [p for p in error.problems if not p.line and p.file.startswith(("--set ", "--add "))]
+    """Return the problems in which the path of an override is wrong, rather than its value."""
+    return [
+        problem
+        for problem in error.problems
+        if not problem.line and problem.file.startswith(("--set ", "--add "))
+    ]
 
 
-def apply_overrides(tree: YamlNode, asked: Overrides, renamer: KeyRenamer) -> None:
-    """Put all values into the tree, what is added first; the place of a value is its option, not the file."""
-    for path, text in asked.add.items():
-        _Change(tree, f"--add {path}", path, str(text), True, renamer.problems, renamer).make()
-    for path, text in asked.set.items():
-        _Change(tree, f"--set {path}", path, str(text), False, renamer.problems, renamer).make()
+def apply_overrides(tree: YamlNode, overrides: Overrides, renamer: KeyRenamer) -> None:
+    """Write overrides into the tree: first the additions, then the replacements.
+
+    Args:
+        tree: The root node, which is modified in place.
+        overrides: The overrides, with their values as YAML text.
+        renamer: Translates old spellings in paths and values, and receives the problems.
+    """
+    for option, values in (("--add", overrides.add), ("--set", overrides.set)):
+        for path, text in values.items():
+            try:
+                _OverrideWriter(tree, option, path, renamer).write(str(text))
+            except ScenarioError as error:
+                renamer.problems += error.problems
 
 
 @dataclass(slots=True)
-class _Change:
-    """One value on its way to its place."""
+class _OverrideWriter:
+    """Writes the value of one `--set` or `--add` option into the tree."""
 
     tree: YamlNode
-    file: str
+    option: str
     path: str
-    text: str
-    new: bool
-    problems: list[Problem]
     renamer: KeyRenamer
 
-    def make(self) -> None:
-        parts = _PART.findall(self.path)
+    @property
+    def origin(self) -> str:
+        """The name that problems and new nodes show in place of a file name."""
+        return f"{self.option} {self.path}"
+
+    def write(self, text: str) -> None:
+        """Store a YAML value at the path, or remove the path's value if `text` is null."""
+        path = self._resolve_path()
+        if not text.strip():
+            self._abort("the value is empty", "use null to remove a key")
+        if self.option == "--add" and self.tree.find(path) is not None:
+            self._abort("this path already exists", f"use --set {self.path} to replace its value")
+        parent = self.tree
+        for part, next_part in pairwise(path):
+            # Copy the node, because a YAML alias may share it with another part of the tree.
+            child = parent.child(part)
+            if child is None or child.value is None:
+                child = YamlNode(self.origin, 1, 1, [] if isinstance(next_part, int) else {})
+            elif isinstance(child.value, dict | list):
+                child = replace(child, value=child.value.copy())
+            _set_child(parent, part, child)
+            parent = child
+        value = None
+        if text.strip() not in ("null", "~"):
+            value = parse_yaml(text, self.origin, self.renamer.problems)
+            self.renamer.translate(value, path, is_override=True)
+        _set_child(parent, path[-1], value)
+
+    def _abort(self, text: str, help: str | None = None, code: str = "BAD_PATH") -> NoReturn:
+        raise ScenarioError([Problem(self.origin, 0, 0, code, self.path, text, help)])
+
+    def _resolve_path(self) -> PathTuple:
+        """Convert the dotted path to keys and list indices."""
+        parts = _PATH_PART.findall(self.path)
         if not parts:
-            self._refuse("a path, like services.web.replicas", "none")
-            return
-        value = self._value()
-        way = self._way(parts)
-        if value is None or way is None:
-            return
-        self.renamer.translate(value, way, is_override=True)
-        if self.new and _at(self.tree, way) is not None:
-            self._refuse(
-                "a path that is not there yet", "one that is", f"--set {self.path} replaces it"
-            )
-            return
-        node = self.tree
-        for part, after in zip(way[:-1], way[1:], strict=True):
-            node = _own(node, part, self.file, [] if isinstance(after, int) else {})
-        if value.value is None:
-            _leave_out(node, way[-1])
-        else:
-            _put(node, way[-1], value)
-
-    def _value(self) -> YamlNode | None:
-        text = self.text.strip()
-        if text in _NULL:
-            return YamlNode(self.file, 1, 1, None)
-        if not text:
-            self._refuse("a value", "nothing", "null takes a value away")
-            return None
-        try:
-            return parse_yaml(self.text, self.file, self.problems)
-        except ScenarioError as error:
-            self.problems += error.problems
-            return None
-
-    def _refuse(
-        self, expected: str, found: str, help: str | None = None, code: str = "BAD_PATH"
-    ) -> None:
-        self.problems.append(
-            Problem(self.file, 0, 0, code, self.path, describe_mismatch(expected, found), help)
-        )
-
-    def _way(self, parts: list[str]) -> PathTuple | None:
-        """The keys and indices that the path stands for; None if there is no such place, which is told."""
-        way: PathTuple = ()
-        node: YamlNode | None = self.tree
-        step: tuple[str | int, list[str]] | None
+            self._abort("the path is empty", "write a path such as services.web.replicas")
+        path: PathTuple = ()
         while parts:
-            if node is not None and isinstance(node.value, list):
-                number = _index(parts[0], len(node.value) + self.new)
-                if number is None:
-                    self._refuse(
-                        "an index of the list", f"{parts[0]} in a list of {len(node.value)}"
-                    )
-                    return None
-                step = number, parts[1:]
-            elif node is None or node.value is None or isinstance(node.value, dict):
-                step = self._key(node, way, parts)
+            node = self.tree.find(path)
+            value = None if node is None else node.value
+            key: str | int | None
+            if isinstance(value, list):
+                key, used = _parse_index(parts[0], len(value) + (self.option == "--add")), 1
+                if key is None:
+                    name, items = format_key_path(path), f"a list of {len(value)}"
+                    help = "select an item by its index, starting at [0]"
+                    self._abort(f"{name} is {items} and has no item {parts[0]}", help)
+            elif isinstance(value, dict | None):
+                key, used = self._resolve_key(path, value or {}, parts)
             else:
-                self._refuse(f"a mapping before {parts[0]}", format_yaml_value(node.plain()))
-                return None
-            if step is None:
-                return None
-            key, parts = step
-            way, node = (*way, key), node and node.child(key)
-        return way
+                name, found = format_key_path(path), format_yaml_value(value)
+                help = f"set {name} as a whole"
+                self._abort(f'{name} is the single value {found} and has no "{parts[0]}"', help)
+            path, parts = (*path, key), parts[used:]
+        return path
 
-    def _key(
-        self, node: YamlNode | None, way: PathTuple, parts: list[str]
-    ) -> tuple[str | int, list[str]] | None:
-        """The key that the parts begin with, and the parts after it. Keys may have dots, like net.core.somaxconn."""
-        there = node.value if node is not None and isinstance(node.value, dict) else {}
-        key = current_name(way, parts[0])
-        self.renamer.warn(parts[0], key, self.file, 0)
-        parts = [key, *parts[1:]]
-        for count in range(len(parts), 0, -1):
-            if ".".join(parts[:count]) in there:
-                return ".".join(parts[:count]), parts[count:]
-        known = keys_at(way)
-        if parts[0] in (known or ()):
-            return parts[0], parts[1:]
-        if self.new:
-            first = _index(parts[0], 1)
-            return (parts[0] if first is None else first), parts[1:]
-        close = _nearest(self.tree, self.path, way, parts)
-        help = f"did you mean {close}?" if close else None
-        if known is not None:
-            self._refuse("a known key", format_yaml_value(parts[0]), help, "UNKNOWN_KEY")
-            return None
-        made = f"--add {self.path} makes a new one"
-        what = "an entry of" if parts[0].startswith("[") else "a name in"
-        self._refuse(
-            f"{what} {format_key_path(way)}",
-            format_yaml_value(parts[0]),
-            f"{help} {made}" if help else made,
+    def _resolve_key(
+        self, parent: PathTuple, entries: dict[str, YamlEntry], parts: list[str]
+    ) -> tuple[str | int, int]:
+        """Return the key that the parts start with, and the number of parts that it spans."""
+        key = current_name(parent, parts[0])
+        self.renamer.warn(parts[0], key, self.origin, 0)
+        for count in range(len(parts), 0, -1):  # A key can contain dots: net.core.somaxconn.
+            if (dotted_key := ".".join([key, *parts[1:count]])) in entries:
+                return dotted_key, count
+        valid_keys = list_keys_at(parent)
+        if key in (valid_keys or ()):
+            return key, 1
+        if self.option == "--add":
+            return (0 if _parse_index(key, 1) == 0 else key), 1
+        closest = self._find_closest_path(parent, [*entries, *(valid_keys or ())], parts)
+        hint = f"did you mean {closest}?" if closest else ""
+        name = format_yaml_value(key)
+        if valid_keys is not None:
+            self._abort(f'unknown key "{name}"', hint or None, "UNKNOWN_KEY")
+        help = f"{hint} use --add {self.path} to create it".strip()
+        self._abort(f'{format_key_path(parent)} has no entry "{name}"', help)
+
+    def _find_closest_path(
+        self, parent: PathTuple, siblings: list[str], parts: list[str]
+    ) -> str | None:
+        """Find the path that the user most likely meant, given that `parts[0]` is unknown."""
+        candidates = islice(_iter_paths(self.tree, ()), MAX_SUGGESTION_CANDIDATES)
+        paths = [format_key_path(path) for path in candidates]
+        if longer := next((path for path in paths if path.endswith(f".{self.path}")), None):
+            return longer
+        sibling = find_closest_name(parts[0], siblings)
+        if sibling is None:
+            last_key = self.path.rpartition(".")[2]
+            same_key = [path for path in paths if path.rpartition(".")[2] == last_key]
+            return find_closest_name(self.path, same_key)
+        prefix = format_key_path((*parent, sibling))
+        fixed = prefix + "".join(part if part.startswith("[") else f".{part}" for part in parts[1:])
+        return find_closest_name(fixed, [path for path in paths if path.startswith(prefix)])
+
+
+def _parse_index(part: str, length: int) -> int | None:
+    """Convert `[2]` to 2. Return None if it is not a valid index into a list of that length."""
+    match = re.fullmatch(r"\[([0-9]{1,9})\]", part)
+    return int(match[1]) if match and int(match[1]) < length else None
+
+
+def _set_child(parent: YamlNode, key: str | int, child: YamlNode | None) -> None:
+    """Replace or append a child, or remove it if `child` is None."""
+    if isinstance(parent.value, list) and isinstance(key, int):
+        parent.value[key : key + 1] = [] if child is None else [child]
+    elif isinstance(parent.value, dict) and child is None:
+        parent.value.pop(str(key), None)
+    elif isinstance(parent.value, dict) and child is not None:
+        parent.value[str(key)] = replace(
+            parent.value.get(str(key), YamlEntry(1, 1, child)), value=child
         )
-        return None
 
 
-def _index(part: str, count: int) -> int | None:
-    """``[2]`` as a number, if a list of so many has it."""
-    number = part[1:-1]
-    fits = part.startswith("[") and part.endswith("]") and number.isascii() and number.isdigit()
-    return int(number) if fits and int(number[:9]) < count else None
-
-
-def _at(tree: YamlNode, way: PathTuple) -> YamlNode | None:
-    node: YamlNode | None = tree
-    for part in way:
-        node = node.child(part) if node is not None else None
-    return node
-
-
-def _own(node: YamlNode, part: str | int, file: str, empty: Any) -> YamlNode:
-    """The value at a key, made if it is missing; a copy, since an alias in the file may stand for the same one."""
-    below = node.child(part)
-    if below is None or below.value is None:
-        copy = YamlNode(file, 1, 1, empty)
-    else:
-        value = below.value
-        copy = replace(below, value=value.copy() if isinstance(value, (dict, list)) else value)
-    _put(node, part, copy)
-    return copy
-
-
-def _put(node: YamlNode, part: str | int, value: YamlNode) -> None:
-    if isinstance(node.value, dict):
-        there = node.value.get(str(part))
-        node.value[str(part)] = replace(there, value=value) if there else YamlEntry(1, 1, value)
-    elif isinstance(node.value, list) and isinstance(part, int):
-        node.value[part : part + 1] = [value]
-
-
-def _leave_out(node: YamlNode, part: str | int) -> None:
-    if isinstance(node.value, dict):
-        node.value.pop(str(part), None)
-    elif isinstance(node.value, list) and isinstance(part, int):
-        del node.value[part : part + 1]
-
-
-def _nearest(tree: YamlNode, path: str, way: PathTuple, parts: list[str]) -> str | None:
-    """The path that was most likely meant: with the wrong part mended, else any that is like it."""
-    every = [format_key_path(one) for one in islice(_paths(tree, ()), MAX_PATHS)]
-    inside = next((one for one in every if one.endswith(f".{path}")), None)
-    if inside is not None:
-        return inside
-    here = _at(tree, way)
-    there = here.value if here is not None and isinstance(here.value, dict) else {}
-    mended = find_closest_name(parts[0], [*there, *(keys_at(way) or ())])
-    if mended is not None:
-        start = format_key_path((*way, mended))
-        whole = start + "".join(part if part.startswith("[") else f".{part}" for part in parts[1:])
-        return (
-            whole
-            if whole in every
-            else find_closest_name(whole, [one for one in every if one.startswith(start)])
-        )
-    return find_closest_name(
-        path, [one for one in every if one.rpartition(".")[2] == path.rpartition(".")[2]]
-    )
-
-
-def _paths(node: YamlNode | None, way: PathTuple) -> Iterator[PathTuple]:
-    """All places in the tree, and the keys that its mappings may have."""
-    value = None if node is None else node.value
-    below: dict[str | int, YamlNode | None] = {}
-    if isinstance(value, list):
-        below = dict(enumerate(value))
-    elif isinstance(value, dict) or value is None:
-        below = {key: entry.value for key, entry in (value or {}).items()}
-        below |= {key: None for key in keys_at(way) or () if key not in below}
-    for key, child in below.items():
-        yield (*way, key)
-        yield from _paths(child, (*way, key))
+def _iter_paths(node: YamlNode | None, path: PathTuple) -> Iterator[PathTuple]:
+    """Yield the paths that exist below a node and those that the schema allows there."""
+    children: dict[str | int, YamlNode | None] = {**node.get_children()} if node else {}
+    if node is None or isinstance(node.value, dict | None):
+        children |= {key: None for key in list_keys_at(path) or () if key not in children}
+    for key, child in children.items():
+        yield (*path, key)
+        yield from _iter_paths(child, (*path, key))

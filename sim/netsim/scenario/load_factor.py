@@ -1,37 +1,43 @@
-"""More or less load on the same swarm: what ``--load 3x``, plans and advice multiply."""
+"""Scaling of a scenario's load, for `--load 3x` and for capacity searches."""
 
 from __future__ import annotations
 
 import hashlib
 import math
-from collections.abc import Collection
+from collections.abc import Collection, Iterator
 from dataclasses import replace
 
 from netsim.core.units import MAX_PER_S, MAX_SIZE_BYTES
-from netsim.scenario.problems import Problem, ScenarioError, describe_mismatch
+from netsim.scenario.problems import Problem, ScenarioError
 from netsim.scenario.schema.load import MAX_FLOWS, MAX_USERS, WorkloadSpec
 from netsim.scenario.schema.root import Scenario
 
 
 def scale_load(scenario: Scenario, factor: float, only: Collection[str] | None = None) -> Scenario:
-    """The scenario with ``factor`` times the load of all workloads, or of those in ``only``.
+    """Return a copy of a scenario with its workloads multiplied by a factor.
 
-    Rates of arrivals are multiplied and a line of rates keeps its shape; users are multiplied and rounded, at least
-    one; a bulk transfer has so many times the bytes on so many times the flows. What services do by themselves stays.
-    A factor on all workloads is noted in ``overrides``, so that a result can say how it was made.
-    Raises `ScenarioError` where there would be more than the language allows, and `ValueError` for a factor that is
-    not above zero.
+    Request rates are multiplied at every point of their profile. Users, and the size and flows of
+    a bulk transfer, are multiplied and rounded to at least 1. Background work does not change.
+
+    Args:
+        scenario: The scenario to scale.
+        factor: The factor, which must be positive.
+        only: The names of the workloads to scale. If None, all are scaled, and the factor is
+            recorded in the scenario's `overrides` and hash.
+
+    Raises:
+        ScenarioError: A scaled value exceeds the maximum that scenarios allow.
+        ValueError: The factor is not a positive, finite number.
     """
     if not (factor > 0 and math.isfinite(factor)):
-        raise ValueError(f"expected a factor above zero, got {factor:g}")
-    problems: list[Problem] = []
-    loads = {}
-    for name, load in scenario.load.items():
-        loads[name] = load if only is not None and name not in only else _times(load, factor)
-        problems += _too_much(scenario, name, loads[name], factor)
-    if problems:
+        raise ValueError(f"the load factor must be positive, got {factor:g}")
+    load = {
+        name: _scale_workload(workload, factor) if only is None or name in only else workload
+        for name, workload in scenario.load.items()
+    }
+    scaled = scenario.model_copy(update={"load": load})
+    if problems := list(_iter_exceeded_maximums(scaled, factor)):
         raise ScenarioError(problems)
-    scaled = scenario.model_copy(update={"load": loads})
     if only is None:
         scaled._overrides = replace(scenario.overrides, load=scenario.overrides.load * factor)
         text = f"{scenario.sha256}\n--load {factor:g}x"
@@ -39,39 +45,30 @@ def scale_load(scenario: Scenario, factor: float, only: Collection[str] | None =
     return scaled
 
 
-def _times(load: WorkloadSpec, factor: float) -> WorkloadSpec:
-    if load.rate is not None:
-        points = tuple((at, rate * factor) for at, rate in load.rate.points)
-        return load.model_copy(update={"rate": replace(load.rate, points=points)})
-    if load.users is not None:
-        return load.model_copy(update={"users": max(1, round(load.users * factor))})
-    if load.bulk is not None:
-        size, flows = max(1, round(load.bulk * factor)), max(1, round(load.flows * factor))
-        return load.model_copy(update={"bulk": size, "flows": flows})
-    return load
+def _scale_workload(workload: WorkloadSpec, factor: float) -> WorkloadSpec:
+    if workload.rate is not None:
+        points = tuple((time_ps, rate * factor) for time_ps, rate in workload.rate.points)
+        return workload.model_copy(update={"rate": replace(workload.rate, points=points)})
+    keys = ("users",) if workload.users is not None else ("bulk", "flows")
+    update = {key: max(1, round(getattr(workload, key) * factor)) for key in keys}
+    return workload.model_copy(update=update)
 
 
-def _too_much(scenario: Scenario, name: str, load: WorkloadSpec, factor: float) -> list[Problem]:
-    rate = 0.0 if load.rate is None else max(rate for _, rate in load.rate.points)
-    problems = []
-    for key, most, amount, unit in (
-        ("rate", MAX_PER_S, rate, "/s"),
-        ("users", MAX_USERS, load.users or 0, " users"),
-        ("bulk", MAX_SIZE_BYTES, load.bulk or 0, "B"),
-        ("flows", MAX_FLOWS, load.flows, " flows"),
-    ):
-        if amount > most:
-            line, col = scenario.line_of(("load", name, key))
-            text = f"{amount:.16g}{unit} with {factor:g} times the load"
-            file = scenario.source or "<text>"
-            problems.append(
-                Problem(
-                    file,
-                    line,
-                    col,
+def _iter_exceeded_maximums(scenario: Scenario, factor: float) -> Iterator[Problem]:
+    for name, workload in scenario.load.items():
+        peak_per_s = max(rate for _, rate in workload.rate.points) if workload.rate else 0.0
+        for key, maximum, amount, unit in (
+            ("rate", MAX_PER_S, peak_per_s, "/s"),
+            ("users", MAX_USERS, workload.users or 0, " users"),
+            ("bulk", MAX_SIZE_BYTES, workload.bulk or 0, "B"),
+            ("flows", MAX_FLOWS, workload.flows, " flows"),
+        ):
+            if amount > maximum:
+                yield Problem(
+                    scenario.source or "<text>",
+                    *scenario.line_of(("load", name, key)),
                     "OUT_OF_RANGE",
                     f"load.{name}.{key}",
-                    describe_mismatch(f"at most {most:.16g}{unit}", text),
+                    f"{factor:g}x load is {amount:.16g}{unit}; the maximum is {maximum:.16g}{unit}",
+                    "use a smaller load factor",
                 )
-            )
-    return problems

@@ -1,8 +1,10 @@
-"""Load as it was recorded: a table of times and rates (CSV) that stands for the points of a line.
+"""Recorded load: request rates that are read from a CSV file.
 
-``arrivals: {poisson: day.csv}``, or ``{poisson: {series: day.csv, speed: 1440}}`` for a day in a minute. The table has a time and a rate in each line, the
-first line may be a heading. A time is a number of seconds, a duration, a time of day (08:30) or a moment (2026-12-20T08:00:00), and counts from the first one; a
-rate is a number a second, or has its unit (90/m). The file is looked for beside the scenario.
+A workload names the file as `rate: day.csv`, or as `{poisson: {series: day.csv, speed: 1440}}` to
+replay a day in a minute. The path is relative to the scenario. Each line has a time and a rate,
+and the first line may be a header. A time is a number of seconds, a duration, a time of day
+(08:30) or an ISO timestamp, and counts from the first one. A rate is per second unless it has a
+unit (90/m).
 """
 
 from __future__ import annotations
@@ -11,153 +13,116 @@ import csv
 import os
 import re
 from collections.abc import Iterator
+from contextlib import suppress
+from dataclasses import replace
 from datetime import datetime
+from typing import Any
 
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import UnitError, parse_duration, parse_per_second
-from netsim.scenario.problems import (
-    Problem,
-    ScenarioError,
-    describe_mismatch,
-    format_key_path,
-    format_yaml_value,
-)
+from netsim.scenario.problems import Problem, ScenarioError, describe_mismatch, format_yaml_value
 from netsim.scenario.yaml_tree import YamlEntry, YamlNode, read_text
 
-#: More lines than any sensible table has: a day of seconds.
-MAX_LINES = 100_000
-_WORDS = ("series", "speed")
-_OF_DAY = re.compile(r"(\d{1,2}):(\d\d)(?::(\d\d(?:\.\d+)?))?")
+#: Enough for a day at one line per second.
+MAX_CSV_LINES = 100_000
+_TIME_OF_DAY = re.compile(r"(\d{1,2}):(\d\d)(?::(\d\d(?:\.\d+)?))?")
 
 
-def with_series(tree: YamlNode, problems: list[Problem]) -> str:
-    """Puts the points of tables into the tree in the place of their names; the texts of the tables."""
+def inline_csv_rates(tree: YamlNode, problems: list[Problem]) -> str:
+    """Replace each reference to a CSV file in the tree with the file's `[time, rate]` points.
+
+    Args:
+        tree: The root node, which is modified in place.
+        problems: Receives a problem for each file that is missing or invalid.
+
+    Returns:
+        The concatenated contents of the files, for the scenario's hash.
+    """
     texts = []
-    loads = tree.child("load")
-    for name in loads.value if loads is not None and isinstance(loads.value, dict) else ():
-        arrivals = tree.child("load").child(name).child("rate")  # type: ignore[union-attr]
-        if arrivals is None:
-            continue
-        if _names_table(arrivals):
-            table = YamlNode(arrivals.file, arrivals.line, arrivals.col, arrivals.value)
-            arrivals.value = {"poisson": YamlEntry(arrivals.line, arrivals.col, table)}
-        for way in (("poisson",), ("constant",), ("lognormal", "rate")):
-            node: YamlNode | None = arrivals
-            for part in way:
-                node = node.child(part) if node is not None else None
-            if node is not None and _names_table(node):
-                try:
-                    texts.append(_put(node))
-                except UnitError as error:
-                    path = format_key_path(("load", name, "rate", *way))
-                    problems.append(
-                        Problem(
-                            node.file,
-                            node.line,
-                            node.col,
-                            error.code,
-                            path,
-                            describe_mismatch(error.expected, error.found or ""),
-                            error.help,
-                        )
-                    )
-                    node.value = "1/s"
+    for path, rate in tree.find_all("load", "*", "rate"):
+        if _is_csv_reference(rate):
+            rate.value = {"poisson": YamlEntry(rate.line, rate.col, replace(rate))}
+        for keys in (("poisson",), ("constant",), ("lognormal", "rate")):
+            node = rate.find(keys)
+            if node is None or not _is_csv_reference(node):
+                continue
+            try:
+                texts.append(_inline_file(node))
+                continue
+            except UnitError as error:
+                code, text = error.code, describe_mismatch(error.expected, error.found or "")
+            except ScenarioError as error:
+                (problem,) = error.problems
+                code, text = problem.code, f"cannot load {problem.file}: {problem.message}"
+            node.value = "1/s"  # A valid placeholder avoids a second problem for the same value.
+            problems.append(tree.create_problem((*path, *keys), code, text))
     return "".join(texts)
 
 
-def _names_table(node: YamlNode) -> bool:
-    return node.child("series") is not None or (
-        isinstance(node.value, str) and node.value.lower().endswith(".csv")
-    )
+def _is_csv_reference(node: YamlNode) -> bool:
+    is_file_name = isinstance(node.value, str) and node.value.lower().endswith(".csv")
+    return is_file_name or node.child("series") is not None
 
 
-def _put(node: YamlNode) -> str:
-    """The points of a table in the place of its name; its text."""
-    named, speed = node.plain(), 1.0
-    if isinstance(named, dict):
-        unknown = next((key for key in named if key not in _WORDS), None)
-        if unknown is not None:
-            raise UnitError("UNKNOWN_KEY", "series and speed", found=format_yaml_value(unknown))
-        speed, named = named.get("speed", 1), named["series"]
-        if isinstance(speed, bool) or not isinstance(speed, (int, float)) or not 0 < speed <= 1e6:
-            raise UnitError(
-                "BAD_VALUE",
-                "a speed above 0, like 60 for an hour in a minute",
-                found=format_yaml_value(speed),
-            )
-    if not isinstance(named, str):
-        raise UnitError(
-            "WRONG_TYPE", "the name of a table, like day.csv", found=format_yaml_value(named)
-        )
-    file = os.path.join(os.path.dirname(node.file), named)
-    try:
-        text = read_text(file)
-    except ScenarioError as error:
-        found = f"{named} ({error.problems[0].message})"
-        raise UnitError(
-            error.problems[0].code, "a table of times and rates beside the scenario", found=found
-        ) from None
-    points = [[f"{round(at / speed)}ps", f"{rate}/s"] for at, rate in _rows(text, named)]
+def _inline_file(node: YamlNode) -> str:
+    """Replace a reference with the points of its file, and return the file's contents."""
+    value = node.plain()
+    options: dict[str, Any] = value if isinstance(value, dict) else {"series": value}
+    name, speed = options.pop("series"), options.pop("speed", 1)
+    if options:
+        raise UnitError("UNKNOWN_KEY", 'the key "series" or "speed"', found=next(iter(options)))
+    if type(speed) not in (int, float) or not 0 < speed <= 1e6:
+        expected = "a positive speed, such as 60 to replay an hour in a minute"
+        raise UnitError("BAD_VALUE", expected, found=format_yaml_value(speed))
+    if not isinstance(name, str):
+        raise UnitError("WRONG_TYPE", "a file name such as day.csv", found=format_yaml_value(name))
+    text = read_text(os.path.join(os.path.dirname(node.file), name))
+    points = [
+        (f"{round(time_ps / speed)}ps", f"{rate}/s") for time_ps, rate in _parse_csv(text, name)
+    ]
+    position = node.file, node.line, node.col
     node.value = [
-        YamlNode(
-            node.file,
-            node.line,
-            node.col,
-            [YamlNode(node.file, node.line, node.col, cell) for cell in point],
-        )
-        for point in points
+        YamlNode(*position, [YamlNode(*position, cell) for cell in point]) for point in points
     ]
     return text
 
 
-def _rows(text: str, file: str) -> Iterator[tuple[int, float]]:
-    """Times since the first one (ps) and rates (1/s)."""
-    first, before = None, -1
+def _parse_csv(text: str, file: str) -> Iterator[tuple[int, float]]:
+    """Yield the time since the first line in picoseconds and the rate per second of each line."""
+    first_ps = previous_ps = None
     for number, row in enumerate(csv.reader(text.splitlines()), 1):
         cells = [cell.strip() for cell in row]
-        if not any(cells) or (number == 1 and not any(c.isdigit() for c in "".join(cells[:2]))):
+        if not any(cells) or (number == 1 and not re.search(r"\d", "".join(cells[:2]))):
             continue
-        where = f"{', '.join(cells[:3])} in line {number} of {file}"
-        if len(cells) < 2 or number > MAX_LINES:
-            raise UnitError(
-                "BAD_VALUE",
-                f"a time and a rate in each of at most {MAX_LINES:,} lines",
-                found=where,
-            )
+        found = f'"{",".join(cells[:3])}" on line {number} of {file}'
+        if number > MAX_CSV_LINES:
+            raise UnitError("BAD_VALUE", f"at most {MAX_CSV_LINES:,} lines", found=found)
         try:
-            at, rate = _time(cells[0]), _rate(cells[1])
-        except (UnitError, ValueError):
-            raise UnitError(
-                "BAD_VALUE", "a time and a rate, like 60,1200 or 08:30,1200", found=where
-            ) from None
-        first = at if first is None else first
-        if at - first < before:
-            raise UnitError("BAD_VALUE", "lines in order of time", found=where)
-        before = at - first
-        yield before, rate
-    if first is None:
-        raise UnitError(
-            "BAD_VALUE", "a table with a time and a rate in each line", found=f"{file} without any"
-        )
+            time_ps, rate_per_s = _parse_time_ps(cells[0]), _parse_rate_per_s(cells[1])
+        except (ValueError, IndexError, OverflowError):
+            expected = 'a time and a rate, such as "60,1200" or "08:30,1200"'
+            raise UnitError("BAD_VALUE", expected, found=found) from None
+        if previous_ps is not None and time_ps < previous_ps:
+            raise UnitError("BAD_VALUE", "times in ascending order", found=found)
+        first_ps, previous_ps = time_ps if first_ps is None else first_ps, time_ps
+        yield time_ps - first_ps, rate_per_s
+    if first_ps is None:
+        raise UnitError("BAD_VALUE", "lines with a time and a rate", found=f"none in {file}")
 
 
-def _time(cell: str) -> int:
-    of_day = _OF_DAY.fullmatch(cell)
-    if of_day is not None:
-        hours, minutes, seconds = (float(part or 0) for part in of_day.groups())
+def _parse_time_ps(cell: str) -> int:
+    if match := _TIME_OF_DAY.fullmatch(cell):
+        hours, minutes, seconds = (float(part or 0) for part in match.groups())
         return round(((hours * 60 + minutes) * 60 + seconds) * PS_PER_S)
-    try:
+    with suppress(ValueError):
         return round(float(cell) * PS_PER_S)
-    except ValueError:
-        pass
-    try:
+    with suppress(UnitError):
         return parse_duration(cell)
-    except UnitError:
-        return round(datetime.fromisoformat(cell).timestamp() * PS_PER_S)
+    return round(datetime.fromisoformat(cell).timestamp() * PS_PER_S)
 
 
-def _rate(cell: str) -> float:
-    rate = parse_per_second(cell) if "/" in cell else float(cell)
-    if not 0 <= rate < 1e12:
+def _parse_rate_per_s(cell: str) -> float:
+    rate_per_s = parse_per_second(cell) if "/" in cell else float(cell)
+    if not 0 <= rate_per_s < 1e12:
         raise ValueError(cell)
-    return rate
+    return rate_per_s

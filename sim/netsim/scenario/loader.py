@@ -1,49 +1,40 @@
-"""From a file to a scenario, with every problem told at once."""
+"""The steps that turn YAML text into a validated `Scenario`."""
 
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping
 from dataclasses import replace
-from functools import partial
-from typing import Any, Protocol
+from typing import Protocol
 
 from pydantic import ValidationError
 
-from netsim.core.time_units import PS_PER_S
-from netsim.scenario.aliases import by_own_names
+from netsim.scenario.aliases import resolve_aliases
+from netsim.scenario.assumptions import Assumption
 from netsim.scenario.call_graph import resolve_node_ports
-from netsim.scenario.default_network import on_default_network
+from netsim.scenario.default_network import attach_default_network
 from netsim.scenario.engine_versions import restore_release
-from netsim.scenario.hostnames import by_node_names
+from netsim.scenario.findings import Finding
+from netsim.scenario.hostnames import resolve_hostnames
 from netsim.scenario.key_paths import apply_overrides
 from netsim.scenario.load_factor import scale_load
-from netsim.scenario.load_series import with_series
+from netsim.scenario.load_series import inline_csv_rates
 from netsim.scenario.overrides import Overrides
-from netsim.scenario.problems import (
-    PathTuple,
-    Problem,
-    ScenarioError,
-    describe_mismatch,
-    format_key_path,
-    format_yaml_value,
-    suggest,
-)
-from netsim.scenario.queues import at_brokers
+from netsim.scenario.problems import Problem, ScenarioError, format_yaml_value
+from netsim.scenario.queues import resolve_brokers
 from netsim.scenario.renamed_keys import KeyRenamer
-from netsim.scenario.schema.introspection import described, keys_of, model_at
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.software_presets import apply_presets
 from netsim.scenario.thresholds import parse_threshold
 from netsim.scenario.validation.collector import DriverChecks
-from netsim.scenario.validation.compose_hints import instead
-from netsim.scenario.validation.partial import NAMES, mended
-from netsim.scenario.validation.validate import check
+from netsim.scenario.validation.partial import UNKNOWN_NAME_CODES, build_partial_scenario
+from netsim.scenario.validation.schema_errors import translate_schema_errors
+from netsim.scenario.validation.validate import validate_scenario
 from netsim.scenario.yaml_tree import YamlNode, decode_text, parse_yaml
 
-MAX_PROBLEMS = 100
-#: Keys that say which files are read: what is set there counts before they are.
-FILES = ("stack", "env_file")
+MAX_REPORTED_PROBLEMS = 100
+#: The keys that name other files. Their overrides are applied before those files are read.
+FILE_KEYS = ("stack", "env_file")
 
 
 class IncludedStack(Protocol):
@@ -54,11 +45,11 @@ class IncludedStack(Protocol):
         """The text of the stack files, which is part of the scenario's hash."""
 
     @property
-    def findings(self) -> tuple[Any, ...]:
+    def findings(self) -> tuple[Finding, ...]:
         """The findings about the stack files."""
 
     @property
-    def assumptions(self) -> tuple[Any, ...]:
+    def assumptions(self) -> tuple[Assumption, ...]:
         """The values in the scenario that are marked as assumptions."""
 
     def update_assumptions(self, tree: YamlNode) -> IncludedStack:
@@ -99,178 +90,80 @@ def parse_scenario(
     tree = parse_yaml(text, file, problems)
     renamer = KeyRenamer(problems)
     renamer.translate(tree)
-    asked = Overrides.of(overrides).in_yaml(problems)
-    files, others = asked.first(FILES)
-    apply_overrides(tree, files, renamer)
-    joined = include(tree, text, source or file, problems) if include else None
-    if joined is not None:
-        text += joined.text
-    apply_overrides(tree, others, renamer)
-    if joined is not None:
-        joined = joined.update_assumptions(tree)
-    text += with_series(tree, problems)
-    by_node_names(tree)
-    scenario = _validate(tree, problems)
-    known = scenario or mended(tree.plain(), partial(_way, tree))
-    if known is not None:
-        known, wrong = by_own_names(at_brokers(known))
-        known = on_default_network(known)
-        for batch in ([_problem(tree, *one) for one in wrong], check(known, tree, driver_checks)):
-            told = {(p.file, p.line, p.col) for p in problems}
-            heard = (p for p in batch if scenario is not None or p.code in NAMES)
-            problems += [p for p in heard if (p.file, p.line, p.col) not in told]
-    if problems:
-        raise ScenarioError(_in_order(problems, file))
-    assert known is not None
-    known, known._habits = apply_presets(resolve_node_ports(known))
-    _name_releases(known, tree)
-    for number, threshold in enumerate(known.thresholds):
-        parsed = parse_threshold(threshold, known.load, known.node_names())
-        for old, new in parsed.renamed:
-            position = tree.place(("thresholds", number))
-            renamer.warn(old, new, position[0], position[1] if position[0] == file else 0)
-    known._warnings = tuple(renamer.warnings.values())
-    known._source = source
-    known._tree = tree
-    if joined is not None:
-        known._findings, known._assumptions = joined.findings, joined.assumptions
-    known._overrides = replace(asked, load=1.0)
-    known._sha256 = hashlib.sha256(
-        (text + asked.lines()).encode("utf-8", "surrogatepass")
-    ).hexdigest()
-    return known if asked.load == 1 else scale_load(known, asked.load)
+    overrides = Overrides.of(overrides).convert_to_yaml(problems)
+    apply_overrides(tree, overrides.filter_by_top_key(FILE_KEYS), renamer)
+    stack = include(tree, text, source or file, problems) if include else None
+    apply_overrides(tree, overrides.filter_by_top_key(FILE_KEYS, invert=True), renamer)
+    stack = stack and stack.update_assumptions(tree)
+    csv_text = inline_csv_rates(tree, problems)
+    resolve_hostnames(tree)
+    _restore_version_strings(tree)
+
+    scenario = _build_scenario(tree, driver_checks, problems)
+    if scenario is None or problems:
+        raise ScenarioError(_sort_problems(problems, file))
+    scenario = apply_presets(resolve_node_ports(scenario))
+    for index, threshold in enumerate(scenario.thresholds):
+        origin, line, _ = tree.place(("thresholds", index))
+        for old, new in parse_threshold(threshold, scenario.load, scenario.node_names()).renamed:
+            renamer.warn(old, new, origin, line if origin == file else 0)
+
+    all_text = text + (stack.text if stack else "") + csv_text + overrides.format_for_hash()
+    scenario._sha256 = hashlib.sha256(all_text.encode("utf-8", "surrogatepass")).hexdigest()
+    scenario._warnings = tuple(renamer.warnings.values())
+    scenario._source = source
+    scenario._tree = tree
+    scenario._overrides = replace(overrides, load=1.0)  # scale_load records the factor.
+    if stack is not None:
+        scenario._findings, scenario._assumptions = stack.findings, stack.assumptions
+    return scenario if overrides.load == 1 else scale_load(scenario, overrides.load)
 
 
-def _validate(tree: YamlNode, problems: list[Problem]) -> Scenario | None:
-    _name_kernels(tree)
-    plain = tree.plain()
-    if not isinstance(plain, dict):
-        problems.append(
-            _problem(
-                tree,
-                (),
-                "WRONG_TYPE",
-                "a mapping with netsim: 1 and nodes",
-                format_yaml_value(plain),
-            )
-        )
+def _restore_version_strings(tree: YamlNode) -> None:
+    """Turn unquoted versions back into strings: as numbers, 5.10 and 5.1 would be equal."""
+    for _, kernel in tree.find_all("nodes", "*", "kernel"):
+        if kernel.text and isinstance(kernel.value, int | float):
+            kernel.value = kernel.text
+    for _, engine in (*tree.find_all("swarm", "engine"), *tree.find_all("nodes", "*", "engine")):
+        engine.value = restore_release(engine.value)
+
+
+def _build_scenario(
+    tree: YamlNode, driver_checks: DriverChecks, problems: list[Problem]
+) -> Scenario | None:
+    """Validate the tree and resolve its names. The result is usable only if no problem is added."""
+    if not isinstance(tree.value, dict):
+        text = f"expected a mapping of keys, got {format_yaml_value(tree.plain())}"
+        help = 'a scenario starts with "netsim: 1"; run "netsim init" to create one'
+        problems.append(tree.create_problem((), "WRONG_TYPE", text, help))
         return None
+    scenario: Scenario | None
     try:
-        scenario = Scenario.model_validate(plain)
+        scenario, is_partial = Scenario.model_validate(tree.plain()), False
     except ValidationError as error:
-        problems += [_translate(tree, dict(one)) for one in error.errors(include_url=False)]
+        problems += translate_schema_errors(tree, error)
+        scenario, is_partial = build_partial_scenario(tree), True
+    if scenario is None:
         return None
     if scenario.warmup is None:
-        scenario = scenario.model_copy(
-            update={"warmup": max(5 * PS_PER_S, scenario.duration // 10)}
-        )
+        scenario = scenario.model_copy(update={"warmup": scenario.warmup_ps})
+    scenario, alias_problems = resolve_aliases(resolve_brokers(scenario), tree)
+    scenario = attach_default_network(scenario)
+    for batch in (alias_problems, validate_scenario(scenario, tree, driver_checks)):
+        # A problem at a position that an earlier step reported is usually just a consequence.
+        reported = {(problem.file, problem.line, problem.col) for problem in problems}
+        problems += [
+            problem
+            for problem in batch
+            if (problem.file, problem.line, problem.col) not in reported
+            and (not is_partial or problem.code in UNKNOWN_NAME_CODES)
+        ]
     return scenario
 
 
-def _name_kernels(tree: YamlNode) -> None:
-    """To YAML 5.10 and 5.1 are one number, and not one kernel."""
-    nodes = tree.child("nodes")
-    for group in nodes.value if nodes is not None and isinstance(nodes.value, dict) else ():
-        kernel = _at(tree, ("nodes", group, "kernel"))
-        if kernel is not None and kernel.text and isinstance(kernel.value, int | float):
-            kernel.value = kernel.text
-
-
-def _name_releases(scenario: Scenario, tree: YamlNode) -> None:
-    """What is shown of the tree later says 20.10 and not 20.1."""
-    places: list[PathTuple] = [
-        ("swarm", "engine"),
-        *(("nodes", group, "engine") for group in scenario.nodes),
-    ]
-    for node in (_at(tree, path) for path in places):
-        if node is not None:
-            node.value = restore_release(node.value)
-
-
-def _way(tree: YamlNode, error: Mapping[str, Any]) -> PathTuple:
-    """Where one of pydantic's errors is."""
-    path = tuple(part for part in error["loc"] if tree_has(tree, error["loc"], part))
-    return path + tuple(error["ctx"]["at"]) if error["type"] == "netsim" else path
-
-
-def _translate(tree: YamlNode, error: dict[str, Any]) -> Problem:
-    """One of pydantic's errors as a problem with a place."""
-    path = _way(tree, error)
-    kind, found = error["type"], format_yaml_value(error.get("input"))
-    if kind == "netsim":
-        context = error["ctx"]
-        node = _at(tree, path)
-        of_key = "[key]" in error["loc"]
-        value = node.plain() if node is not None and not of_key else error.get("input")
-        shown = context["found"] or format_yaml_value(value)
-        return _problem(
-            tree, path, context["code"], context["expected"], shown, context["help"], of_key
-        )
-    if kind == "extra_forbidden":
-        model = model_at(path[:-1])
-        words = keys_of(model) if model else []
-        help = (instead(model.__name__, path[-1]) if model else None) or suggest(
-            path[-1], words, "keys"
-        )
-        return _problem(
-            tree, path, "UNKNOWN_KEY", "a known key", format_yaml_value(path[-1]), help, of_key=True
-        )
-    if kind == "missing":
-        missing = str(error["loc"][-1])
-        help = described((*path, missing))
-        return _problem(tree, tuple(error["loc"]), "MISSING", f"the key {missing}", "nothing", help)
-    expected = {
-        "dict_type": "a mapping",
-        "tuple_type": "a list",
-        "list_type": "a list",
-        "string_type": "a text",
-        "int_type": "a whole number",
-        "bool_type": "true or false",
-    }.get(kind, "another value")
-    return _problem(tree, path, "WRONG_TYPE", expected, found, of_key="[key]" in error["loc"])
-
-
-def tree_has(tree: YamlNode, loc: Sequence[str | int], part: str | int) -> bool:
-    """Pydantic names branches of unions and keys in ``loc``; only what the user wrote is a way."""
-    node: YamlNode | None = tree
-    for step in loc:
-        below = node.child(step) if node is not None else None
-        if step is part:
-            return below is not None
-        if below is not None:
-            node = below
-    return False
-
-
-def _at(tree: YamlNode, path: PathTuple) -> YamlNode | None:
-    node: YamlNode | None = tree
-    for part in path:
-        node = node.child(part) if node is not None else None
-    return node
-
-
-def _problem(
-    tree: YamlNode,
-    path: PathTuple,
-    code: str,
-    expected: str,
-    found: str,
-    help: str | None = None,
-    of_key: bool = False,
-) -> Problem:
-    file, line, col = tree.place(path, of_key=of_key)
-    return Problem(
-        file, line, col, code, format_key_path(path), describe_mismatch(expected, found), help
-    )
-
-
-def _in_order(problems: list[Problem], file: str) -> list[Problem]:
-    """In the order of the file, each once, and no more than anyone reads."""
+def _sort_problems(problems: list[Problem], file: str) -> list[Problem]:
+    """Sort problems by position, remove duplicates and limit their number."""
     unique = sorted(dict.fromkeys(problems), key=lambda p: (p.file != file, p.line, p.col))
-    if len(unique) <= MAX_PROBLEMS:
-        return unique
-    more = f"{len(unique) - MAX_PROBLEMS} more"
-    return [
-        *unique[:MAX_PROBLEMS],
-        Problem(file, 0, 0, "MORE", "", describe_mismatch("fewer problems", more)),
-    ]
+    if (hidden := len(unique) - MAX_REPORTED_PROBLEMS) > 0:
+        unique[-hidden:] = [Problem(file, 0, 0, "MORE", "", f"{hidden} more not shown")]
+    return unique

@@ -1,4 +1,4 @@
-"""What is asked for beside a file: ``--set PATH=VALUE``, ``--add PATH=VALUE`` and ``--load 3x``."""
+"""Changes to a scenario that are given outside its file: `--set`, `--add` and `--load`."""
 
 from __future__ import annotations
 
@@ -9,97 +9,95 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from netsim.scenario.engine_versions import restore_release_at
-from netsim.scenario.problems import Problem, describe_mismatch
+from netsim.scenario.problems import Problem
 
 
 @dataclass(frozen=True, slots=True)
 class Overrides:
-    """What was asked for beside the file: values in YAML by path, and the factor on all loads."""
+    """Changes to apply to a scenario file as it is loaded.
+
+    A value is a number, a boolean, a list, a mapping or a string of YAML. None removes the key.
+
+    Attributes:
+        set: New values by key path, as with `--set`. The path must exist in the file or the schema.
+        add: New entries by key path, as with `--add`. The path must not exist yet.
+        load: The factor by which all workloads are multiplied, as with `--load`.
+
+    Example:
+        >>> Overrides(set={"services.web.replicas": 4}, load=2).words()
+        ['services.web.replicas=4', 'load 2x']
+    """
 
     set: Mapping[str, object] = field(default_factory=dict)
     add: Mapping[str, object] = field(default_factory=dict)
     load: float = 1.0
 
     @classmethod
-    def of(cls, given: Overrides | Mapping[str, object] | None) -> Overrides:
-        """A mapping is what is to be set."""
-        return given if isinstance(given, Overrides) else cls(given or {})
+    def of(cls, overrides: Overrides | Mapping[str, object] | None) -> Overrides:
+        """Convert a mapping of values to set, or None, to `Overrides`."""
+        return overrides if isinstance(overrides, Overrides) else cls(overrides or {})
 
-    def first(self, keys: Collection[str]) -> tuple[Overrides, Overrides]:
-        """Those whose paths begin with one of these keys, and the others."""
+    def but(self, values: Mapping[str, object]) -> Overrides:
+        """Return a copy that also sets the given values, which take precedence."""
+        return replace(self, set={**self.set, **values})
 
-        def part(given: Mapping[str, object], wanted: bool) -> dict[str, object]:
-            return {
+    def filter_by_top_key(self, keys: Collection[str], *, invert: bool = False) -> Overrides:
+        """Keep the paths that start with one of the keys or, with `invert`, all the others."""
+        to_set, to_add = (
+            {
                 path: value
-                for path, value in given.items()
-                if (re.split(r"[.\[]", path)[0] in keys) == wanted
+                for path, value in values.items()
+                if (re.split(r"[.\[]", path)[0] in keys) != invert
             }
-
-        these, others = (
-            replace(self, set=part(self.set, at), add=part(self.add, at)) for at in (True, False)
+            for values in (self.set, self.add)
         )
-        return these, others
+        return Overrides(to_set, to_add, self.load)
 
-    def but(self, more: Mapping[str, object]) -> Overrides:
-        """The same with more values set."""
-        return replace(self, set={**self.set, **more})
-
-    def in_yaml(self, problems: list[Problem]) -> Overrides:
-        """With all values as texts; what cannot be one is a problem."""
-        return Overrides(
-            _texts(self.set, "--set", problems), _texts(self.add, "--add", problems), self.load
-        )
+    def convert_to_yaml(self, problems: list[Problem]) -> Overrides:
+        """Return a copy whose values are YAML text. Unsupported values are added to `problems`."""
+        to_set = _convert_values(self.set, "--set", problems)
+        return Overrides(to_set, _convert_values(self.add, "--add", problems), self.load)
 
     def words(self) -> list[str]:
-        """Each value as ``PATH=VALUE``, and the factor as ``3x the load``."""
-        said = [
-            f"{path}={to_yaml_text(value)}"
-            for values in (self.add, self.set)
-            for path, value in values.items()
-        ]
-        return said if self.load == 1 else [*said, f"{self.load:g}x the load"]
+        """Describe each override as `PATH=VALUE`, and the load factor as `load 3x`."""
+        items = [*self.add.items(), *self.set.items()]
+        descriptions = [f"{path}={to_yaml_text(value)}" for path, value in items]
+        return descriptions if self.load == 1 else [*descriptions, f"load {self.load:g}x"]
 
-    def lines(self) -> str:
-        """One line for each value, sorted: part of what a scenario's hash stands for."""
-        said = [
+    def format_for_hash(self) -> str:
+        """Return the values as sorted lines of text, which become part of the scenario's hash."""
+        return "".join(
             f"\n--{option} {path}={text}"
             for option, values in (("add", self.add), ("set", self.set))
             for path, text in sorted(values.items())
-        ]
-        return "".join(said)
+        )
 
 
 def to_yaml_text(value: object) -> str:
-    """A value as YAML on one line: a text is YAML already, anything else is written as JSON (numpy's numbers too).
+    """Convert a value to one line of YAML. A string is taken to be YAML already.
 
-    Raises ``TypeError`` for what neither can say.
+    Raises:
+        TypeError: The value is neither JSON-serializable nor a NumPy number or array.
     """
     if isinstance(value, str):
         return value
-    return json.dumps(value, ensure_ascii=False, default=_plain)
+    return json.dumps(value, ensure_ascii=False, default=_convert_numpy)
 
 
-def _plain(value: Any) -> Any:
+def _convert_numpy(value: Any) -> Any:
     if hasattr(value, "tolist"):
         return value.tolist()
     raise TypeError(f"a {type(value).__name__}")
 
 
-def _texts(values: Mapping[str, object], option: str, problems: list[Problem]) -> dict[str, str]:
+def _convert_values(
+    values: Mapping[str, object], option: str, problems: list[Problem]
+) -> dict[str, str]:
     texts = {}
     for path, value in values.items():
         try:
             texts[path] = to_yaml_text(restore_release_at(path, value))
         except (TypeError, ValueError) as error:
-            expected = "a text, a number, true or false, a list or a mapping"
-            problems.append(
-                Problem(
-                    f"{option} {path}",
-                    0,
-                    0,
-                    "WRONG_TYPE",
-                    path,
-                    describe_mismatch(expected, str(error)),
-                )
-            )
+            text = f"expected a string, number, boolean, list or mapping, got {error}"
+            problems.append(Problem(f"{option} {path}", 0, 0, "WRONG_TYPE", path, text))
     return texts

@@ -115,6 +115,12 @@ def find_closest_name(name: object, valid_names: Iterable[str]) -> str | None:
     return folded[close[0]] if close else None
 
 
+def suggest_closest(name: object, valid_names: Iterable[str]) -> str | None:
+    """Return a "did you mean" help line for a misspelled name, or None if no name is close."""
+    closest = find_closest_name(name, valid_names)
+    return closest and f"did you mean {closest}?"
+
+
 def suggest(name: object, valid_names: Iterable[str], what: str = "names") -> str | None:
     """Build the help line for an unknown name.
 
@@ -127,6 +133,5 @@ def suggest(name: object, valid_names: Iterable[str], what: str = "names") -> st
         The closest match if there is one, else all valid names if they are few, else None.
     """
     valid = list(valid_names)
-    if (close := find_closest_name(name, valid)) is not None:
-        return f"did you mean {close}?"
-    return f"valid {what}: {', '.join(valid)}" if 0 < len(valid) <= MAX_LISTED_NAMES else None
+    listing = f"valid {what}: {', '.join(valid)}" if 0 < len(valid) <= MAX_LISTED_NAMES else None
+    return suggest_closest(name, valid) or listing

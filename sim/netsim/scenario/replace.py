@@ -1,4 +1,4 @@
-"""A scenario with some of its values replaced, at the paths that ``--set`` knows."""
+"""Reading and replacing values of a loaded scenario by key path, without loading it again."""
 
 from __future__ import annotations
 
@@ -13,40 +13,47 @@ from netsim.scenario.schema.root import Scenario
 
 
 def replace_values(scenario: Scenario, values: Mapping[PathTuple, Any]) -> Scenario:
-    """The scenario with these values (as the scenario holds them: ps, bytes, bit/s) at these paths.
+    """Return a copy of a scenario with some values replaced. The copy is not validated.
 
-    Nothing is checked: what cannot be is told where a model is built of it. Raises ``KeyError`` for a path that there is not.
+    Args:
+        scenario: The scenario to copy.
+        values: New values by key path, in the scenario's internal units (ps, bytes, bit/s).
+
+    Raises:
+        KeyError: A path does not exist.
     """
     for path, value in values.items():
-        scenario = _put(scenario, path, value)
+        scenario = _replace_at(scenario, path, value)
     return scenario
 
 
 def iter_values_along(scenario: Scenario, path: PathTuple) -> Iterator[Any]:
-    """What the scenario holds at each step of a path. Raises ``KeyError`` for one that there is not."""
+    """Yield the value at each step of a key path. Raises `KeyError` if a key does not exist."""
     value: Any = scenario
-    for part in path:
-        value = getattr(value, _name(value, part)) if isinstance(value, BaseModel) else value[part]
+    for key in path:
+        is_model = isinstance(value, BaseModel)
+        value = getattr(value, _get_field_name(value, key)) if is_model else value[key]
         yield value
 
 
-def _name(model: BaseModel, part: str | int) -> str:
-    return {field.alias or name: name for name, field in type(model).model_fields.items()}[
-        str(part)
-    ]
+def _get_field_name(model: BaseModel, key: str | int) -> str:
+    names = {field.alias or name: name for name, field in type(model).model_fields.items()}
+    return names[str(key)]
 
 
-def _put(holder: Any, path: PathTuple, value: Any) -> Any:
+def _replace_at(parent: Any, path: PathTuple, value: Any) -> Any:
     if not path:
         return value
-    first, rest = path[0], path[1:]
-    if isinstance(holder, BaseModel):
-        name = _name(holder, first)
-        return holder.model_copy(update={name: _put(getattr(holder, name), rest, value)})
-    if isinstance(holder, Mapping):
-        return {**holder, first: _put(holder[first], rest, value)}
-    if isinstance(holder, tuple):
-        return tuple(_put(one, rest, value) if k == first else one for k, one in enumerate(holder))
-    return dataclasses.replace(
-        holder, **{str(first): _put(getattr(holder, str(first)), rest, value)}
-    )
+    key, rest = path[0], path[1:]
+    if isinstance(parent, BaseModel):
+        name = _get_field_name(parent, key)
+        return parent.model_copy(update={name: _replace_at(getattr(parent, name), rest, value)})
+    if isinstance(parent, Mapping):
+        return {**parent, key: _replace_at(parent[key], rest, value)}
+    if isinstance(parent, tuple):
+        return tuple(
+            _replace_at(item, rest, value) if index == key else item
+            for index, item in enumerate(parent)
+        )
+    child = _replace_at(getattr(parent, str(key)), rest, value)
+    return dataclasses.replace(parent, **{str(key): child})

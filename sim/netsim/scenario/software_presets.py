@@ -1,7 +1,14 @@
-"""Habits of well-known programs: what a service does that says no more than its program, by name or by its image.
+"""Software presets: the default behavior of well-known programs such as nginx or PostgreSQL.
 
-Each program is a file in ``data/software``, whose values say how they are known. They stand in for words that the scenario leaves out, and
-only for those.
+Each preset is a file in `data/software`. A service selects one with `software` or by its image
+name. The preset supplies values only for keys that the scenario omits.
+
+A file has a `description`, the `images` that it matches, the `measured_on` version, and entries
+such as `work.backlog`. Each entry has a `source` and one of:
+
+- `value`: the value in scenario notation. `never` stands for no value.
+- `after_last_request`: a shutdown time that starts when the last request has finished.
+- `per_core` and `extra`: a count that depends on the number of CPU cores.
 """
 
 from __future__ import annotations
@@ -9,209 +16,174 @@ from __future__ import annotations
 import re
 from functools import cache
 from importlib.resources import files
-from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
+from typing import Any
 
 import yaml
 
 from netsim.core.time_units import PS_PER_S
-from netsim.scenario.call_graph import RequestFanOut, iter_calls, resolve_endpoint
-from netsim.scenario.schema.services import ContainerSpec, Image, ServiceSpec
-from netsim.scenario.schema.software import UNKNOWN
-from netsim.scenario.schema.work import TASKS_PREFIX, CallSpec, WorkSpec
+from netsim.core.units import parse_duration
+from netsim.scenario.call_graph import (
+    RequestFanOut,
+    iter_calls,
+    map_calls,
+    map_endpoints,
+    resolve_endpoint,
+)
+from netsim.scenario.schema.root import Scenario
+from netsim.scenario.schema.services import EndpointSpec
+from netsim.scenario.schema.software import NO_PRESET, AppliedPreset, PresetValue, list_presets
+from netsim.scenario.schema.types import SchemaModel
+from netsim.scenario.schema.work import TASKS_PREFIX, CallSpec
 
-if TYPE_CHECKING:
-    from netsim.scenario.schema.root import Scenario
+#: A graceful shutdown waits for the last request. That wait is estimated as this multiple of the
+#: mean work per request, which covers all but 1 in 20,000 if the work is exponential.
+DRAIN_TIME_FACTOR = 10
+MIN_DRAIN_TIME_PS = PS_PER_S
 
-Spec = TypeVar("Spec", ServiceSpec, ContainerSpec)
-#: Of processes that finish what they serve: so many times its mean work, which holds all but 1 of 20,000 if it is exponential, and this
-#: at least (ps).
-LONGEST, MIN_PS = 10, PS_PER_S
-
-
-class PresetValue(NamedTuple):
-    """One value of a program that a service has taken on: the word, as it is written, and how it is known."""
-
-    word: str
-    value: str
-    how: str
-
-
-class AppliedPreset(NamedTuple):
-    """What a service has taken on. ``said``: the scenario names the program; else it is known by its image."""
-
-    party: str
-    what: str
-    said: bool
-    values: tuple[PresetValue, ...]
+#: Entries of a preset by key.
+_Entries = dict[str, dict[str, Any]]
 
 
 @cache
-def _text(name: str) -> str:
+def _read_preset_file(name: str) -> str:
     return (files("netsim") / "data" / "software" / f"{name}.yaml").read_text(encoding="utf-8")
 
 
 @cache
 def load_preset(name: str) -> dict[str, Any]:
-    """What is known of a program."""
-    habits: dict[str, Any] = yaml.load(_text(name), getattr(yaml, "CSafeLoader", yaml.SafeLoader))
-    return habits
+    """Return the contents of a preset's file, as described in the module docstring."""
+    loader = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
+    return dict(yaml.load(_read_preset_file(name), loader))
 
 
 @cache
 def find_preset_for_image(image: str) -> str | None:
-    """The program of an image: by its name without registry, owner, tag and digest; ``php:fpm`` is one whose tag has fpm in it."""
-    from netsim.scenario.schema.software import list_presets
+    """Return the name of the preset that matches an image reference, or None.
 
-    short, _, tag = image.partition("@")[0].rpartition("/")[2].lower().partition(":")
-    names = {short, *(f"{short}:{part}" for part in re.split(r"[-_.]", tag) if part)}
-    if not short:
-        return None
-    # Most images are of no program that is known, which its text tells without being read as YAML.
-    near = (name for name in list_presets() if any(one in _text(name) for one in names))
-    return next((name for name in near if names & set(load_preset(name)["images"])), None)
-
-
-def apply_presets(scenario: Scenario) -> tuple[Scenario, tuple[AppliedPreset, ...]]:
-    """The scenario with the habits of known programs where it says nothing itself."""
-    taken: list[AppliedPreset] = []
-    services = {name: _of(scenario, name, spec, taken) for name, spec in scenario.services.items()}
-    containers = {
-        name: _of(scenario, name, spec, taken) for name, spec in scenario.containers.items()
-    }
-    if not taken:
-        return scenario, ()
-    return scenario.model_copy(update={"services": services, "containers": containers}), tuple(
-        taken
+    The registry, owner and digest are ignored. A preset's `php:fpm` matches any `php` image with
+    `fpm` as a part of its tag.
+    """
+    repository, _, tag = image.partition("@")[0].rpartition("/")[2].lower().partition(":")
+    names = {repository, *(f"{repository}:{part}" for part in re.split(r"[-_.]", tag) if part)}
+    # Most images have no preset. A substring search rules that out without parsing any YAML.
+    candidates = (preset for preset in list_presets() if repository in _read_preset_file(preset))
+    return next(
+        (preset for preset in candidates if names & set(load_preset(preset)["images"])), None
     )
 
 
-def _of(scenario: Scenario, party: str, spec: Spec, taken: list[AppliedPreset]) -> Spec:
-    name = spec.software or find_preset_for_image(spec.image.name)
-    if name is None or name == UNKNOWN:
+def apply_presets(scenario: Scenario) -> Scenario:
+    """Return the scenario with preset values for omitted keys, and record what was applied."""
+    applied: list[AppliedPreset] = []
+    result = map_endpoints(
+        scenario, lambda name, spec: _apply_preset(scenario, name, spec, applied)
+    )
+    result._presets = tuple(applied)
+    return result if applied else scenario
+
+
+def _apply_preset(
+    scenario: Scenario, name: str, spec: EndpointSpec, applied: list[AppliedPreset]
+) -> EndpointSpec:
+    """Apply the preset of one endpoint, and append what it supplied to `applied`."""
+    preset_name = spec.software or find_preset_for_image(spec.image.name)
+    if preset_name is None or preset_name == NO_PRESET:
         return spec
-    known = load_preset(name)
-    habits = {word: fact for word, fact in known.items() if "." in word}
-    if "alpine" in spec.image.name:  # musl takes addresses as they come
-        habits.pop("calls.dns", None)
-    new, values = spec, list[PresetValue]()
-    for group, model in (("image", Image), ("work", WorkSpec)):
-        part = getattr(spec, group)
-        given = {
-            word.partition(".")[2]: fact
-            for word, fact in habits.items()
-            if word.startswith(f"{group}.")
-            and word.partition(".")[2] not in part.model_fields_set
-            and (word != "work.connections" or _pools_are_written(scenario, party))
+    preset = load_preset(preset_name)
+    entries = dict(preset)
+    if "alpine" in spec.image.name:  # Unlike glibc, musl does not sort addresses.
+        entries.pop("calls.dns", None)
+    if "work.connections" in entries and not _has_explicit_pools(scenario, name):
+        del entries["work.connections"]  # The default pool size would exceed it for no reason.
+    used: list[str] = []
+    for section in ("image", "work"):
+        model = getattr(spec, section)
+        update = {
+            key: _resolve_value(scenario, name, model, key, entry)
+            for key, entry in _select_section(entries, section).items()
+            if key not in model.model_fields_set
         }
-        if given:
-            update = {key: _value(scenario, party, model, key, fact) for key, fact in given.items()}
-            new = new.model_copy(update={group: part.model_copy(update=update)})
-            values += [habit(f"{group}.{key}", fact) for key, fact in given.items()]
-    asks = {
-        word.partition(".")[2]: fact for word, fact in habits.items() if word.startswith("calls.")
-    }
-    if asks:
-        new, used = _with_calls(scenario, new, asks)
-        values += [habit(f"calls.{key}", asks[key]) for key in asks if key in used]
-    if values:
-        taken.append(
-            AppliedPreset(party, str(known["what"]), spec.software is not None, tuple(values))
+        if update:
+            spec = spec.model_copy(update={section: model.model_copy(update=update)})
+            used += [f"{section}.{key}" for key in update]
+    if call_entries := _select_section(entries, "calls"):
+        used_keys: set[str] = set()
+        spec = map_calls(
+            spec, lambda _, call: _apply_to_call(scenario, call, call_entries, used_keys)
         )
-    return new
+        used += [f"calls.{key}" for key in call_entries if key in used_keys]
+    if used:
+        values = tuple(describe_preset_entry(key, preset[key]) for key in used)
+        applied.append(AppliedPreset(name, preset["description"], bool(spec.software), values))
+    return spec
 
 
-def _pools_are_written(scenario: Scenario, party: str) -> bool:
-    """Whether the scenario says how many connections each caller of a service keeps: a limit of connections means nothing beside a number that
-    nobody wrote."""
-    callers: list[ServiceSpec | ContainerSpec] = [
-        *scenario.services.values(),
-        *scenario.containers.values(),
-    ]
-    calls = [
-        call
-        for one in callers
-        for _, call in iter_calls(one)
-        if resolve_endpoint(scenario, call.to) == party
-    ]
-    return all("connection" in call.model_fields_set for call in calls)
+def _select_section(entries: _Entries, section: str) -> _Entries:
+    prefix = f"{section}."
+    return {key.removeprefix(prefix): entries[key] for key in entries if key.startswith(prefix)}
 
 
-def habit(word: str, fact: dict[str, Any]) -> PresetValue:
-    if "after" in fact:
-        return PresetValue(word, f"{fact['after']} after its last request", str(fact["how"]))
-    if "per_core" in fact:
-        return PresetValue(
-            word, f"{fact['per_core']} for each core and {fact['more']} more", str(fact["how"])
-        )
-    value = fact["value"]
-    shown = (
-        ", ".join(f"{k}: {v}" for k, v in value.items())
-        if isinstance(value, dict)
-        else str(value).lower()
-    )
-    return PresetValue(word, f"{{{shown}}}" if isinstance(value, dict) else shown, str(fact["how"]))
-
-
-def _value(scenario: Scenario, party: str, model: Any, key: str, fact: dict[str, Any]) -> Any:
-    """A value as the scenario holds it."""
-    if "after" in fact:
-        longest = max(MIN_PS, round(LONGEST * RequestFanOut(scenario, party).work_ps()))
-        return longest + (Image.model_validate({"shutdown_time": fact["after"]}).shutdown_time or 0)
-    if "per_core" in fact:
-        return (
-            int(fact["per_core"] * max(group.cores for group in scenario.nodes.values()))
-            + fact["more"]
-        )
-    return (
-        None
-        if fact["value"] == "never"
-        else getattr(model.model_validate({key: fact["value"]}), key)
+def _has_explicit_pools(scenario: Scenario, callee: str) -> bool:
+    """Return whether every call to an endpoint sets `connection`."""
+    return all(
+        "connection" in call.model_fields_set
+        for caller in scenario.parties.values()
+        for _, call in iter_calls(caller)
+        if resolve_endpoint(scenario, call.to) == callee
     )
 
 
-def _with_calls(scenario: Scenario, spec: Spec, asks: dict[str, Any]) -> tuple[Spec, set[str]]:
-    """The service with its calls as the program makes them, and which habits that took."""
-    used: set[str] = set()
-
-    def of(calls: tuple[CallSpec, ...]) -> tuple[CallSpec, ...]:
-        return tuple(_call(scenario, call, asks, used) for call in calls)
-
-    more: dict[str, Any] = {"calls": of(spec.calls)}
-    if isinstance(spec, ServiceSpec):
-        more["routes"] = {
-            name: route
-            if route.calls is None
-            else route.model_copy(update={"calls": of(route.calls)})
-            for name, route in spec.routes.items()
-        }
-    return spec.model_copy(update=more), used
+def describe_preset_entry(key: str, entry: dict[str, Any]) -> PresetValue:
+    """Format an entry of a preset file for the report and the documentation."""
+    if "after_last_request" in entry:
+        text = f"{entry['after_last_request']} after the last request"
+    elif "per_core" in entry:
+        text = f"{entry['per_core']} per core + {entry['extra']}"
+    else:
+        text = str(entry["value"]).replace("'", "").lower()
+    return PresetValue(key, text, entry["source"])
 
 
-def _call(scenario: Scenario, call: CallSpec, asks: dict[str, Any], used: set[str]) -> CallSpec:
+def _resolve_value(
+    scenario: Scenario, name: str, model: SchemaModel, key: str, entry: dict[str, Any]
+) -> Any:
+    """Convert an entry of a preset file to the value that the scenario stores."""
+    if "after_last_request" in entry:
+        drain_ps = round(DRAIN_TIME_FACTOR * RequestFanOut(scenario, name).work_ps())
+        return max(MIN_DRAIN_TIME_PS, drain_ps) + parse_duration(entry["after_last_request"])
+    if "per_core" in entry:
+        cores = max(group.cores for group in scenario.nodes.values())
+        return int(entry["per_core"] * cores) + entry["extra"]
+    if entry["value"] == "never":
+        return None
+    return getattr(model.model_validate({key: entry["value"]}), key)
+
+
+def _apply_to_call(
+    scenario: Scenario, call: CallSpec, entries: _Entries, used_keys: set[str]
+) -> CallSpec:
+    """Fill in the omitted keys of one call, and add them to `used_keys`."""
     if call.publish is not None:
         return call
-    update: dict[str, Any] = {}
     service = scenario.services.get(call.to.partition(":")[0])
-    several = service is not None and ("tasks" in asks or service.endpoint_mode == "dnsrr")
-    for key, fact in asks.items():
-        if key == "tasks" and service is None:
-            continue
-        if key != "tasks":
-            if key in call.model_fields_set or (
-                _among_several(key, fact["value"])
-                and not several
-                and not call.to.startswith(TASKS_PREFIX)
-            ):
-                continue
-            update[key] = getattr(CallSpec.model_validate({"to": "it", key: fact["value"]}), key)
-        used.add(key)
-    if several and "discovery" in used:
+    # The entry `tasks` means that the program bypasses the VIP and calls the tasks directly.
+    sees_tasks = service is not None and ("tasks" in entries or service.endpoint_mode == "dnsrr")
+    has_many_addresses = sees_tasks or call.to.startswith(TASKS_PREFIX)
+    values = {
+        key: entry["value"]
+        for key, entry in entries.items()
+        if key not in ("tasks", *call.model_fields_set)
+        and (has_many_addresses or not _needs_many_addresses(key, entry["value"]))
+    }
+    used_keys.update(values, ["tasks"] if sees_tasks else [])
+    parsed = CallSpec.model_validate({"to": call.to, **values})
+    update = {key: getattr(parsed, key) for key in values}
+    if sees_tasks and "discovery" in used_keys:
         update["to"] = f"{TASKS_PREFIX}{call.to}"
     return call.model_copy(update=update)
 
 
-def _among_several(key: str, value: Any) -> bool:
-    """Whether a habit means something only where a name has several addresses."""
-    return key in ("discovery", "passive_check", "dns") or (
-        key == "retries" and "try_all_backends" in value
-    )
+def _needs_many_addresses(key: str, value: Any) -> bool:
+    """Return whether a setting has an effect only if the target resolves to several addresses."""
+    is_retry_on_all = key == "retries" and "try_all_backends" in value
+    return is_retry_on_all or key in ("discovery", "passive_check", "dns")

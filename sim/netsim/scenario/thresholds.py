@@ -1,29 +1,25 @@
-"""What a scenario expects: ``users.latency.p99 < 50ms``. Grammar only; judging is done with the results.
+"""The parser of thresholds such as `users.latency.p99 < 50ms`.
 
-The grammar is written down in ``docs/expectations.md``. Every error knows its column in the text.
+A threshold is `METRIC OP LIMIT`, `METRIC OP baseline [+|- N%]`, or `baseline: +N%`. The `results`
+package evaluates them.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterable
+from collections.abc import Collection, Iterable
 from dataclasses import dataclass, field, replace
 from fnmatch import fnmatchcase
 
-from netsim.core import metrics
+from netsim.core import metrics, units
 from netsim.core.errors import NetsimError
+from netsim.core.formatting import format_list
 from netsim.core.time_units import PS_PER_S
-from netsim.core.units import (
-    UnitError,
-    parse_bit_rate,
-    parse_duration,
-    parse_fraction,
-    parse_per_second,
-)
-from netsim.scenario.problems import suggest
+from netsim.scenario.problems import describe_mismatch, suggest, suggest_closest
 from netsim.scenario.renamed_keys import current_name
 
 LATENCIES = metrics.LATENCY_STATISTICS
+#: The names that can follow a workload's name.
 WORKLOAD_METRICS = tuple(dict.fromkeys(name.partition(".")[0] for name in metrics.WORKLOAD_METRICS))
 FAILOVER_METRICS = (
     "exit_detected",
@@ -36,30 +32,42 @@ FAILOVER_METRICS = (
     "takeover",
     "outage",
 )
-_STATION_METRICS = ("utilization", "wait", "drops")
-_NODE_METRICS = ("cpu", "nic_tx", "nic_rx")
-_OVER_REPLICATIONS = ("p50", "p95", "max")
-_PATH = re.compile(r"[^\s<>=]*")
-_OPERATOR = re.compile(r"<=|>=|<|>")
-_BASELINE = re.compile(r"baseline(?:\s*(?P<sign>[+-])\s*(?P<share>.*))?")
-_ALL = re.compile(r"\s*baseline\s*:\s*")
-_CHANGE = re.compile(r"\+?\s*(?P<number>[0-9]{1,9}(?:\.[0-9]{1,9})?)\s*%")
-#: How an expectation on everything begins, also when it is written as a mapping.
-BASELINE = "baseline: "
-FORM = "METRIC < LIMIT, like users.latency.p99 < 50ms"
+#: The start of a threshold that limits the regression of every metric.
+BASELINE_PREFIX = "baseline: "
+
+_METRICS_BY_SECTION = {
+    "resources": ("utilization", "wait", "drops"),
+    "nodes": ("cpu", "nic_tx", "nic_rx"),
+    "bottleneck": ("utilization", "headroom"),
+    "failover": FAILOVER_METRICS,
+}
+#: Quantiles over the runs, for metrics that have one value per run.
+_RUN_QUANTILES = ("p50", "p95", "max")
+_COMPARISON = re.compile(r"\s*(?P<metric>[^\s<>=]*)\s*(?P<op><=|>=|<|>)?\s*(?P<limit>.*?)\s*", re.S)
+_RELATIVE_LIMIT = re.compile(r"baseline(?:\s*(?P<sign>[+-])\s*(?P<change>.*))?")
+_ALL_METRICS = re.compile(r"\s*baseline\s*:\s*")
+_PERCENT_CHANGE = re.compile(r"\+?\s*([0-9]{1,9}(?:\.[0-9]{1,9})?)\s*%")
 
 
 @dataclass(frozen=True, slots=True)
 class Threshold:
-    """``value of (kind, name, metric, detail) op limit``; limits in s, 1/s, bit/s, shares or counts.
+    """A parsed threshold.
 
-    ``name`` may hold the wildcards ``*`` and ``?``: then all that match must satisfy it. ``relative``: the value is
-    the change to a baseline's (share; 0.05 is 5 % more). Of the kind ``baseline``, it is the largest worsening of
-    anything that users see.
+    Attributes:
+        text: The threshold as it was written.
+        kind: "workload", "resource", "node", "bottleneck", "failover", or "baseline" for a limit on
+            the regression of every compared metric.
+        name: The workload, resource or node. With the wildcards `*` and `?`, all matches must pass.
+        metric: The metric, such as "latency" or "utilization".
+        detail: The statistic of the metric, such as "p99". Empty if there is none.
+        op: "<", "<=", ">" or ">=".
+        limit: The limit in seconds, requests per second, bit/s, or as a fraction or a count.
+        relative: Whether the limit is a change from the baseline, where 0.05 means 5% more.
+        renamed: The (old, new) pairs of the deprecated spellings in the text.
     """
 
     text: str
-    kind: str  # workload | station | node | bottleneck | failover | baseline
+    kind: str
     name: str
     metric: str
     detail: str
@@ -69,223 +77,190 @@ class Threshold:
     renamed: tuple[tuple[str, str], ...] = field(default=(), compare=False)
 
     def matching(self, names: Iterable[str]) -> list[str]:
-        """Those of ``names`` that it is about."""
-        return (
-            [name for name in names if fnmatchcase(name, self.name)]
-            if is_pattern(self.name)
-            else [self.name]
-        )
+        """Return the names that the threshold's pattern matches, or its own name if it is none."""
+        if not is_pattern(self.name):
+            return [self.name]
+        return [name for name in names if fnmatchcase(name, self.name)]
 
     @property
     def path(self) -> str:
-        """Its number, as in the text: ``users.latency.p99``."""
-        room = {"station": "stations", "node": "nodes", "workload": ""}.get(self.kind, self.kind)
-        return ".".join(part for part in (room, self.name, self.metric, self.detail) if part)
+        """The name of the metric in the current spelling, such as `users.latency.p99`."""
+        section = {"resource": "resources", "node": "nodes", "workload": ""}.get(
+            self.kind, self.kind
+        )
+        return ".".join(part for part in (section, self.name, self.metric, self.detail) if part)
 
 
 class ThresholdError(NetsimError, ValueError):
-    """A line that is no expectation: ``code``, what was expected, what was found, from which column (from 1), help."""
+    """A threshold cannot be parsed. `str(error)` says what is wrong.
 
-    def __init__(
-        self, code: str, expected: str, found: str, help: str | None = None, column: int = 1
-    ) -> None:
-        super().__init__(f"expected {expected}, got {found}")
+    Attributes:
+        code: The code of the resulting problem.
+        help: What to write instead.
+        column: The position of the error in the threshold's text, counted from 1.
+    """
+
+    def __init__(self, code: str, message: str, help: str | None = None, column: int = 1) -> None:
+        super().__init__(message)
         self.code = code
-        self.expected = expected
-        self.found = found
         self.help = help
         self.column = column
 
 
 def is_pattern(name: str) -> bool:
-    """Whether a name holds wildcards."""
+    """Return whether a name contains the wildcards `*` or `?`."""
     return "*" in name or "?" in name
 
 
 def parse_threshold(text: str, workloads: Iterable[str], nodes: Iterable[str]) -> Threshold:
-    """One line; names may stand in double quotes. Raises `ThresholdError`."""
-    bare, columns = _unquoted(text)
+    """Parse one threshold. Names in it may be enclosed in double quotes.
+
+    Args:
+        text: The threshold.
+        workloads: The names of the scenario's workloads.
+        nodes: The names of the scenario's nodes.
+
+    Raises:
+        ThresholdError: The syntax, a name or the limit is invalid.
+    """
     try:
-        return replace(_parse(bare, list(workloads), list(nodes)), text=text)
+        return replace(_parse_unquoted(text.replace('"', ""), [*workloads], [*nodes]), text=text)
     except ThresholdError as error:
-        error.column = columns[min(error.column - 1, len(columns) - 1)]
+        # Translate the column to the text with its quotes.
+        columns = [column for column, character in enumerate(f"{text} ", 1) if character != '"']
+        error.column = columns[min(error.column, len(columns)) - 1]
         raise
 
 
-def _unquoted(text: str) -> tuple[str, list[int]]:
-    """The text without double quotes, and the column of each of its characters and of its end."""
-    kept = [(c, k + 1) for k, c in enumerate(text) if c != '"']
-    return "".join(c for c, _ in kept), [column for _, column in kept] + [len(text) + 1]
-
-
-def _parse(text: str, workloads: list[str], nodes: list[str]) -> Threshold:
-    everything = _ALL.match(text)
-    if everything is not None and "baseline" not in workloads:
-        change = _change(text, everything.end())
+def _parse_unquoted(text: str, workloads: list[str], nodes: list[str]) -> Threshold:
+    if (prefix := _ALL_METRICS.match(text)) and "baseline" not in workloads:
+        change = _parse_change(text[prefix.end() :], prefix.end() + 1)
         return Threshold(text, "baseline", "", "", "", "<=", change, relative=True)
-    start = len(text) - len(text.lstrip())
-    path = _PATH.match(text, start)
-    assert path is not None  # it matches nothing at all, too
-    at = _skip_blanks(text, path.end())
-    operator = _OPERATOR.match(text, at)
-    if operator is None or not path[0]:
-        raise ThresholdError("BAD_EXPECTATION", FORM, text, column=at + 1)
-    renamed: list[tuple[str, str]] = []
-    kind, name, metric, detail = _metric(_Path(path[0], start + 1), workloads, nodes, renamed)
-    at = _skip_blanks(text, operator.end())
-    limit = text[at:].rstrip()
-    relative = _BASELINE.fullmatch(limit)
-    if relative is not None:
-        if kind in ("bottleneck", "failover") or metric == "drops":
-            found = f"{path[0]} against a baseline"
-            raise ThresholdError(
-                "BAD_EXPECTATION", "a limit of its own for this number", found, column=at + 1
-            )
-        sign = -1 if relative["sign"] == "-" else 1
-        share = _change(text, at + relative.start("share")) if relative["sign"] else 0.0
-        return Threshold(
-            text, kind, name, metric, detail, operator[0], sign * share, True, tuple(renamed)
+    match = _COMPARISON.fullmatch(text)
+    assert match is not None  # Every part of the pattern is optional.
+    limit, column = match["limit"], match.start("limit") + 1
+    if not (match["metric"] and match["op"] and limit):
+        missing = "metric" if not match["metric"] else "limit" if match["op"] else "comparison"
+        help = 'write METRIC < LIMIT, with <, <=, > or >=, as in "users.latency.p99 < 50ms"'
+        raise ThresholdError("BAD_EXPECTATION", f"the threshold has no {missing}", help, column)
+    parser = _MetricNameParser(match["metric"], match.start("metric") + 1)
+    kind, name, metric, detail = parser.parse(workloads, nodes)
+    relative = _RELATIVE_LIMIT.fullmatch(limit)
+    if relative is None:
+        try:
+            value = _parse_limit(kind, metric, limit)
+        except units.UnitError as error:
+            reason = describe_mismatch(error.expected, limit)
+            raise ThresholdError(error.code, reason, error.help, column) from None
+    elif kind in ("bottleneck", "failover") or metric == "drops":
+        reason = f"{match['metric']} cannot be compared with a baseline"
+        raise ThresholdError("BAD_EXPECTATION", reason, "use an absolute limit", column)
+    else:
+        change = (
+            _parse_change(relative["change"], column + relative.start("change"))
+            if relative["sign"]
+            else 0.0
         )
-    if not limit:
-        raise ThresholdError(
-            "BAD_EXPECTATION", "a limit after the comparison", "nothing", column=at + 1
-        )
-    try:
-        number = _limit_parser(kind, metric)(limit)
-    except UnitError as error:
-        raise ThresholdError(error.code, error.expected, limit, error.help, at + 1) from None
-    return Threshold(text, kind, name, metric, detail, operator[0], number, False, tuple(renamed))
+        value = -change if relative["sign"] == "-" else change
+    renamed = tuple(parser.renamed)
+    return Threshold(text, kind, name, metric, detail, match["op"], value, bool(relative), renamed)
 
 
-def _skip_blanks(text: str, at: int) -> int:
-    return len(text) - len(text[at:].lstrip())
+def _parse_change(text: str, column: int) -> float:
+    """Convert `5%` or `+5%` to a fraction of the baseline's value."""
+    if match := _PERCENT_CHANGE.fullmatch(text.strip()):
+        return float(match[1]) / 100
+    reason = describe_mismatch("a percentage such as +5%", text.strip() or "nothing")
+    help = 'to limit a decrease, name the metric, as in "users.throughput > baseline - 5%"'
+    raise ThresholdError("UNIT", reason, help if text.startswith("-") else None, column)
 
 
-def _change(text: str, at: int) -> float:
-    """A share of the baseline's number, from ``5%`` or ``+5%``."""
-    found = text[at:].strip()
-    match = _CHANGE.fullmatch(found)
-    if match is None:
-        help = "write baseline - 5% with a comparison, like users.throughput > baseline - 5%"
-        raise ThresholdError(
-            "UNIT",
-            "a percentage, like +5%",
-            found or "nothing",
-            help if found.startswith("-") else None,
-            at + 1,
-        )
-    return float(match["number"]) / 100
-
-
-class _Path:
-    """The words of a number's name between dots, each with its column."""
+class _MetricNameParser:
+    """Parses the dotted name on the left side of a threshold, which starts at `column`."""
 
     def __init__(self, text: str, column: int) -> None:
-        self.text = text
+        self.parts = text.split(".")
         self.column = column
+        self.end_column = column + len(text)
+        self.renamed: list[tuple[str, str]] = []
 
-    def split(self) -> tuple[str, _Path]:
-        """The first word, and the rest."""
-        word, _, rest = self.text.partition(".")
-        return word, _Path(rest, self.column + len(word) + 1)
-
-    def split_last(self) -> tuple[_Path, _Path]:
-        """All before the last dot, and the last word."""
-        name, _, word = self.text.rpartition(".")
-        return _Path(name, self.column), _Path(word, self.column + len(self.text) - len(word))
-
-
-def _metric(
-    path: _Path, workloads: list[str], nodes: list[str], renamed: list[tuple[str, str]]
-) -> tuple[str, str, str, str]:
-    def current(name: str, *parent: str) -> str:
-        renamed.append((name, current_name(("metric", *parent), name)))
-        return renamed[-1][1]
-
-    head, rest = path.split()
-    if head in workloads or (
-        is_pattern(head) and any(fnmatchcase(name, head) for name in workloads)
-    ):
-        metric, detail = rest.split()
-        _one_of(rest, metric, WORKLOAD_METRICS, path)
-        if metric == "latency":
-            _one_of(detail, detail.text, LATENCIES, path)
-        elif metric == "outage":
-            _one_of(detail, detail.text or "p95", _OVER_REPLICATIONS, path)
-        elif detail.text:
+    def parse(self, workloads: list[str], nodes: list[str]) -> tuple[str, str, str, str]:
+        """Return the kind, name, metric and detail of the threshold."""
+        head, detail = self.parts[0], ".".join(self.parts[2:])
+        if any(fnmatchcase(workload, head) for workload in workloads):
+            metric = self._read_metric(1, "workload", WORKLOAD_METRICS)
+            if metric == "latency":
+                self._require_option(2, detail, LATENCIES)
+            elif detail and metric == "outage":
+                self._require_option(2, detail, _RUN_QUANTILES)
+            elif detail:
+                reason, hint = f'"{metric}" has no statistics', f'remove ".{detail}"'
+                raise ThresholdError("BAD_EXPECTATION", reason, hint, self._get_column(2))
+            return "workload", head, metric, detail
+        section = self._translate(head)
+        if section not in _METRICS_BY_SECTION:
+            help = suggest(head, [*workloads, *_METRICS_BY_SECTION])
             raise ThresholdError(
-                "BAD_EXPECTATION", f"nothing after {metric}", detail.text, column=detail.column
+                "UNKNOWN_WORKLOAD", f'unknown workload "{head}"', help, self.column
             )
-        return "workload", head, metric, detail.text
-    if head == "bottleneck":
-        metric = current(rest.text, head)
-        _one_of(rest, metric, ("utilization", "headroom"), path)
-        return "bottleneck", "", metric, ""
-    if head == "failover":
-        metric, detail = rest.split()
-        metric = current(metric.removesuffix("_s"), head)
-        _one_of(rest, metric, FAILOVER_METRICS, path)
-        _one_of(detail, detail.text or "p95", _OVER_REPLICATIONS, path)
-        return "failover", "", metric, detail.text
-    head = current(head)
-    if head in ("resources", "nodes"):
-        name, metric_path = rest.split_last()
-        metric = current(metric_path.text, head)
-        _one_of(
-            metric_path,
-            metric,
-            _STATION_METRICS if head == "resources" else _NODE_METRICS,
-            path,
+        if section in ("bottleneck", "failover"):
+            metric = self._read_metric(1, section, _METRICS_BY_SECTION[section])
+            if detail:
+                self._require_option(2, detail, _RUN_QUANTILES if section == "failover" else ())
+            return section, "", metric, detail
+        name = ".".join(self.parts[1:-1])  # The name of a resource can contain dots.
+        metric = self._read_metric(
+            max(1, len(self.parts) - 1), section, _METRICS_BY_SECTION[section]
         )
-        if head == "nodes" and not any(fnmatchcase(node, name.text) for node in nodes):
+        if section == "nodes" and not any(fnmatchcase(node, name) for node in nodes):
+            reason = f'no node matches "{name}"'
+            raise ThresholdError("UNKNOWN_NODE", reason, suggest(name, nodes), self._get_column(1))
+        return section.removesuffix("s"), name, metric, ""
+
+    def _translate(self, name: str, *parent: str) -> str:
+        if (current := current_name(("metric", *parent), name)) != name:
+            self.renamed.append((name, current))
+        return current
+
+    def _read_metric(self, index: int, section: str, options: Collection[str]) -> str:
+        name = "".join(self.parts[index : index + 1])
+        metric = self._translate(
+            name.removesuffix("_s") if section == "failover" else name, section
+        )
+        self._require_option(index, metric, options)
+        return metric
+
+    def _require_option(self, index: int, name: str, options: Collection[str]) -> None:
+        if name not in options:
             expected = (
-                "a pattern that a node matches" if is_pattern(name.text) else "the name of a node"
+                f'{format_list(options, "or") or "nothing"} after "{".".join(self.parts[:index])}"'
             )
-            found, help = name.text or path.text, suggest(name.text, nodes)
-            raise ThresholdError("UNKNOWN_NODE", expected, found, help, name.column)
-        return "node" if head == "nodes" else "station", name.text, metric, ""
-    help = suggest(head, [*workloads, "resources", "nodes", "bottleneck", "failover"])
-    expected = "a workload, resources, nodes, bottleneck or failover"
-    raise ThresholdError("UNKNOWN_WORKLOAD", expected, head, help, path.column)
+            reason, help = (
+                describe_mismatch(expected, name or "nothing"),
+                suggest_closest(name, options),
+            )
+            raise ThresholdError("BAD_EXPECTATION", reason, help, self._get_column(index))
+
+    def _get_column(self, index: int) -> int:
+        return min(self.column + sum(len(part) + 1 for part in self.parts[:index]), self.end_column)
 
 
-def _one_of(place: _Path, word: str, valid: tuple[str, ...], path: _Path) -> None:
-    if word not in valid:
-        expected = f"one of {', '.join(valid)} in {path.text}"
-        column = min(place.column, path.column + len(path.text))
-        raise ThresholdError(
-            "BAD_EXPECTATION", expected, word or "nothing", suggest(word, valid), column
-        )
-
-
-def _seconds(text: str) -> float:
-    return parse_duration(text) / PS_PER_S
-
-
-def _count(text: str) -> float:
-    if re.fullmatch(r"[0-9]{1,15}(\.[0-9]{1,9})?", text) is None:
-        raise UnitError("BAD_VALUE", "a plain number")
-    return float(text)
-
-
-def _share(text: str) -> float:
-    return parse_fraction(text if text.endswith("%") else _count(text))
-
-
-def _ratio(text: str) -> float:
-    """A headroom: ``30%`` or ``0.3``; more than 100 % is possible."""
-    return _count(text[:-1].rstrip()) / 100 if text.endswith("%") else _count(text)
-
-
-def _limit_parser(kind: str, metric: str) -> Callable[[str], float]:
-    if metric in ("latency", "jitter", "outage", "wait") or kind == "failover":
-        return _seconds
-    if metric == "headroom":
-        return _ratio
-    if metric in ("errors", "utilization", "cpu", "nic_tx", "nic_rx"):
-        return _share
+def _parse_limit(kind: str, metric: str, text: str) -> float:
+    """Convert a limit to the base unit of its metric. Raises `UnitError`."""
+    if kind == "failover" or metric in ("latency", "jitter", "outage", "wait"):
+        return units.parse_duration(text) / PS_PER_S
     if metric == "throughput":
-        return parse_per_second
+        return units.parse_per_second(text)
     if metric in ("goodput", "speed"):
-        return lambda text: float(parse_bit_rate(text))
-    return _count
+        return float(units.parse_bit_rate(text))
+    if metric in ("errors", "utilization", *_METRICS_BY_SECTION["nodes"]):
+        return units.parse_fraction(text if text.endswith("%") else _parse_plain_number(text))
+    if metric == "headroom" and text.endswith("%"):  # Headroom can exceed 100%.
+        return _parse_plain_number(text[:-1].rstrip()) / 100
+    return _parse_plain_number(text)
+
+
+def _parse_plain_number(text: str) -> float:
+    if re.fullmatch(r"[0-9]{1,15}(\.[0-9]{1,9})?", text) is None:
+        raise units.UnitError("BAD_VALUE", "a number without a unit")
+    return float(text)

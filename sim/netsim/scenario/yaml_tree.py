@@ -1,8 +1,8 @@
-"""YAML with the place of every key and value, and with nothing in it that can hurt.
+"""A safe YAML reader that records the position of every key and value.
 
-PyYAML's parser delivers events; this module builds the tree itself, so that duplicate keys are
-noticed, aliases cannot grow without bound, no tag can construct an object, and depth is limited.
-Scalars follow YAML 1.2: only ``true`` and ``false`` are booleans, ``8080:80`` and ``012`` are texts.
+The tree is built from PyYAML's parser events. This makes it possible to detect duplicate keys, to
+limit nesting and alias expansion, and to keep tags from constructing objects. Scalars follow
+YAML 1.2: only `true` and `false` are booleans, and `8080:80` and `012` are strings.
 """
 
 from __future__ import annotations
@@ -19,7 +19,6 @@ from netsim.scenario.problems import (
     PathTuple,
     Problem,
     ScenarioError,
-    describe_mismatch,
     format_key_path,
     format_yaml_value,
 )
@@ -29,24 +28,42 @@ MAX_BYTES = 4 * 2**20
 MAX_VALUES = 50_000
 MAX_DEPTH = 32
 
-_PLAIN_TAGS = {
-    "!",
-    *(f"tag:yaml.org,2002:{t}" for t in ("str", "int", "float", "bool", "null", "map", "seq")),
+_STANDARD_TAG_PREFIX = "tag:yaml.org,2002:"
+_ALLOWED_TAGS = {None, "!"} | {
+    _STANDARD_TAG_PREFIX + name for name in ("str", "int", "float", "bool", "null", "map", "seq")
+}
+_KEYWORDS = {
+    spelling: value
+    for keyword, value in (
+        ("", None),
+        ("~", None),
+        ("null", None),
+        ("true", True),
+        ("false", False),
+    )
+    for spelling in (keyword, keyword.title(), keyword.upper())
 }
 _INT = re.compile(r"[-+]?(?:0|[1-9][0-9]{0,29})")
 _FLOAT = re.compile(r"[-+]?(?:\.[0-9]{1,30}|[0-9]{1,30}(?:\.[0-9]{0,30})?)(?:[eE][-+]?[0-9]{1,4})?")
 _SPECIAL_FLOAT = re.compile(r"[-+]?\.(?:inf|Inf|INF)|\.(?:nan|NaN|NAN)")
-#: Written as what it is: Python takes ten times as long to read a list of what it is not, at every start.
-_NOT_TEXT = re.compile(
+# Lists the forbidden characters because a class of the allowed ones compiles ten times slower.
+_FORBIDDEN_CHARACTER = re.compile(
     "[\x00-\x08\x0b\x0c\x0e-\x1f\x7f-\x84\x86-\x9f\ud800-\udfff\ufeff\ufffe\uffff]"
 )
-_EXPECTED_FOUND = re.compile(r"expected (.+?),? but (?:found|got) (.+)", re.DOTALL)
+_QUOTE_WIDTH_BY_STYLE = {"'": 1, '"': 1, "|": None, ">": None}
 
 Scalar = str | int | float | bool | None
+#: A line and a column, both counted from 1. (0, 0) means that there is no position.
+Position = tuple[int, int]
 
 
 class YamlDialect(NamedTuple):
-    """How a kind of file reads its plain values, and whether what comes after its first document counts."""
+    """The rules in which scenario files and stack files differ.
+
+    Attributes:
+        scalar: Converts a scalar event to a Python value.
+        first_document: Whether to ignore documents after the first instead of rejecting them.
+    """
 
     scalar: Callable[[yaml.ScalarEvent], Scalar]
     first_document: bool = False
@@ -54,7 +71,7 @@ class YamlDialect(NamedTuple):
 
 @dataclass(slots=True)
 class YamlEntry:
-    """One key of a mapping: the place of the key and its value."""
+    """An entry of a mapping: the position of its key, and its value."""
 
     line: int
     col: int
@@ -63,10 +80,16 @@ class YamlEntry:
 
 @dataclass(slots=True)
 class YamlNode:
-    """One value and where it starts (counted from 1). ``size`` counts the values in it, aliases expanded.
+    """A YAML value with its position.
 
-    ``quote``: how many characters stand before a text on its line; None if it begins on another one. ``text``: of a single value, as
-    it was written: 5.10 is another version than 5.1.
+    Attributes:
+        file: The file, or the command-line option, that the value comes from.
+        line: The line on which the value starts, counted from 1.
+        col: The column in which the value starts, counted from 1.
+        value: A scalar, a list of nodes, or a mapping of keys to entries.
+        size: The number of values in the subtree, with aliases expanded.
+        quote: The width of a string's opening quote, or None for a block scalar.
+        text: A scalar as it was written. It distinguishes the versions 5.10 and 5.1.
     """
 
     file: str
@@ -78,7 +101,7 @@ class YamlNode:
     text: str = ""
 
     def plain(self) -> object:
-        """The value as plain Python data."""
+        """Convert the subtree to dicts, lists and scalars."""
         if isinstance(self.value, dict):
             return {key: entry.value.plain() for key, entry in self.value.items()}
         if isinstance(self.value, list):
@@ -86,402 +109,342 @@ class YamlNode:
         return self.value
 
     def child(self, part: str | int) -> YamlNode | None:
-        """The value at one key or index."""
+        """Return the node at a key or list index, or None if there is none."""
         if isinstance(self.value, dict) and isinstance(part, str) and part in self.value:
             return self.value[part].value
         if isinstance(self.value, list) and isinstance(part, int) and 0 <= part < len(self.value):
             return self.value[part]
         return None
 
+    def find(self, path: PathTuple) -> YamlNode | None:
+        """Return the node at a path below this one, or None if there is none."""
+        child = self.child(path[0]) if path else self
+        return child.find(path[1:]) if child is not None and path else child
+
+    def get_children(self) -> dict[str | int, YamlNode]:
+        """Return the child nodes by key or list index. A scalar has none."""
+        if isinstance(self.value, dict):
+            return {key: entry.value for key, entry in self.value.items()}
+        return dict(enumerate(self.value)) if isinstance(self.value, list) else {}
+
+    def find_all(self, *pattern: str) -> Iterator[tuple[PathTuple, YamlNode]]:
+        """Yield the nodes that match a path, with their paths. "*" matches every key or index."""
+        if not pattern:
+            yield (), self
+            return
+        for key, child in self.get_children().items():
+            if pattern[0] in ("*", key):
+                yield from (((key, *path), node) for path, node in child.find_all(*pattern[1:]))
+
     def place(self, path: PathTuple, *, of_key: bool = False) -> tuple[str, int, int]:
-        """File, line and column of the value at ``path`` (or of its key), or of what comes closest to it.
+        """Return the file, line and column of the value at a path, or of its closest ancestor.
 
-        A value that is itself a mapping or a list, or that is missing, is shown at its key.
+        The position is that of the key if `of_key` is true, or if the value is a mapping, a list
+        or empty.
         """
-        node, at = self, (self.file, self.line, self.col)
-        for index, part in enumerate(path):
-            entry = (
-                node.value.get(part)
-                if isinstance(node.value, dict) and isinstance(part, str)
-                else None
-            )
-            below = node.child(part)
-            if below is None:
-                return at
-            at = (below.file, below.line, below.col)
-            last = index == len(path) - 1
-            if entry is not None and (not last or of_key or not _is_filled_scalar(below)):
-                at = (below.file, entry.line, entry.col)
-            node = below
-        return at
+        node, position = self, (self.file, self.line, self.col)
+        for depth, part in enumerate(path, 1):
+            child = node.child(part)
+            if child is None:
+                break
+            is_scalar = not isinstance(child.value, dict | list | None)
+            use_key = of_key or depth < len(path) or not is_scalar
+            start = node.value[str(part)] if use_key and isinstance(node.value, dict) else child
+            node, position = child, (child.file, start.line, start.col)
+        return position
 
-
-def _is_filled_scalar(node: YamlNode) -> bool:
-    return not isinstance(node.value, (dict, list)) and node.value is not None
-
-
-@dataclass(slots=True)
-class _Open:
-    """A mapping or list whose end has not come yet."""
-
-    node: YamlNode
-    anchor: str | None
-    key: tuple[str, int, int] | None = None
-    wants_key: bool = True
-    merges: list[YamlNode] = field(default_factory=list)
+    def create_problem(
+        self,
+        path: PathTuple,
+        code: str,
+        message: str,
+        help: str | None = None,
+        *,
+        of_key: bool = False,
+    ) -> Problem:
+        """Create a problem at the position that `place` finds for a path below this root node."""
+        return Problem(*self.place(path, of_key=of_key), code, format_key_path(path), message, help)
 
 
 def read_text(path: str) -> str:
-    """The text of a file; raises `ScenarioError` with the reason if there is none."""
+    """Read a UTF-8 text file of at most `MAX_BYTES`.
+
+    Raises:
+        ScenarioError: The file cannot be read, is too large, or is not text.
+    """
     try:
         with open(path, "rb") as stream:
             raw = stream.read(MAX_BYTES + 1)
     except FileNotFoundError:
-        _refuse(path, "NO_FILE", "a scenario file", "no such file")
+        _abort(path, "NO_FILE", "no such file")
     except IsADirectoryError:
-        _refuse(path, "IS_DIRECTORY", "a scenario file", "a directory")
+        _abort(path, "IS_DIRECTORY", "this is a directory, not a file")
     except PermissionError:
-        _refuse(path, "NO_PERMISSION", "a file that can be read", "permission denied")
+        _abort(path, "NO_PERMISSION", "cannot read the file: permission denied")
     except (OSError, ValueError) as error:
         reason = getattr(error, "strerror", None) or str(error)
-        _refuse(path, "UNREADABLE", "a file that can be read", reason[:1].lower() + reason[1:])
+        _abort(path, "UNREADABLE", f"cannot read the file: {reason[:1].lower()}{reason[1:]}")
     return decode_text(raw, path)
 
 
 def decode_text(raw: bytes, file: str) -> str:
-    """UTF-8 text without control characters, and not too much of it."""
+    """Decode the contents of a file as UTF-8.
+
+    Raises:
+        ScenarioError: The data is too large, is not UTF-8, or contains control characters.
+    """
     if len(raw) > MAX_BYTES:
-        _refuse(file, "TOO_LARGE", f"a file of at most {MAX_BYTES // 2**20} MiB", "a larger one")
+        _abort(file, "TOO_LARGE", f"the file is larger than the limit of {MAX_BYTES // 2**20} MiB")
     try:
         text = raw.decode("utf-8-sig")
     except UnicodeDecodeError as error:
-        before = raw[: error.start].decode("utf-8", "replace")
+        position = _get_end_position(raw[: error.start].decode("utf-8", "replace"))
         if b"\0" in raw:
-            _refuse(file, "BINARY", "a text file", "binary data", *_line_col(before, len(before)))
-        found = f"the byte 0x{raw[error.start]:02x}"
-        _refuse(file, "NOT_UTF8", "text in UTF-8", found, *_line_col(before, len(before)))
-    bad = _NOT_TEXT.search(text)
-    if bad is not None:
-        found = f"the character U+{ord(bad[0]):04X}"
-        _refuse(file, "BINARY", "a text file", found, *_line_col(text, bad.start()))
+            _abort(file, "BINARY", "the file contains binary data, not text", position)
+        reason = f"the byte 0x{raw[error.start]:02x} is not valid UTF-8"
+        _abort(file, "NOT_UTF8", reason, position, "save the file with UTF-8 encoding")
+    if match := _FORBIDDEN_CHARACTER.search(text):
+        reason = f"the control character U+{ord(match[0]):04X} is not allowed"
+        _abort(file, "BINARY", reason, _get_end_position(text[: match.start()]), "remove it")
     return text
 
 
+def _convert_scalar(event: yaml.ScalarEvent) -> Scalar:
+    """Apply the core schema of YAML 1.2. Quoted, block and tagged scalars are strings."""
+    text: str = event.value
+    if not event.implicit[0] or event.style in _QUOTE_WIDTH_BY_STYLE:
+        return text
+    if _INT.fullmatch(text):
+        return int(text)
+    if _FLOAT.fullmatch(text) and not text.lstrip("+-").isdigit():
+        return float(text)
+    if _SPECIAL_FLOAT.fullmatch(text):
+        return float(text.replace(".", ""))
+    return _KEYWORDS.get(text, text)
+
+
+SCENARIO_DIALECT = YamlDialect(_convert_scalar)
+
+
 def parse_yaml(
-    text: str,
-    file: str,
-    problems: list[Problem],
-    *,
-    at: tuple[int, int] = (0, 0),
-    dialect: YamlDialect | None = None,
+    text: str, file: str, problems: list[Problem], *, dialect: YamlDialect = SCENARIO_DIALECT
 ) -> YamlNode:
-    """The tree of a YAML text.
+    """Parse a YAML document into a tree.
 
-    What leaves a usable tree (duplicate keys, tags) is added to ``problems``; what does not is raised
-    as `ScenarioError`. ``at`` is added to every line and column. ``dialect``: that of scenarios without it.
+    Args:
+        text: The document.
+        file: The file name to record in the nodes and problems.
+        problems: Receives the problems that still leave a usable tree, such as duplicate keys.
+        dialect: How to read scalars and further documents.
+
+    Returns:
+        The root node.
+
+    Raises:
+        ScenarioError: The text is empty, is not valid YAML, or exceeds a size limit.
     """
-    dialect = dialect or SCENARIO
-    quick = getattr(
-        yaml, "CSafeLoader", None
-    )  # libyaml, which PyYAML has nearly everywhere: ten times as fast
-    if quick is not None and "\t" not in text:  # it takes tabs
-        told: list[Problem] = []
-        with suppress(_Elsewhere, ScenarioError, yaml.YAMLError, ValueError, OverflowError):
-            tree = _Builder(file, told, at, dialect).build(_alike(quick(text)))
-            problems += told
+    # libyaml is ten times faster, but it accepts tabs and its error messages are less clear.
+    if hasattr(yaml, "CSafeLoader") and "\t" not in text:
+        builder = _TreeBuilder(file, [], dialect)
+        with suppress(yaml.YAMLError, ValueError, OverflowError):
+            tree = builder.build(_iter_libyaml_events(text))
+            problems += builder.problems
             return tree
-    return parse_slowly(
-        text, file, problems, at, dialect
-    )  # its words for what is wrong are the better ones
+    return parse_without_libyaml(text, file, problems, dialect)
 
 
-def parse_slowly(
-    text: str,
-    file: str,
-    problems: list[Problem],
-    at: tuple[int, int],
-    dialect: YamlDialect | None = None,
+def parse_without_libyaml(
+    text: str, file: str, problems: list[Problem], dialect: YamlDialect = SCENARIO_DIALECT
 ) -> YamlNode:
-    """The same by PyYAML's own scanner."""
-    loader = yaml.SafeLoader("")
+    """Parse a document with PyYAML's pure-Python parser. See `parse_yaml`."""
+    loader: Any = yaml.SafeLoader("")
     try:
         loader = yaml.SafeLoader(text)
-        return _Builder(file, problems, at, dialect or SCENARIO).build(_events(loader))
+        return _TreeBuilder(file, problems, dialect).build(iter(loader.get_event, None))
     except ScenarioError:
         raise
-    except yaml.MarkedYAMLError as error:
-        line, col = loader.line, loader.column
-        if error.problem_mark is not None:
-            line, col = error.problem_mark.line, error.problem_mark.column
-        _refuse(file, *_syntax(error), line + 1 + at[0], col + 1 + at[1])
-    except (yaml.YAMLError, ValueError, OverflowError):
-        line, col = loader.line + 1 + at[0], loader.column + 1 + at[1]
-        _refuse(file, "SYNTAX", "valid YAML", "something that is not", line, col)
+    except (yaml.YAMLError, ValueError, OverflowError) as error:
+        mark = getattr(error, "problem_mark", None) or loader
+        position = mark.line + 1, mark.column + 1
+        reason = getattr(error, "problem", None) or "invalid character or escape sequence"
+        if "'\\t'" in reason:
+            _abort(file, "TAB", "YAML does not allow a tab here", position, "use spaces instead")
+        context = getattr(error, "context", None)
+        prefix = f"invalid YAML {context}" if str(context).startswith("while") else "invalid YAML"
+        _abort(file, "SYNTAX", f"{prefix}: {reason[:200]}", position)
     finally:
         loader.dispose()
 
 
-def _events(loader: Any) -> Iterator[yaml.Event]:
-    while loader.check_event():
-        yield loader.get_event()
-
-
-class _Elsewhere(Exception):
-    """libyaml gives what has no value another place."""
-
-
-def _alike(loader: Any) -> Iterator[yaml.Event]:
-    """libyaml's events, as long as PyYAML's own are the same."""
-    for event in _events(loader):
-        if isinstance(event, yaml.ScalarEvent) and not event.value and event.style in ("", None):
-            raise _Elsewhere
+def _iter_libyaml_events(text: str) -> Iterator[yaml.Event]:
+    """Yield libyaml's events. Raise at an empty value, which PyYAML positions differently."""
+    for event in yaml.parse(text, yaml.CSafeLoader):
+        if isinstance(event, yaml.ScalarEvent) and not event.value and not event.style:
+            raise yaml.YAMLError
         yield event
 
 
-class _Builder:
-    """Builds the tree from events, without recursion."""
+@dataclass(slots=True)
+class _OpenCollection:
+    """A mapping or list whose end the parser has not reached yet.
 
-    def __init__(
-        self, file: str, problems: list[Problem], at: tuple[int, int], dialect: YamlDialect
-    ) -> None:
+    Attributes:
+        key: The most recent key of a mapping, or None if that key was invalid.
+        expects_key: Whether the next node of a mapping is a key rather than a value.
+        merges: The mappings that `<<` merges into this one when it ends.
+    """
+
+    node: YamlNode
+    anchor: str | None
+    key: tuple[str, Position] | None = None
+    expects_key: bool = True
+    merges: list[dict[str, YamlEntry]] = field(default_factory=list)
+
+
+class _TreeBuilder:
+    """Builds a tree from parser events, without recursion."""
+
+    def __init__(self, file: str, problems: list[Problem], dialect: YamlDialect) -> None:
         self.file = file
         self.dialect = dialect
         self.problems = problems
-        self.at = at
-        self.anchors: dict[str, YamlNode] = {}
-        self.open: list[_Open] = []
+        self.anchors: dict[str | None, YamlNode] = {}
+        self.stack: list[_OpenCollection] = []
         self.root: YamlNode | None = None
-        self.values = 0
+        self.value_count = 0
 
     def build(self, events: Iterator[yaml.Event]) -> YamlNode:
+        """Consume the events and return the root node."""
         for event in events:
             assert event.start_mark is not None
-            line = event.start_mark.line + 1 + self.at[0]
-            col = event.start_mark.column + 1 + self.at[1]
-            if isinstance(event, yaml.DocumentStartEvent):
-                if self.root is not None and self.dialect.first_document:
+            position = event.start_mark.line + 1, event.start_mark.column + 1
+            if (tag := getattr(event, "tag", None)) not in _ALLOWED_TAGS:
+                name = format_yaml_value(str(tag).replace(_STANDARD_TAG_PREFIX, "!!"))
+                self._report("TAG", f"the YAML tag {name} is not supported", position, "remove it")
+            if isinstance(event, yaml.DocumentStartEvent) and self.root is not None:
+                if self.dialect.first_document:
                     break
-                if self.root is not None:
-                    _refuse(self.file, "DOCUMENTS", "one YAML document", "a second one", line, col)
+                text, help = "the file has a second YAML document", "put it in a separate file"
+                _abort(self.file, "DOCUMENTS", text, position, help)
             elif isinstance(event, yaml.AliasEvent):
-                self._add(self._aliased(event.anchor, line, col), line, col)
+                self._attach(self._resolve_alias(event.anchor, position), position)
             elif isinstance(event, yaml.ScalarEvent):
-                self._check_tag(event.tag, line, col)
-                value = self.dialect.scalar(event)
-                node = YamlNode(
-                    self.file,
-                    line,
-                    col,
-                    escape_control_characters(value) if isinstance(value, str) else value,
-                )
-                node.text = escape_control_characters(event.value)
-                node.quote = {"'": 1, '"': 1, "|": None, ">": None}.get(event.style or "", 0)
-                if isinstance(node.value, str) and any(
-                    "\ud800" <= c <= "\udfff" for c in node.value
-                ):
-                    _refuse(
-                        self.file, "BINARY", "text", "half a character (a surrogate)", line, col
-                    )
-                if event.anchor:
-                    self.anchors[event.anchor] = node
-                self._add(node, line, col, raw=event.value)
-            elif isinstance(event, (yaml.MappingStartEvent, yaml.SequenceStartEvent)):
-                self._check_tag(event.tag, line, col)
-                if len(self.open) >= MAX_DEPTH:
-                    found = "deeper nesting"
-                    _refuse(self.file, "TOO_DEEP", f"at most {MAX_DEPTH} levels", found, line, col)
-                children: list[YamlNode] | dict[str, YamlEntry] = (
-                    {} if isinstance(event, yaml.MappingStartEvent) else []
-                )
-                self.open.append(_Open(YamlNode(self.file, line, col, children), event.anchor))
-            elif isinstance(event, (yaml.MappingEndEvent, yaml.SequenceEndEvent)):
-                closed = self.open.pop()
-                self._merge(closed)
-                if closed.anchor:
-                    self.anchors[closed.anchor] = closed.node
-                self._add(closed.node, closed.node.line, closed.node.col)
+                self._add_scalar(event, position)
+            elif isinstance(event, yaml.CollectionStartEvent):
+                if len(self.stack) >= MAX_DEPTH:
+                    text = f"values are nested more than {MAX_DEPTH} levels deep"
+                    _abort(self.file, "TOO_DEEP", text, position)
+                is_mapping = isinstance(event, yaml.MappingStartEvent)
+                node = YamlNode(self.file, *position, {} if is_mapping else [])
+                self.stack.append(_OpenCollection(node, event.anchor))
+            elif isinstance(event, yaml.CollectionEndEvent):
+                self._close_collection(self.stack.pop())
         if self.root is None or self.root.value is None:
-            _refuse(self.file, "EMPTY", "a scenario", "an empty file")
+            _abort(self.file, "EMPTY", "the file is empty")
         return self.root
 
-    def _add(self, node: YamlNode, line: int, col: int, raw: str | None = None) -> None:
-        """Puts a finished value where it belongs: into the innermost open mapping or list."""
-        self.values += 1
-        if self.values > MAX_VALUES:
-            _refuse(self.file, "TOO_LARGE", f"at most {MAX_VALUES} values", "more", line, col)
-        if not self.open:
+    def _add_scalar(self, event: yaml.ScalarEvent, position: Position) -> None:
+        value = self.dialect.scalar(event)
+        if isinstance(value, str):
+            value = escape_control_characters(value)
+            if any("\ud800" <= character <= "\udfff" for character in value):
+                _abort(self.file, "BINARY", "the string contains a Unicode surrogate", position)
+        quote = _QUOTE_WIDTH_BY_STYLE.get(event.style or "", 0)
+        text = escape_control_characters(event.value)
+        node = YamlNode(self.file, *position, value, quote=quote, text=text)
+        if event.anchor:
+            self.anchors[event.anchor] = node
+        self._attach(node, position)
+
+    def _close_collection(self, collection: _OpenCollection) -> None:
+        node = collection.node
+        for entries in collection.merges:
+            assert isinstance(node.value, dict)
+            for key, entry in entries.items():
+                if key not in node.value:
+                    node.value[key] = entry
+                    self._count_child(node, entry.value, (node.line, node.col))
+        if collection.anchor:
+            self.anchors[collection.anchor] = node
+        self._attach(node, (node.line, node.col))
+
+    def _attach(self, node: YamlNode, position: Position) -> None:
+        """Add a complete node to the innermost open collection, or make it the root."""
+        self.value_count += 1
+        if self.value_count > MAX_VALUES:
+            _abort(self.file, "TOO_LARGE", f"the file has more than {MAX_VALUES} values", position)
+        if not self.stack:
             self.root = node
             return
-        parent = self.open[-1]
+        parent = self.stack[-1]
         if isinstance(parent.node.value, list):
             parent.node.value.append(node)
-            self._grow(parent.node, node.size, line, col)
-        elif isinstance(parent.node.value, dict):
-            if parent.wants_key:
-                parent.key = self._key(node, line, col, raw)
-            elif parent.key is not None:
-                self._put(parent, parent.key, node)
-            parent.wants_key = not parent.wants_key
+            self._count_child(parent.node, node, position)
+        elif parent.expects_key:
+            parent.key = self._read_key(node, position)
+        elif parent.key is not None:
+            self._add_entry(parent, *parent.key, node)
+        parent.expects_key = not parent.expects_key
 
-    def _key(
-        self, node: YamlNode, line: int, col: int, raw: str | None
-    ) -> tuple[str, int, int] | None:
-        if isinstance(node.value, (dict, list)) or node.value is None:
-            self._problem("BAD_KEY", "a name as key", format_yaml_value(node.plain()), line, col)
+    def _read_key(self, node: YamlNode, position: Position) -> tuple[str, Position] | None:
+        if isinstance(node.value, dict | list | None):
+            text = f"expected a name as the key, got {format_yaml_value(node.plain())}"
+            self._report("BAD_KEY", text, position)
             return None
-        return (
-            (node.value if isinstance(node.value, str) else raw or format_yaml_value(node.value)),
-            line,
-            col,
-        )
+        return (node.value if isinstance(node.value, str) else node.text), position
 
-    def _put(self, parent: _Open, key: tuple[str, int, int], node: YamlNode) -> None:
-        assert isinstance(parent.node.value, dict)
-        name, line, col = key
-        if name == "<<":
-            self._collect_merge(parent, node, line, col)
-        elif name in parent.node.value:
-            first = parent.node.value[name].line
-            self._problem(
-                "DUPLICATE_KEY",
-                "every key once",
-                f"{format_yaml_value(name)} again",
-                line,
-                col,
-                help=f"first given in line {first}",
-                path=self._path(name),
-            )
-        else:
-            parent.node.value[name] = YamlEntry(line, col, node)
-            self._grow(parent.node, node.size, line, col)
-
-    def _collect_merge(self, parent: _Open, node: YamlNode, line: int, col: int) -> None:
-        sources = node.value if isinstance(node.value, list) else [node]
-        for source in sources:
-            if isinstance(source.value, dict):
-                parent.merges.append(source)
-            else:
-                self._problem(
-                    "WRONG_TYPE",
-                    "a mapping to merge",
-                    format_yaml_value(source.plain()),
-                    line,
-                    col,
-                    path=self._path("<<"),
-                )
-
-    def _merge(self, closed: _Open) -> None:
-        for source in closed.merges:
-            assert isinstance(source.value, dict)
-            assert isinstance(closed.node.value, dict)
-            for name, entry in source.value.items():
-                if name not in closed.node.value:
-                    closed.node.value[name] = entry
-                    self._grow(closed.node, entry.value.size, closed.node.line, closed.node.col)
-
-    def _grow(self, node: YamlNode, by: int, line: int, col: int) -> None:
-        node.size += by
-        if node.size > MAX_VALUES:
-            _refuse(
-                self.file,
-                "ALIAS_BOMB",
-                f"at most {MAX_VALUES} values with aliases expanded",
-                "more",
-                line,
-                col,
-            )
-
-    def _aliased(self, anchor: str | None, line: int, col: int) -> YamlNode:
-        node = self.anchors.get(anchor or "")
-        if node is None:
-            if any(o.anchor == anchor for o in self.open):
-                _refuse(
-                    self.file,
-                    "ALIAS_CYCLE",
-                    "an alias outside its anchor",
-                    f"*{anchor} in itself",
-                    line,
-                    col,
-                )
-            _refuse(
-                self.file,
-                "UNKNOWN_ALIAS",
-                "an anchor given before",
-                f"*{format_yaml_value(anchor)}",
-                line,
-                col,
-            )
-        return node
-
-    def _check_tag(self, tag: str | None, line: int, col: int) -> None:
-        if tag is not None and tag not in _PLAIN_TAGS:
-            shown = format_yaml_value(tag.replace("tag:yaml.org,2002:", "!!"))
-            self._problem("TAG", "plain YAML without tags", shown, line, col)
-
-    def _path(self, name: str) -> str:
-        parts: list[str | int] = []
-        for outer in self.open[:-1]:
-            if isinstance(outer.node.value, list):
-                parts.append(len(outer.node.value))
-            elif outer.key is not None:
-                parts.append(outer.key[0])
-        return format_key_path([*parts, name])
-
-    def _problem(
-        self,
-        code: str,
-        expected: str,
-        found: str,
-        line: int,
-        col: int,
-        help: str | None = None,
-        path: str = "",
+    def _add_entry(
+        self, parent: _OpenCollection, key: str, position: Position, node: YamlNode
     ) -> None:
-        self.problems.append(
-            Problem(self.file, line, col, code, path, describe_mismatch(expected, found), help)
+        entries = parent.node.value
+        assert isinstance(entries, dict)
+        if key == "<<":
+            for source in node.value if isinstance(node.value, list) else [node]:
+                if isinstance(source.value, dict):
+                    parent.merges.append(source.value)
+                else:
+                    text = f"expected a mapping to merge, got {format_yaml_value(source.plain())}"
+                    self._report("WRONG_TYPE", text, position, key=key)
+        elif key in entries:
+            text = f'duplicate key "{format_yaml_value(key)}"'
+            help = f"remove this one or the one on line {entries[key].line}"
+            self._report("DUPLICATE_KEY", text, position, help, key)
+        else:
+            entries[key] = YamlEntry(*position, node)
+            self._count_child(parent.node, node, position)
+
+    def _count_child(self, parent: YamlNode, child: YamlNode, position: Position) -> None:
+        parent.size += child.size
+        if parent.size > MAX_VALUES:
+            text = f"aliases expand to more than {MAX_VALUES} values"
+            _abort(self.file, "ALIAS_BOMB", text, position)
+
+    def _resolve_alias(self, anchor: str | None, position: Position) -> YamlNode:
+        if anchor in self.anchors:
+            return self.anchors[anchor]
+        name = format_yaml_value(anchor)
+        if any(collection.anchor == anchor for collection in self.stack):
+            _abort(self.file, "ALIAS_CYCLE", f"the alias *{name} refers to itself", position)
+        help = f"define the anchor &{name} before this line"
+        _abort(self.file, "UNKNOWN_ALIAS", f"unknown alias *{name}", position, help)
+
+    def _report(
+        self, code: str, text: str, position: Position, help: str | None = None, key: str = ""
+    ) -> None:
+        """Record a problem. If `key` is given, its path is that key in the current mapping."""
+        parents = (
+            len(outer.node.value) if isinstance(outer.node.value, list) else (outer.key or "?")[0]
+            for outer in self.stack[:-1]
         )
+        path = format_key_path([*parents, key]) if key else ""
+        self.problems.append(Problem(self.file, *position, code, path, text, help))
 
 
-def _scalar(event: yaml.ScalarEvent) -> Scalar:
-    """The value of a scalar by YAML 1.2's core schema; quoted ones and ``!!str`` are texts."""
-    text: str = event.value
-    if not event.implicit[0] or event.style in ("'", '"', "|", ">"):
-        return text
-    if text in ("", "~", "null", "Null", "NULL"):
-        return None
-    if text in ("true", "True", "TRUE"):
-        return True
-    if text in ("false", "False", "FALSE"):
-        return False
-    if _INT.fullmatch(text):
-        return int(text)
-    if _FLOAT.fullmatch(text) and not (text.lstrip("+-").isdigit()):
-        return float(text)
-    if _SPECIAL_FLOAT.fullmatch(text):
-        return float(text.lower().replace(".inf", "inf").replace(".nan", "nan"))
-    return text
+def _get_end_position(text: str) -> Position:
+    return text.count("\n") + 1, len(text) - text.rfind("\n")
 
 
-SCENARIO = YamlDialect(_scalar)
-
-
-def _syntax(error: yaml.MarkedYAMLError) -> tuple[str, str, str]:
-    """Code, expected and found of an error of PyYAML's scanner or parser."""
-    problem = error.problem or "something that is not"
-    if "'\\t'" in problem:
-        return "TAB", "spaces", "a tab"
-    match = _EXPECTED_FOUND.fullmatch(problem)
-    where = f" ({error.context})" if error.context else ""
-    if match is not None:
-        return "SYNTAX", f"{match[1]}{where}", format_yaml_value(match[2])
-    return "SYNTAX", f"valid YAML{where}", format_yaml_value(problem)
-
-
-def _line_col(text: str, index: int) -> tuple[int, int]:
-    return text.count("\n", 0, index) + 1, index - (text.rfind("\n", 0, index) + 1) + 1
-
-
-def _refuse(
-    file: str, code: str, expected: str, found: str, line: int = 0, col: int = 0
+def _abort(
+    file: str, code: str, text: str, position: Position = (0, 0), help: str | None = None
 ) -> NoReturn:
-    raise ScenarioError([Problem(file, line, col, code, "", describe_mismatch(expected, found))])
+    raise ScenarioError([Problem(file, *position, code, "", text, help)])

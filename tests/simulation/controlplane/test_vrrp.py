@@ -17,7 +17,7 @@ from scipy.stats import binom
 from netsim.core.data_files import extract_values, load_data_table
 from netsim.network.build import build_model
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RunRecord
-from netsim.scenario.schema.ingress import PRIORITY, TrackScript, VrrpSpec
+from netsim.scenario.schema.ingress import DEFAULT_PRIORITY, TrackScript, VrrpSpec
 from netsim.simulation.controlplane.faults.vrrp import State, master_down_ps, skew_ps
 from netsim.simulation.controlplane.faults.vrrp import Vrrp as Instances
 from netsim.simulation.coupling.fixed_point import simulate
@@ -82,7 +82,7 @@ def test_the_intervals_are_those_of_the_rfcs() -> None:
 def test_defaults_are_the_tables() -> None:
     found, words = extract_values(load_data_table("keepalived.yaml")), VrrpSpec()
     script = TrackScript(script="dockerd")
-    assert found["priority"] == PRIORITY == words.priority("anybody")
+    assert found["priority"] == DEFAULT_PRIORITY == words.priority("anybody")
     assert found["advert_int_ps"] == words.advert_int
     assert found["garp_master_repeat"] == words.garp_master_repeat
     assert found["garp_master_delay_ps"] == words.garp_master_delay

@@ -108,8 +108,7 @@ def parse_objectives(scenario: Scenario, texts: Sequence[str], workload: str | N
             column = max(1, error.column - len(prefix))
             hint = f" ({error.help})" if error.help else ""
             raise EngineError(
-                f"invalid threshold '{text}' at column {column}: expected {error.expected}, "
-                f"got {error.found}{hint}"
+                f"invalid threshold '{text}' at column {column}: {error}{hint}"
             ) from None
         if threshold.relative:
             raise EngineError(

@@ -1,8 +1,11 @@
-what: Caddy as a reverse proxy
+description: Caddy as a reverse proxy
 images: [caddy]
-measured: caddy 2.6.2 on Debian 12
-image.startup_time: {value: 200ms, how: measured}
-image.shutdown_time: {after: 0s, how: measured}
-work.backlog: {value: 4096, how: measured}
-calls.connection: {value: {pool: 200, idle: 120s}, how: "measured: unused ones are closed after 120 s; how many depends on the clients"}
-calls.connect_timeout: {value: 3s, how: measured}
+measured_on: caddy 2.6.2 on Debian 12
+image.startup_time: {value: 200ms, source: measured}
+image.shutdown_time: {after_last_request: 0s, source: measured}
+work.backlog: {value: 4096, source: measured}
+calls.connection:
+  value: {pool: 200, idle: 120s}
+  source: >-
+    measured: idle connections are closed after 120 s; their number depends on the clients
+calls.connect_timeout: {value: 3s, source: measured}

@@ -1,11 +1,23 @@
-what: HAProxy with the time-outs of its usual configuration (5 s to connect, 50 s for an answer)
+description: HAProxy with typical timeouts (5 s to connect, 50 s for a response)
 images: [haproxy]
-measured: haproxy 2.6.12 on Debian 12
-image.startup_time: {value: 1.3s, how: measured}
-image.shutdown_time: {after: 0s, how: "measured: SIGUSR1, the stop signal of the image, finishes requests"}
-work.backlog: {value: 4096, how: measured}
-calls.connection: {value: {pool: 200}, how: "measured: connections are kept; how many depends on the clients"}
-calls.timeout: {value: 50s, how: measured}
-calls.connect_timeout: {value: 5s, how: "measured: timeout connect"}
-calls.retries: {value: {max: 3, backoff: 1s, exponential: false, retry_on: no-connection, same_backend: true}, how: "measured: four attempts at the same server, without option redispatch"}
-calls.dns: {value: {once: true, address_selection: nearest}, how: "measured: the first address, looked up at its start"}
+measured_on: haproxy 2.6.12 on Debian 12
+image.startup_time: {value: 1.3s, source: measured}
+image.shutdown_time:
+  after_last_request: 0s
+  source: >-
+    measured: on SIGUSR1, the image's stop signal, it finishes its requests
+work.backlog: {value: 4096, source: measured}
+calls.connection:
+  value: {pool: 200}
+  source: >-
+    measured: connections are reused; their number depends on the clients
+calls.timeout: {value: 50s, source: measured}
+calls.connect_timeout: {value: 5s, source: "measured: timeout connect"}
+calls.retries:
+  value: {max: 3, backoff: 1s, exponential: false, retry_on: no-connection, same_backend: true}
+  source: >-
+    measured: four attempts to the same server, without option redispatch
+calls.dns:
+  value: {once: true, address_selection: nearest}
+  source: >-
+    measured: it resolves the name at startup and uses the first address

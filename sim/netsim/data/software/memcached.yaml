@@ -1,3 +1,6 @@
-what: memcached
+description: memcached
 images: [memcached]
-work.backlog: {value: 1024, how: "documented: -b, https://manpages.debian.org/bookworm/memcached/memcached.1.en.html"}
+work.backlog:
+  value: 1024
+  source: >-
+    documented: -b, https://manpages.debian.org/bookworm/memcached/memcached.1.en.html

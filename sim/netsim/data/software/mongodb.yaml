@@ -1,3 +1,6 @@
-what: MongoDB
+description: MongoDB
 images: [mongo, mongodb, mongodb-community-server, percona-server-mongodb]
-work.backlog: {value: 128, how: "documented: --listenBacklog in mongod --help, https://jira.mongodb.org/browse/DOCS-15619"}
+work.backlog:
+  value: 128
+  source: >-
+    documented: --listenBacklog in mongod --help, https://jira.mongodb.org/browse/DOCS-15619

@@ -1,7 +1,11 @@
-what: Node with its own HTTP server and no handler of SIGTERM
+description: Node.js with its built-in HTTP server and no SIGTERM handler
 images: [node]
-measured: Node 20.20.2 on Debian 12
-image.startup_time: {value: 700ms, how: measured}
-image.shutdown_time: {value: never, how: "measured: it goes on serving until it is killed"}
-work.backlog: {value: 511, how: measured}
-calls.dns: {value: {address_selection: nearest}, how: "measured: getaddrinfo of glibc, 300 of 300; images with alpine in their names have musl, which takes addresses as they come"}
+measured_on: Node 20.20.2 on Debian 12
+image.startup_time: {value: 700ms, source: measured}
+image.shutdown_time: {value: never, source: "measured: it keeps serving until it is killed"}
+work.backlog: {value: 511, source: measured}
+calls.dns:
+  value: {address_selection: nearest}
+  source: >-
+    measured: glibc's getaddrinfo chose the nearest address in 300 of 300 lookups; not applied to
+    Alpine images, whose musl keeps the DNS order

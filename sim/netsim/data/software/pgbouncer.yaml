@@ -1,7 +1,10 @@
-what: PgBouncer with a pool of sessions
+description: PgBouncer in session pooling mode
 images: [pgbouncer]
-measured: pgbouncer 1.18.0 on Debian 12
-image.shutdown_time: {value: 0s, how: "measured: cuts queries"}
-work.workers: {value: 20, how: "measured: connections to the server; who finds none waits"}
-work.backlog: {value: 128, how: measured}
-work.connections: {value: 100, how: "measured: max_client_conn; the next one gets an error"}
+measured_on: pgbouncer 1.18.0 on Debian 12
+image.shutdown_time: {value: 0s, source: "measured: running queries are aborted"}
+work.workers: {value: 20, source: "measured: server connections; clients wait if none is free"}
+work.backlog: {value: 128, source: measured}
+work.connections:
+  value: 100
+  source: >-
+    measured: max_client_conn; further connections get an error

@@ -1,6 +1,12 @@
-what: PostgreSQL
+description: PostgreSQL
 images: [postgres, postgresql, postgis, timescale, timescaledb, timescaledb-ha, pgvector]
-measured: postgresql 15 on Debian 12
-image.shutdown_time: {value: 100ms, how: "measured: SIGINT, the stop signal of the image, cuts queries"}
-work.backlog: {value: 244, how: measured}
-work.connections: {value: 100, how: "measured: max_connections; the next one gets an error"}
+measured_on: postgresql 15 on Debian 12
+image.shutdown_time:
+  value: 100ms
+  source: >-
+    measured: SIGINT, the image's stop signal, aborts running queries
+work.backlog: {value: 244, source: measured}
+work.connections:
+  value: 100
+  source: >-
+    measured: max_connections; further connections get an error

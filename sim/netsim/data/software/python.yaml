@@ -1,4 +1,8 @@
-what: a Python program that asks others by getaddrinfo
+description: a Python program that resolves names with getaddrinfo
 images: [python]
-measured: Python 3.11 on Debian 12
-calls.dns: {value: {address_selection: nearest}, how: "measured: getaddrinfo of glibc, 300 of 300; images with alpine in their names have musl, which takes addresses as they come"}
+measured_on: Python 3.11 on Debian 12
+calls.dns:
+  value: {address_selection: nearest}
+  source: >-
+    measured: glibc's getaddrinfo chose the nearest address in 300 of 300 lookups; not applied to
+    Alpine images, whose musl keeps the DNS order

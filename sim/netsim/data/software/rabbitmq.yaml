@@ -1,3 +1,6 @@
-what: RabbitMQ
+description: RabbitMQ
 images: [rabbitmq]
-work.backlog: {value: 128, how: "documented: tcp_listen_options.backlog, https://www.rabbitmq.com/docs/configure"}
+work.backlog:
+  value: 128
+  source: >-
+    documented: tcp_listen_options.backlog, https://www.rabbitmq.com/docs/configure

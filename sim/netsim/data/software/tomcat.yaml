@@ -1,4 +1,7 @@
-what: Apache Tomcat with its standard connector
+description: Apache Tomcat with its standard connector
 images: [tomcat]
-work.workers: {value: 200, how: "documented: maxThreads, https://tomcat.apache.org/tomcat-10.1-doc/config/http.html"}
-work.backlog: {value: 100, how: "documented: acceptCount, on the same page"}
+work.workers:
+  value: 200
+  source: >-
+    documented: maxThreads, https://tomcat.apache.org/tomcat-10.1-doc/config/http.html
+work.backlog: {value: 100, source: "documented: acceptCount, on the same page"}

@@ -1,7 +1,16 @@
-what: Traefik with its swarm provider
+description: Traefik with its swarm provider
 images: [traefik]
-measured: Traefik 3.7.15 before a swarm of five nodes
-calls.tasks: {value: true, how: "measured: it asks the tasks' own addresses, and not the service's virtual one"}
-calls.discovery: {value: 15s, how: "measured: refreshSeconds, counted from its start"}
-calls.connection: {value: {pool: 200, idle: 90s}, how: "measured: up to 200 idle ones for each task"}
-calls.connect_timeout: {value: 30s, how: "measured: dialTimeout; a task that is gone is silent, 504. No time limit for an answer"}
+measured_on: Traefik 3.7.15 in front of a five-node swarm
+calls.tasks:
+  value: true
+  source: >-
+    measured: it connects to the task addresses, not to the service's VIP
+calls.discovery: {value: 15s, source: "measured: refreshSeconds, counted from startup"}
+calls.connection:
+  value: {pool: 200, idle: 90s}
+  source: >-
+    measured: up to 200 idle connections per task
+calls.connect_timeout:
+  value: 30s
+  source: >-
+    measured: dialTimeout; a dead task causes status 504. There is no response timeout

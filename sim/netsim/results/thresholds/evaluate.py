@@ -64,7 +64,7 @@ def check_threshold_resources(model: Model) -> None:
     """
     scenario, problems = model.scenario, []
     for index, threshold in enumerate(_parse_thresholds(scenario)):
-        if threshold.kind != "station":
+        if threshold.kind != "resource":
             continue
         names = list(list_resource_names(model))
         if set(names).isdisjoint(threshold.matching(names)):
@@ -96,7 +96,7 @@ def _evaluate(
         return _evaluate_failover(threshold, metrics)
     candidates: dict[str, Mapping[str, object]] = {
         "workload": metrics.workloads,
-        "station": metrics.resources,
+        "resource": metrics.resources,
         "node": metrics.model.nodes,
     }
     names = threshold.matching(candidates.get(threshold.kind, ())) or [threshold.name]
@@ -131,7 +131,7 @@ def _get_estimate(threshold: Threshold, name: str, metrics: RunMetrics) -> Estim
     """Return the threshold's metric for the workload, node or resource `name`."""
     if threshold.kind == "workload":
         return _get_workload_estimate(threshold, metrics.workloads[name])
-    if threshold.kind != "station":
+    if threshold.kind != "resource":
         section = metrics.nodes[name] if threshold.kind == "node" else metrics.bottleneck
         estimate: Estimate = getattr(section, threshold.metric)
         return estimate

@@ -1,4 +1,4 @@
-"""Attachments to networks: a list of names, or compose's mapping with an address and a gateway priority."""
+"""Network attachments: a list of network names, or Compose's mapping with options per network."""
 
 import re
 from ipaddress import IPv4Address
@@ -6,140 +6,123 @@ from typing import Annotated, Any
 
 from pydantic import BeforeValidator, WithJsonSchema
 
-from netsim.scenario.problems import format_yaml_value, suggest
-from netsim.scenario.schema.types import NAME_PATTERN, Name, fail
-from netsim.scenario.validation.compose_hints import instead
+from netsim.scenario.problems import PathTuple, format_yaml_value, suggest
+from netsim.scenario.schema.types import NAME_PATTERN, Name, any_of, schema_error, string_schema
+from netsim.scenario.validation.compose_hints import UNKNOWN_KEY_HINTS
 
-_WORDS = ("ipv4_address", "gw_priority", "aliases")
-ALIAS_PATTERN = r"^[a-zA-Z0-9_]([a-zA-Z0-9_.-]{0,251}[a-zA-Z0-9_])?$"
-_NAMES: dict[str, Any] = {"type": "array", "items": {"type": "string", "pattern": NAME_PATTERN}}
-_SETTINGS = {
-    "type": ["object", "null"],
-    "properties": {
-        "ipv4_address": {
-            "type": "string",
-            "description": "A fixed address in the network's subnet.",
-        },
-        "gw_priority": {
-            "type": "integer",
-            "description": "The network with the highest one gives the default route; 0 without it.",
-        },
-        "aliases": {
-            "type": "array",
-            "items": {"type": "string", "pattern": ALIAS_PATTERN},
-            "description": "Further names by which DNS finds it on this network.",
-        },
+_ALIAS_PATTERN = r"^[a-zA-Z0-9_]([a-zA-Z0-9_.-]{0,251}[a-zA-Z0-9_])?$"
+_NAME_SCHEMA = string_schema(NAME_PATTERN)
+_OPTIONS = {
+    "ipv4_address": {"type": "string", "description": "Static address in the network's subnet."},
+    "gw_priority": {
+        "type": "integer",
+        "description": "The network with the highest value provides the default route. Default: 0.",
     },
-    "additionalProperties": False,
+    "aliases": {
+        "type": "array",
+        "items": string_schema(_ALIAS_PATTERN),
+        "description": "Additional DNS names on this network.",
+    },
+}
+_MAPPING_SCHEMA = {
+    "type": "object",
+    "additionalProperties": {
+        "type": ["object", "null"],
+        "properties": _OPTIONS,
+        "additionalProperties": False,
+    },
 }
 
 
-class Attachment(str):
-    """A network's name, with what is said of the attachment: a fixed address, its priority as a gateway, further names."""
+class NetworkAttachment(str):
+    """A network name that also holds the options of the attachment.
+
+    Being a string, it works wherever only the name matters. Attachments without options are plain
+    strings, so read the options with the `get_` functions of this module.
+    """
 
     ipv4_address: str | None = None
     gw_priority: int = 0
     aliases: tuple[str, ...] = ()
 
 
-def _attachments(value: Any) -> Any:
+def get_static_address(attachment: str) -> str | None:
+    """Return the `ipv4_address` of an attachment, or None if it is assigned dynamically."""
+    return getattr(attachment, "ipv4_address", None)
+
+
+def get_aliases(attachment: str) -> tuple[str, ...]:
+    """Return the additional DNS names that an attachment has on its network."""
+    return getattr(attachment, "aliases", ())
+
+
+def get_gateway_priority(attachment: str) -> int:
+    """Return the `gw_priority` of an attachment. The highest provides the default route."""
+    return getattr(attachment, "gw_priority", 0)
+
+
+def _expand_attachments(value: Any) -> Any:
     if not isinstance(value, dict):
         return value
-    return [_attachment(name, settings) for name, settings in value.items()]
+    return [_parse_attachment(name, options) for name, options in value.items()]
 
 
-def _attachment(name: Any, settings: Any) -> Any:
-    if settings in (None, {}) or not isinstance(name, str):
-        return name
-    if not isinstance(settings, dict):
-        raise fail("WRONG_TYPE", "a mapping, like {ipv4_address: 10.1.0.9}", at=(name,))
-    for word in settings:
-        if word not in _WORDS:
-            help = instead("Attachment", word) or suggest(word, _WORDS, "keys")
-            raise fail("UNKNOWN_KEY", "a known key", found=str(word), help=help, at=(name,))
-    attached = Attachment(name)
-    if "ipv4_address" in settings:
-        attached.ipv4_address = _address(name, settings["ipv4_address"])
-    if "gw_priority" in settings:
-        attached.gw_priority = _priority(name, settings["gw_priority"])
-    if "aliases" in settings:
-        attached.aliases = _aliases(name, settings["aliases"])
-    return attached
-
-
-def _aliases(name: str, value: Any) -> tuple[str, ...]:
-    at = (name, "aliases")
-    if not isinstance(value, list):
-        raise fail("WRONG_TYPE", "a list of names", at=at)
-    for i, alias in enumerate(value):
-        if (
-            not isinstance(alias, str)
-            or re.match(ALIAS_PATTERN, alias) is None
-            or alias.endswith("\n")
-        ):
-            raise fail(
-                "BAD_NAME",
-                "a name of letters, digits, dots, - and _",
-                found=format_yaml_value(alias),
-                at=(*at, i),
-            )
-    return tuple(dict.fromkeys(value))
-
-
-def _address(name: str, value: Any) -> str:
-    try:
-        return str(IPv4Address(value if isinstance(value, str) else ""))
-    except ValueError:
-        raise fail(
-            "BAD_ADDRESS", "an IPv4 address, like 10.1.0.9", at=(name, "ipv4_address")
-        ) from None
-
-
-def _priority(name: str, value: Any) -> int:
-    if isinstance(value, bool) or not isinstance(value, int) or abs(value) >= 2**31:
-        raise fail("WRONG_TYPE", "a whole number", at=(name, "gw_priority"))
-    return value
-
-
-def _joined(value: Any) -> Any:
-    """One network's name, or a mapping of it alone."""
+def _expand_single_attachment(value: Any) -> Any:
     if not isinstance(value, dict):
         return value
     if len(value) != 1:
-        raise fail("BAD_VALUE", "one network for each container", found=format_yaml_value(value))
-    return _attachments(value)[0]
+        raise schema_error("BAD_VALUE", expected="exactly one network", found=str(len(value)))
+    return _expand_attachments(value)[0]
 
 
-Networks = Annotated[
+def _parse_attachment(name: Any, options: Any) -> Any:
+    if options in (None, {}) or not isinstance(name, str):
+        return name
+    if not isinstance(options, dict):
+        expected = "a mapping such as {ipv4_address: 10.1.0.9}"
+        raise schema_error("WRONG_TYPE", expected=expected, at=(name,))
+    for key in options:
+        if key not in _OPTIONS:
+            help = UNKNOWN_KEY_HINTS["NetworkAttachment"].get(key) or suggest(key, _OPTIONS, "keys")
+            raise schema_error("UNKNOWN_KEY", f'unknown key "{key}"', help=help, at=(name,))
+    attachment = NetworkAttachment(name)
+    if "ipv4_address" in options:
+        attachment.ipv4_address = _parse_address(options["ipv4_address"], (name, "ipv4_address"))
+    attachment.gw_priority = priority = options.get("gw_priority", 0)
+    if type(priority) is not int or abs(priority) >= 2**31:
+        raise schema_error("WRONG_TYPE", expected="an integer", at=(name, "gw_priority"))
+    attachment.aliases = _parse_aliases(options.get("aliases", []), (name, "aliases"))
+    return attachment
+
+
+def _parse_aliases(value: Any, path: PathTuple) -> tuple[str, ...]:
+    if not isinstance(value, list):
+        raise schema_error("WRONG_TYPE", expected="a list of names", at=path)
+    for index, alias in enumerate(value):
+        if not isinstance(alias, str) or not re.fullmatch(_ALIAS_PATTERN, alias):
+            expected = "a name of letters, digits, dots, hyphens and underscores"
+            found = format_yaml_value(alias)
+            raise schema_error("BAD_NAME", expected=expected, found=found, at=(*path, index))
+    return tuple(dict.fromkeys(value))
+
+
+def _parse_address(value: Any, path: PathTuple) -> str:
+    try:
+        return str(IPv4Address(value if isinstance(value, str) else ""))
+    except ValueError:
+        expected = "an IPv4 address such as 10.1.0.9"
+        raise schema_error("BAD_ADDRESS", expected=expected, at=path) from None
+
+
+#: The `networks` of a service or container.
+AttachmentList = Annotated[
     tuple[Name, ...],
-    BeforeValidator(_attachments),
-    WithJsonSchema({"anyOf": [_NAMES, {"type": "object", "additionalProperties": _SETTINGS}]}),
+    BeforeValidator(_expand_attachments),
+    WithJsonSchema(any_of({"type": "array", "items": _NAME_SCHEMA}, _MAPPING_SCHEMA)),
 ]
-#: What a container joins: a network, as `docker network connect --ip ... --gw-priority ...` says it.
-Joined = Annotated[
+#: The network of a `connect` operation, with the options of `docker network connect`.
+SingleAttachment = Annotated[
     Name,
-    BeforeValidator(_joined),
-    WithJsonSchema(
-        {
-            "anyOf": [
-                _NAMES["items"],
-                {"type": "object", "maxProperties": 1, "additionalProperties": _SETTINGS},
-            ]
-        }
-    ),
+    BeforeValidator(_expand_single_attachment),
+    WithJsonSchema(any_of(_NAME_SCHEMA, {**_MAPPING_SCHEMA, "maxProperties": 1})),
 ]
-
-
-def get_static_address(network: str) -> str | None:
-    """The address that an attachment asks for."""
-    return getattr(network, "ipv4_address", None)
-
-
-def get_aliases(network: str) -> tuple[str, ...]:
-    """Further names of who is attached, on that network."""
-    return getattr(network, "aliases", ())
-
-
-def get_gateway_priority(network: str) -> int:
-    """Its priority among the networks that could give the default route."""
-    return getattr(network, "gw_priority", 0)

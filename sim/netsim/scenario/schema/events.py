@@ -1,107 +1,106 @@
-"""Faults and operations: ``{at: T, VERB: TARGET, for: T}``."""
+"""Operations, and the form that they share with faults: `{at: TIME, VERB: TARGET}`."""
 
 from typing import Annotated, Any, ClassVar
 
 from pydantic import Field
 
-from netsim.scenario.problems import find_closest_name, format_yaml_value
-from netsim.scenario.schema.attachments import Joined
-from netsim.scenario.schema.types import Duration, Name, Strict, Text, fail, whole
-
-OPERATION_VERBS = (
-    "drain",
-    "pause",
-    "activate",
-    "scale",
-    "update",
-    "rollback",
-    "promote",
-    "demote",
-    "unlock",
-    "connect",
-    "disconnect",
+from netsim.core.formatting import format_list
+from netsim.scenario.problems import suggest_closest
+from netsim.scenario.schema.attachments import SingleAttachment
+from netsim.scenario.schema.types import (
+    Duration,
+    Name,
+    SchemaModel,
+    Text,
+    integer_range,
+    schema_error,
 )
 
+#: The operations whose target is a node.
+NODE_OPERATIONS = ("drain", "pause", "activate", "promote", "demote", "unlock")
 
-def _one_verb(value: Any, verbs: tuple[str, ...], other: set[str], example: str) -> Any:
-    """Exactly one verb has to be there."""
-    if not isinstance(value, dict):
-        raise fail("WRONG_TYPE", f"a mapping like {example}")
-    given = [verb for verb in verbs if verb in value]
-    if len(given) == 1:
-        if value[given[0]] is None:
-            raise fail("WRONG_TYPE", f"a value for {given[0]}, as in {example}", at=(given[0],))
-        return value
-    if given:
-        raise fail("BAD_VALUE", "one verb", found=" and ".join(given))
-    unknown = [key for key in value if key not in other]
-    close = find_closest_name(unknown[0], verbs) if unknown else None
-    raise fail(
-        "BAD_VALUE",
-        f"a verb, as in {example}",
-        found=format_yaml_value(unknown[0]) if unknown else "none",
-        help=f"did you mean {close}?" if close else f"verbs: {', '.join(verbs)}",
+
+class ScheduledEvent(SchemaModel):
+    """Base class of faults and operations, which happen at a given time.
+
+    Exactly one of the keys in `verbs` must be given. It selects the kind of event, and its value is
+    the target.
+    """
+
+    at: Duration = Field(
+        default=0, description="Time of the event, counted from the end of the warm-up."
     )
 
-
-class ScheduledEvent(Strict):
-    """Something that happens at a time."""
-
-    at: Duration = Field(default=0, description="When (duration after t = 0).")
-
     verbs: ClassVar[tuple[str, ...]] = ()
+    #: A valid event, for error messages.
     example: ClassVar[str] = ""
 
     @classmethod
-    def short_form(cls, value: Any) -> Any:
-        other = {field.alias or name for name, field in cls.model_fields.items()} - set(cls.verbs)
-        return _one_verb(value, cls.verbs, other, cls.example)
+    def expand_short_form(cls, value: Any) -> Any:
+        """Reject a mapping that does not have exactly one verb with a value."""
+        if not isinstance(value, dict):
+            raise schema_error("WRONG_TYPE", expected=f"a mapping such as {cls.example}")
+        given = [verb for verb in cls.verbs if verb in value]
+        if len(given) > 1:
+            text = f"{format_list(given)} cannot be combined in one entry"
+            raise schema_error("BAD_VALUE", text, help="write a separate list entry for each")
+        if not given:
+            unknown = next((key for key in value if key not in cls.get_fields_by_key()), None)
+            text = f'unknown action "{unknown}"' if unknown else "the entry has no action"
+            help = suggest_closest(unknown, cls.verbs) or f"valid actions: {', '.join(cls.verbs)}"
+            raise schema_error("BAD_VALUE", text, help=help)
+        if value[given[0]] is None:
+            text, help = f'"{given[0]}" has no target', f"add one, as in {cls.example}"
+            raise schema_error("WRONG_TYPE", text, help=help, at=(given[0],))
+        return value
 
     @property
     def verb(self) -> str:
-        """The verb that is given."""
+        """The key that selects the kind of event, such as "crash" or "scale"."""
         return next(verb for verb in self.verbs if getattr(self, verb) is not None)
 
 
 class OperationSpec(ScheduledEvent):
-    """Something that an operator does."""
+    """An action that an operator takes during the run. Each entry has `at` and one other key."""
 
-    verbs: ClassVar[tuple[str, ...]] = OPERATION_VERBS
-    example: ClassVar[str] = "{at: 20s, scale: {web: 60}}"
+    verbs = (*NODE_OPERATIONS, "scale", "update", "rollback", "connect", "disconnect")
+    example = "{at: 20s, scale: {web: 60}}"
 
-    drain: Text | None = Field(default=None, description="A node gives up its tasks.")
-    pause: Text | None = Field(default=None, description="A node gets no new tasks.")
-    activate: Text | None = Field(default=None, description="A node takes tasks again.")
-    promote: Text | None = Field(default=None, description="A worker becomes a manager.")
-    demote: Text | None = Field(default=None, description="A manager becomes a worker.")
+    drain: Text | None = Field(
+        default=None, description="Node to drain. Its tasks move to other nodes."
+    )
+    pause: Text | None = Field(default=None, description="Node that stops accepting new tasks.")
+    activate: Text | None = Field(
+        default=None, description="Node that accepts tasks again after `drain` or `pause`."
+    )
+    promote: Text | None = Field(default=None, description="Worker to promote to manager.")
+    demote: Text | None = Field(default=None, description="Manager to demote to worker.")
     unlock: Text | None = Field(
         default=None,
-        description="Somebody types the key of a manager that is locked (swarm.autolock).",
+        description="Locked manager to unlock with the swarm's key. See `swarm.autolock`.",
     )
-    scale: dict[Name, Annotated[int, whole(0, 100_000)]] | None = Field(
-        default=None, description="New numbers of replicas by service."
+    scale: dict[Name, Annotated[int, integer_range(0, 100_000)]] | None = Field(
+        default=None, description="New number of replicas, by service."
     )
     update: dict[Name, dict[str, Any]] | None = Field(
-        default=None, description="Changed words of services, by service."
+        default=None, description="Service keys to change in a rolling update, by service."
     )
     rollback: Text | None = Field(
-        default=None, description="A service goes back to its previous form."
+        default=None, description="Service to roll back to its previous specification."
     )
-    connect: dict[Name, Joined] | None = Field(
+    connect: dict[Name, SingleAttachment] | None = Field(
         default=None,
-        description="Containers that join a network: its name, or {NAME: {gw_priority: 1, ipv4_address: 10.1.0.9}}.",
+        description="Network to connect to, by container: a name, or `{NAME: {gw_priority: 1, "
+        "ipv4_address: 10.1.0.9}}`.",
     )
     disconnect: dict[Name, Name] | None = Field(
-        default=None, description="Containers that leave a network."
+        default=None, description="Network to disconnect from, by container."
     )
 
     def new_networks(self) -> list[tuple[str, tuple[str, ...]]]:
-        """Services whose networks an update changes, and what they are then, as far as it is a list or a mapping."""
-        changes = [
-            (name, words["networks"])
-            for name, words in (self.update or {}).items()
-            if "networks" in words
-        ]
+        """Return each service whose `networks` this operation updates, with its new networks."""
         return [
-            (name, tuple(map(str, new))) for name, new in changes if isinstance(new, (list, dict))
+            (service, tuple(map(str, update["networks"])))
+            for service, update in (self.update or {}).items()
+            if isinstance(update.get("networks"), (list, dict))
         ]

@@ -5,20 +5,20 @@ to `netsim.simulation.controlplane.faults.injection.FaultInjector`. Targets that
 also need a check in `netsim.scenario.validation.faults`.
 """
 
-from typing import Annotated, Any, ClassVar, NamedTuple
+from typing import Annotated, Any, NamedTuple
 
 from pydantic import Field
 
 from netsim.scenario.schema.events import ScheduledEvent
 from netsim.scenario.schema.types import (
+    BitRate,
     Duration,
     Flag,
     PositiveDuration,
-    Rate,
     Share,
     Text,
-    number,
-    whole,
+    integer_range,
+    number_range,
 )
 
 
@@ -66,8 +66,8 @@ class FaultSpec(ScheduledEvent):
     The target is a name, `leader`, `random(worker)`, `random(web)` or a label such as `rack=a`.
     """
 
-    verbs: ClassVar[tuple[str, ...]] = tuple(FAULT_KINDS)
-    example: ClassVar[str] = "{at: 30s, crash: worker-3, for: 60s}"
+    verbs = tuple(FAULT_KINDS)
+    example = "{at: 30s, crash: worker-3, for: 60s}"
 
     for_: PositiveDuration | None = Field(
         default=None,
@@ -121,26 +121,26 @@ class FaultSpec(ScheduledEvent):
         description="With `link` or `slow_disk`: added latency. With `unhealthy`: time that a "
         "health check takes to fail, up to its timeout.",
     )
-    rate: Rate | None = Field(default=None, description="With `link`: remaining bandwidth.")
+    rate: BitRate | None = Field(default=None, description="With `link`: remaining bandwidth.")
     one_way: Flag = Field(
         default=False,
-        description="With `link`, `cut` or `flap`: affect only the packets that the node sends.",
+        description="With `link`, `link_down` or `flap`: affect only the packets that the node sends.",
     )
-    cable: Annotated[int, whole(1, 8)] | None = Field(
+    cable: Annotated[int, integer_range(1, 8)] | None = Field(
         default=None,
-        description="With `cut`: take down only this link of a bonded NIC, counting from 1.",
+        description="With `link_down`: take down only this link of a bonded NIC, counting from 1.",
     )
     share: Share | None = Field(
         default=None, description="With `steal`: fraction of CPU time lost. Default: 50%."
     )
-    factor: Annotated[float, number(1, 1e6)] | None = Field(
+    factor: Annotated[float, number_range(1, 1e6)] | None = Field(
         default=None,
         description="With `slow_disk`: slowdown factor. Default: 10, or 1 if `delay` is set.",
     )
     period: PositiveDuration | None = Field(
         default=None, description="With `flap`: length of one down-and-up cycle. Default: 2s."
     )
-    times: Annotated[int, whole(1, 100_000)] | None = Field(
+    times: Annotated[int, integer_range(1, 100_000)] | None = Field(
         default=None,
         description="With `flap`: number of cycles. Default: as many as fit in `for`, or 5.",
     )

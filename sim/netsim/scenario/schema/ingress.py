@@ -1,4 +1,4 @@
-"""How traffic from outside finds the swarm: a load balancer or DNS list, or a virtual address that keepalived moves."""
+"""How external traffic reaches the swarm: a load balancer, a DNS list or a keepalived VIP."""
 
 from typing import Annotated, Any
 
@@ -11,109 +11,133 @@ from netsim.scenario.schema.types import (
     Flag,
     Name,
     PositiveDuration,
-    Strict,
-    Value,
+    SchemaModel,
+    ValueParser,
+    any_of,
     choice,
-    or_words,
-    whole,
+    integer_range,
 )
 
-#: Priorities that may be given (RFC 5798, 5.2.4): 0 says that a master stops, 255 belongs to an address of one's own.
-MIN_PRIORITY, MAX_PRIORITY, VRRP_OWNER_PRIORITY = 1, 255, 255
-#: What a node that is not named in ``priorities`` has (keepalived.conf(5)).
-PRIORITY = 100
+#: The highest VRRP priority, reserved for the node that owns the address (RFC 5798, 5.2.4).
+VRRP_OWNER_PRIORITY = 255
+#: The priority of a node that is not listed in `priorities` (keepalived.conf(5)).
+DEFAULT_PRIORITY = 100
 
 
-class LoadBalancerHealthcheck(Strict):
-    """The health check by which outside traffic avoids dead nodes."""
+class LoadBalancerHealthcheck(SchemaModel):
+    """The health check with which the external load balancer detects failed nodes."""
 
-    interval: PositiveDuration = Field(default=2 * PS_PER_S, description="Time between two checks.")
-    failures: Annotated[int, whole(1, 1000)] = Field(
-        default=3, description="Checks failed in a row until a node is left out (count)."
+    interval: PositiveDuration = Field(default=2 * PS_PER_S, description="Time between checks.")
+    failures: Annotated[int, integer_range(1, 1000)] = Field(
+        default=3,
+        description="Number of consecutive failures after which a node is taken out of rotation.",
     )
     timeout: PositiveDuration = Field(
-        default=1 * PS_PER_S, description="A check without answer fails after this."
+        default=1 * PS_PER_S, description="Time after which a check without a response fails."
     )
 
     @property
     def notices_ps(self) -> int:
-        """How long a node that has fallen silent is still used, in the mean: its first check comes after half of the time between two."""
+        """The average time until a silent node is taken out of rotation."""
+        # The first check comes half an interval after the failure, on average.
         return (2 * self.failures - 1) * self.interval // 2 + self.timeout
 
 
-def _entry_nodes(value: Any) -> str | tuple[str, ...]:
-    expected = "all or a list of node names"
+def _parse_ingress_nodes(value: Any) -> str | tuple[str, ...]:
     if value == "all":
         return "all"
-    if not isinstance(value, list):
-        raise UnitError("WRONG_TYPE", expected)
-    if not value or not all(isinstance(name, str) for name in value):
-        raise UnitError("BAD_VALUE", expected)
-    return tuple(value)
+    if isinstance(value, list) and value and all(isinstance(name, str) for name in value):
+        return tuple(value)
+    code = "BAD_VALUE" if isinstance(value, list) else "WRONG_TYPE"
+    raise UnitError(code, '"all" or a list of node names')
 
 
-def _no_check(value: Any) -> Any:
-    return None if value == "none" else value
+IngressNodes = Annotated[
+    str | tuple[str, ...],
+    ValueParser(
+        _parse_ingress_nodes,
+        any_of({"enum": ["all"]}, {"type": "array", "items": {"type": "string"}, "minItems": 1}),
+    ),
+]
 
 
-class TrackScript(Strict):
-    """A script by which keepalived judges its own node (vrrp_script and track_script)."""
+def _allow_none_keyword(schema: dict[str, Any]) -> None:
+    schema["anyOf"].append({"enum": ["none"]})
+
+
+#: A health check, or `none`.
+OptionalHealthcheck = Annotated[
+    LoadBalancerHealthcheck | None,
+    BeforeValidator(lambda value: None if value == "none" else value),
+]
+
+
+class TrackScript(SchemaModel):
+    """A script with which keepalived checks its own node (`vrrp_script` and `track_script`)."""
 
     script: Annotated[str, choice("dockerd", "quorum")] = Field(
-        description="What it asks: dockerd (docker info is answered), quorum (docker node ls, by a manager with a leader)."
+        description="What the script checks. `dockerd` passes if `docker info` responds. `quorum` "
+        "passes if `docker node ls` works, which requires a manager with a leader."
     )
-    interval: PositiveDuration = Field(default=PS_PER_S, description="Time between two runs.")
-    fall: Annotated[int, whole(1, 1000)] = Field(
-        default=1, description="Runs failed in a row until it counts as failed (count)."
+    interval: PositiveDuration = Field(
+        default=PS_PER_S, description="Time between runs of the script."
     )
-    rise: Annotated[int, whole(1, 1000)] = Field(
-        default=1, description="Runs succeeded in a row until it counts as good again (count)."
+    fall: Annotated[int, integer_range(1, 1000)] = Field(
+        default=1,
+        description="Number of consecutive failures after which the script counts as failed.",
     )
-    weight: Annotated[int, whole(-253, 253)] = Field(
+    rise: Annotated[int, integer_range(1, 1000)] = Field(
+        default=1,
+        description="Number of consecutive successes after which the script counts as healthy.",
+    )
+    weight: Annotated[int, integer_range(-253, 253)] = Field(
         default=0,
-        description="What is added to the priority while it is good, or with a minus while it has failed; 0: the node gives "
-        "the address up while it has failed.",
+        description="A positive weight is added to the priority while the script is healthy, a "
+        "negative one while it has failed. With 0, a failure makes the node release the VIP.",
     )
 
 
-class VrrpSpec(Strict):
-    """keepalived on the entry's nodes: a virtual address that the living one of the highest priority holds."""
+class VrrpSpec(SchemaModel):
+    """keepalived on the ingress nodes: the live node with the highest priority holds the VIP."""
 
-    version: Annotated[int, whole(2, 3)] = Field(
-        default=2, description="Of VRRP (vrrp_version): 2 or 3."
+    version: Annotated[int, integer_range(2, 3)] = Field(
+        default=2, description="VRRP version (`vrrp_version`)."
     )
-    priorities: dict[Name, Annotated[int, whole(MIN_PRIORITY, MAX_PRIORITY)]] = Field(
+    priorities: dict[Name, Annotated[int, integer_range(1, VRRP_OWNER_PRIORITY)]] = Field(
         default={},
-        description=f"Priorities by node; {PRIORITY} where nothing is said, {VRRP_OWNER_PRIORITY} for the address's owner.",
+        description=f"Priority by node name. Other nodes have {DEFAULT_PRIORITY}. "
+        f"{VRRP_OWNER_PRIORITY} marks the owner of the address.",
     )
     advert_int: PositiveDuration = Field(
         default=PS_PER_S,
-        description="Time between two advertisements of the master; whole seconds with version 2.",
+        description="Interval between the master's advertisements. Version 2 allows only whole "
+        "seconds.",
     )
     nopreempt: Flag = Field(
         default=False,
-        description="A node of a higher priority that comes back leaves the address where it is.",
+        description="Leave the VIP where it is when a node with a higher priority comes back.",
     )
     preempt_delay: Duration = Field(
         default=0,
-        description="How long a node of a higher priority waits before it takes the address back.",
+        description="Time that a node with a higher priority waits before it takes the VIP back.",
     )
-    garp_master_repeat: Annotated[int, whole(1, 1000)] = Field(
-        default=5, description="Gratuitous ARPs that a new master sends at once (count)."
+    garp_master_repeat: Annotated[int, integer_range(1, 1000)] = Field(
+        default=5, description="Number of gratuitous ARP packets that a new master sends at once."
     )
     garp_master_delay: Duration = Field(
-        default=5 * PS_PER_S, description="When it sends as many once more; 0: not."
+        default=5 * PS_PER_S,
+        description="Delay before the second burst of gratuitous ARP packets. `0s` disables it.",
     )
     track_script: tuple[TrackScript, ...] = Field(
-        default=(), description="Scripts that a node has to pass."
+        default=(), description="Scripts that check the health of each node."
     )
 
     def priority(self, node: str) -> int:
-        """Of a node by its name."""
-        return self.priorities.get(node, PRIORITY)
+        """Return the configured priority of the named node."""
+        return self.priorities.get(node, DEFAULT_PRIORITY)
 
     def usual(self, node: str) -> int:
-        """The effective priority while all scripts are good."""
+        """Return the effective priority of the named node while all scripts are healthy."""
         base = self.priority(node)
         if base == VRRP_OWNER_PRIORITY:
             return base
@@ -123,37 +147,29 @@ class VrrpSpec(Strict):
         )
 
 
-class LoadBalancerSpec(Strict):
-    """How outside traffic finds a node: a load balancer or a DNS list in front of the swarm."""
+class LoadBalancerSpec(SchemaModel):
+    """The load balancer or DNS list that distributes external connections over the nodes."""
 
-    nodes: Annotated[
-        str | tuple[str, ...],
-        Value(
-            _entry_nodes,
-            {
-                "anyOf": [
-                    {"enum": ["all"]},
-                    {"type": "array", "items": {"type": "string"}, "minItems": 1},
-                ]
-            },
-        ),
-    ] = Field(
-        default="all", description="The nodes that traffic enters by: all, or a list of names."
+    nodes: IngressNodes = Field(
+        default="all",
+        description="Nodes that receive external traffic: `all` or a list of node names.",
     )
     algorithm: Annotated[str, choice("round-robin", "random", "source-hash", "first")] = Field(
-        default="round-robin", description="How a node is chosen for a connection."
+        default="round-robin", description="How a node is chosen for each new connection."
     )
-    healthcheck: Annotated[LoadBalancerHealthcheck | None, BeforeValidator(_no_check)] = Field(
+    healthcheck: OptionalHealthcheck = Field(
         default=LoadBalancerHealthcheck.defaults(),
-        description="The health check of the entry, or none; of ports in mode host it opens a connection to the port.",
-        json_schema_extra=or_words("none"),
+        description="Health check of the nodes, or `none`. For a port in host mode, the check "
+        "connects to that port.",
+        json_schema_extra=_allow_none_keyword,
     )
     vrrp: VrrpSpec | None = Field(
         default=None,
-        description="One virtual address that keepalived moves between the nodes, in place of choose and check.",
+        description="Use one VIP that keepalived moves between the nodes. Cannot be combined with "
+        "`algorithm` or `healthcheck`.",
     )
 
     @property
     def chooses(self) -> str:
-        """How a node is chosen of those that are in: with a virtual address only its holder is."""
+        """The algorithm in effect. With VRRP it is "first", as only the VIP's holder is used."""
         return self.algorithm if self.vrrp is None else "first"

@@ -1,75 +1,54 @@
-"""What the schema says about a path: the model that describes a value, and the keys that it may have."""
+"""Lookup of the model, the valid keys and the description for a key path."""
 
 from collections.abc import Sequence
-from typing import Any, get_args
-
-from pydantic import BaseModel
+from typing import Any, get_args, get_origin
 
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.types import WrittenAs
+from netsim.scenario.schema.types import SchemaModel, WrittenAs
 
 
-def keys_at(path: PathTuple) -> list[str] | None:
-    """The keys that the language knows for the mapping at a path; None where names are free or there is no mapping."""
-    model = model_at(path)
-    return None if model is None else keys_of(model)
+def list_keys_at(path: PathTuple) -> list[str] | None:
+    """Return the valid keys at a path, or None if the keys are free names or it is no mapping."""
+    model = find_model_at(path)
+    return None if model is None else list(model.get_fields_by_key())
 
 
-def keys_of(model: type[BaseModel]) -> list[str]:
-    """The keys of a model as the user writes them."""
-    return [field.alias or name for name, field in model.model_fields.items()]
+def describe_key(path: PathTuple) -> str | None:
+    """Return the first sentence of a key's description, to be used as a help line."""
+    model = find_model_at(path[:-1])
+    field = model.get_fields_by_key().get(str(path[-1])) if model else None
+    if field is None or not field.description:
+        return None
+    sentence = field.description.partition(". ")[0].rstrip(".").replace("`", "")
+    return f'add "{path[-1]}" ({sentence[0].lower()}{sentence[1:]})'
 
 
-def described(path: PathTuple) -> str | None:
-    """``from: who asks: outside, a service ...``: a key and the first sentence of what the language says about it."""
-    key = path[-1]
-    model = model_at(path[:-1])
-    fields = (
-        {field.alias or name: field for name, field in model.model_fields.items()} if model else {}
-    )
-    text = fields[str(key)].description if key in fields else None
-    return f"{key}: {text[0].lower()}{text[1:].partition('. ')[0].rstrip('.')}" if text else None
-
-
-def model_at(path: PathTuple) -> type[BaseModel] | None:
-    """The model that describes the value at a path."""
-    model: Any = Scenario
+def find_model_at(path: PathTuple) -> type[SchemaModel] | None:
+    """Return the model of the mapping at a path, or None if the value there is not a model."""
+    model: type[SchemaModel] | None = Scenario
+    containers = 0  # Levels of lists and named entries between the current position and `model`.
     for part in path:
-        if isinstance(model, _Items):
-            model = model.model
-        elif isinstance(model, type) and issubclass(model, BaseModel):
-            fields = {field.alias or name: field for name, field in model.model_fields.items()}
-            if part not in fields:
-                return None
-            field = fields[str(part)]
-            model = _model_in(field.annotation, field.metadata)
-        if model is None:
+        if containers:
+            containers -= 1
+        elif model is None or (field := model.get_fields_by_key().get(str(part))) is None:
             return None
-    return model if isinstance(model, type) else None
+        else:
+            model, containers = _find_inner_model(field.annotation, field.metadata)
+    return None if containers else model
 
 
-def _model_in(annotation: Any, metadata: Sequence[Any] = ()) -> Any:
-    """The model inside an annotation, through optional, dict and tuple types."""
+def _find_inner_model(
+    annotation: Any, metadata: Sequence[Any]
+) -> tuple[type[SchemaModel] | None, int]:
+    """Return the model inside a type annotation, and how many dicts or tuples enclose it."""
     for item in metadata:
         if isinstance(item, WrittenAs):
-            return item.form
-    if isinstance(annotation, type) and issubclass(annotation, BaseModel):
-        return annotation
-    inner = getattr(annotation, "__metadata__", ())
+            return item.form, 0
+    if isinstance(annotation, type) and issubclass(annotation, SchemaModel):
+        return annotation, 0
     for argument in get_args(annotation):
-        model = _model_in(argument, inner)
+        model, containers = _find_inner_model(argument, getattr(annotation, "__metadata__", ()))
         if model is not None:
-            return _Items(model) if _holds_many(annotation) else model
-    return None
-
-
-def _holds_many(annotation: Any) -> bool:
-    return getattr(annotation, "__origin__", None) in (dict, tuple)
-
-
-class _Items:
-    """Marks a mapping or list of models: the next part of the path is a name or a number."""
-
-    def __init__(self, model: Any) -> None:
-        self.model = model
+            return model, containers + (get_origin(annotation) in (dict, tuple))
+    return None, 0

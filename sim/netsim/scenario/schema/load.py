@@ -1,229 +1,256 @@
-"""The load: who asks whom, how often, for how much."""
+"""Workloads: the source, destination, rate and size of the traffic."""
 
 from dataclasses import dataclass
-from typing import Annotated, Any, ClassVar
+from typing import Annotated, Any
 
-from pydantic import ConfigDict, Field
+from pydantic import Field
 
-from netsim.core.units import UnitError, parse_duration, parse_per_second
+from netsim.core.units import UnitError, format_exact_duration, parse_duration, parse_per_second
 from netsim.scenario.problems import format_yaml_value
 from netsim.scenario.schema.types import (
+    PER_SECOND_PATTERN,
     Duration,
-    Form,
+    InputForm,
     PositiveDuration,
     PositiveSize,
+    SchemaModel,
     Size,
-    Strict,
     Text,
-    Value,
+    ValueParser,
     WrittenAs,
-    fail,
-    number,
-    one_of,
-    whole,
+    any_of,
+    integer_range,
+    number_range,
+    require_single_key,
+    schema_error,
+    string_schema,
 )
 from netsim.scenario.schema.work import (
-    ZERO,
+    ZERO_DURATION,
     ConnectionField,
     ConnectionPolicy,
     DnsSpec,
+    RandomDuration,
     RetrySpec,
     RouteName,
-    Spread,
     split_route,
 )
 
-_PROCESSES = ("poisson", "constant", "lognormal")
-_EXPECTED = "a rate, like {poisson: 1000/s}, or a line through points, like {poisson: [[0s, 1000/s], [60s, 4000/s]]}"
-Point = tuple[int, float]
-MAX_USERS, MAX_FLOWS = 1_000_000, 100_000
+#: A point of a load profile: a time in picoseconds and a rate in requests per second.
+RatePoint = tuple[int, float]
+MAX_USERS = 1_000_000
+MAX_FLOWS = 100_000
 
 
 @dataclass(frozen=True, slots=True)
 class ArrivalRate:
-    """When requests start. ``points``: (time in ps, requests per s), rates between them on a line.
+    """The arrival process of an open-loop workload.
 
-    ``kind``: poisson, constant or lognormal gaps; ``cv`` is that of lognormal gaps.
+    Attributes:
+        kind: The distribution of interarrival times: "poisson", "constant" or "lognormal".
+        points: The rate over time, interpolated linearly. A constant rate has one point.
+        cv: The coefficient of variation of lognormal interarrival times.
     """
 
     kind: str
-    points: tuple[Point, ...]
+    points: tuple[RatePoint, ...]
     cv: float = 1.0
 
 
-def _points(value: Any) -> tuple[Point, ...]:
+def _parse_rate_profile(value: Any) -> tuple[RatePoint, ...]:
     if not isinstance(value, list):
         return ((0, parse_per_second(value)),)
     if not value:
-        raise UnitError("BAD_VALUE", "at least one point, like [0s, 1000/s]")
-    points: list[Point] = []
+        raise UnitError("BAD_VALUE", "at least one [time, rate] pair, such as [0s, 1000/s]")
+    points: list[RatePoint] = []
     for item in value:
         if not isinstance(item, list) or len(item) != 2:
-            raise UnitError(
-                "BAD_VALUE",
-                "points, like [[0s, 1000/s], [60s, 4000/s]]",
-                found=format_yaml_value(item),
-            )
-        at, rate = parse_duration(item[0]), parse_per_second(item[1])
-        if points and at < points[-1][0]:
-            raise UnitError(
-                "BAD_VALUE", "points in order of time", found=format_yaml_value(item[0])
-            )
-        points.append((at, rate))
+            expected = "[time, rate] pairs such as [[0s, 1000/s], [60s, 4000/s]]"
+            raise UnitError("BAD_VALUE", expected, found=format_yaml_value(item))
+        time_ps, rate_per_s = parse_duration(item[0]), parse_per_second(item[1])
+        if points and time_ps < points[-1][0]:
+            found = f"{item[0]} after {format_exact_duration(points[-1][0])}"
+            raise UnitError("BAD_VALUE", "times in ascending order", found=found)
+        points.append((time_ps, rate_per_s))
     return tuple(points)
 
 
-_RATE_JSON = {"type": "string", "pattern": r"^[0-9]+(\.[0-9]+)? */ *(s|m|h)$"}
-_POINTS_JSON: dict[str, Any] = {
-    "anyOf": [
-        _RATE_JSON,
-        {
-            "type": "array",
-            "minItems": 1,
-            "items": {"type": "array", "minItems": 2, "maxItems": 2, "items": {"type": "string"}},
-        },
-        {"type": "string", "pattern": r"\.[cC][sS][vV]$"},
-        {
-            "type": "object",
-            "required": ["series"],
-            "properties": {
-                "series": {
-                    "type": "string",
-                    "description": "A table of times and rates (CSV), relative to the scenario.",
-                },
-                "speed": {
-                    "type": "number",
-                    "exclusiveMinimum": 0,
-                    "description": "So many times as fast as it was recorded: 1440 is a day in a minute.",
-                },
+# The last two forms name a CSV file, which `load_series` replaces with points before validation.
+_RATE_PROFILE_SCHEMA = any_of(
+    string_schema(PER_SECOND_PATTERN),
+    {
+        "type": "array",
+        "minItems": 1,
+        "items": {"type": "array", "minItems": 2, "maxItems": 2, "items": {"type": "string"}},
+    },
+    string_schema(r"\.[cC][sS][vV]$"),
+    {
+        "type": "object",
+        "required": ["series"],
+        "properties": {
+            "series": {
+                "type": "string",
+                "description": "CSV file of times and rates, relative to the scenario.",
             },
-            "additionalProperties": False,
+            "speed": {
+                "type": "number",
+                "exclusiveMinimum": 0,
+                "description": "Replay speed. 1440 replays a day in a minute.",
+            },
         },
-    ]
-}
-PointList = Annotated[tuple[Point, ...], Value(_points, _POINTS_JSON)]
+        "additionalProperties": False,
+    },
+)
+RateProfile = Annotated[
+    tuple[RatePoint, ...], ValueParser(_parse_rate_profile, _RATE_PROFILE_SCHEMA)
+]
 
 
-class LognormalGaps(Strict):
-    """Gaps between requests are lognormal."""
+class LognormalGaps(SchemaModel):
+    """An arrival process with lognormal interarrival times."""
 
-    rate: PointList = Field(description="Requests per second, or a line through points.")
-    cv: Annotated[float, number(0.001, 100)] = Field(
-        default=1.0, description="Standard deviation of the gaps over their mean (ratio)."
+    rate: RateProfile = Field(description="Request rate, in any form that `poisson` accepts.")
+    cv: Annotated[float, number_range(0.001, 100)] = Field(
+        default=1.0, description="Coefficient of variation of the interarrival times."
     )
 
 
-class ArrivalsForm(Form):
-    """An arrival process: its kind and its rate."""
+class ArrivalsForm(InputForm):
+    """A request rate such as `100/s`, or a mapping with exactly one arrival process."""
 
-    poisson: PointList | None = Field(
+    poisson: RateProfile | None = Field(
         default=None,
-        description="Independent requests (rate). Like all kinds also a line through points, or a recorded table of times and rates: day.csv, or "
-        "{series: day.csv, speed: 1440} for a day in a minute.",
+        description="Rate of independent (Poisson) arrivals: a constant, a list of `[time, rate]` "
+        "points with linear ramps between them, a CSV file of times and rates, or `{series: "
+        "day.csv, speed: 1440}` to replay a day in a minute.",
     )
-    constant: PointList | None = Field(default=None, description="Equal gaps (rate).")
-    lognormal: LognormalGaps | None = Field(default=None, description="Lognormal gaps.")
+    constant: RateProfile | None = Field(
+        default=None,
+        description="Rate of evenly spaced arrivals, in any form that `poisson` accepts.",
+    )
+    lognormal: LognormalGaps | None = Field(
+        default=None, description="Arrivals with lognormal interarrival times."
+    )
 
-    short_schema: ClassVar[dict[str, Any] | None] = _RATE_JSON
+    short_schema = string_schema(PER_SECOND_PATTERN)
+    expected = "a rate such as 1000/s or {poisson: [[0s, 1000/s], [60s, 4000/s]]}"
 
     @classmethod
-    def what(cls) -> str:
-        return _EXPECTED
-
-    @classmethod
-    def short_form(cls, value: Any) -> Any:
-        if isinstance(value, dict):
-            one_of(value, _PROCESSES)
-            return value
+    def expand_short_form(cls, value: Any) -> Any:
+        """Expand a plain rate to `{poisson: RATE}`."""
         if isinstance(value, str):
             return {"poisson": value}
-        raise fail("WRONG_TYPE", _EXPECTED)
+        if not isinstance(value, dict):
+            help = f"write {value}/s if that is what you mean" if type(value) is int else None
+            raise schema_error("WRONG_TYPE", expected=cls.expected, help=help)
+        require_single_key(value, cls.model_fields)
+        return value
 
     def resolve(self) -> ArrivalRate:
+        """Return the arrival process that the one given key describes."""
         if self.lognormal is not None:
             return ArrivalRate("lognormal", self.lognormal.rate, self.lognormal.cv)
         for kind, points in (("poisson", self.poisson), ("constant", self.constant)):
             if points is not None:
                 return ArrivalRate(kind, points)
-        raise fail("WRONG_TYPE", _EXPECTED)
+        raise schema_error("WRONG_TYPE", expected=self.expected)
 
 
-class WorkloadSpec(Strict):
-    """One workload: requests (open or closed loop), a bulk transfer, or a stream of datagrams."""
+class WorkloadSpec(SchemaModel):
+    """A source of traffic: requests, a bulk transfer or a stream of UDP datagrams.
 
-    model_config = ConfigDict(extra="forbid", frozen=True, populate_by_name=False)
+    Exactly one of `rate`, `users` and `bulk` must be given.
+    """
+
+    expected = "a workload such as {from: outside, to: web:8080, rate: 100/s}"
 
     from_: Text = Field(
         alias="from",
-        description="Who asks: outside, a service, a task, a container or a node. Of a service the tasks share the load, "
-        "also while it is scaled.",
+        description="Source of the traffic: `outside`, a service, a task, a container or a node. "
+        "The tasks of a service share the load, also while it scales.",
     )
     to: Text = Field(
-        description="Who is asked: web:8080, db, a task, a container or outside; from a node also localhost:8080; node-2:8080 for what is published at the address of a node; web:8080/search for a route of it."
+        description="Destination: a service (`web:8080`, `db`), a route (`web:8080/search`), a "
+        "task, a container, `outside`, or a port published on a node (`node-2:8080`). From a "
+        "node, `localhost:8080` also works."
     )
     route: RouteName | None = Field(
         default=None,
-        description="The route that is asked for, if the service has routes; also written behind to. Left out: any, by their shares.",
+        description="Route of the target to request; can also be appended to `to`. Default: a "
+        "random route, weighted by `share`.",
     )
     rate: Annotated[ArrivalRate, WrittenAs(ArrivalsForm)] | None = Field(
         default=None,
-        description="When requests start, whatever the answers do (open loop), over all clients: a rate, a line through points, or a table of "
-        "times and rates beside the scenario (day.csv; {poisson: {series: day.csv, speed: 1440}} squeezes a day into a minute).",
+        description="Total request rate of an open-loop workload, which sends regardless of "
+        "responses. A plain rate such as `100/s` means Poisson arrivals.",
     )
-    users: Annotated[int, whole(1, MAX_USERS)] | None = Field(
+    users: Annotated[int, integer_range(1, MAX_USERS)] | None = Field(
         default=None,
-        description="Users that each wait for the answer before the next request (closed loop).",
+        description="Number of virtual users of a closed-loop workload. Each user waits for a "
+        "response before sending the next request.",
     )
-    think_time: Spread = Field(
-        default=ZERO, description="Pause of a user between answer and next request."
+    think_time: RandomDuration = Field(
+        default=ZERO_DURATION,
+        description="Pause between a response and the user's next request. Requires `users`.",
     )
-    request_size: Size = Field(default=400, description="Bytes sent (size).")
-    response_size: Size = Field(default=4096, description="Bytes returned (size).")
+    request_size: Size = Field(default=400, description="Size of each request.")
+    response_size: Size = Field(default=4096, description="Size of each response.")
     connection: ConnectionField = Field(
         default=ConnectionPolicy(),
-        description="new, or {pool: N}: connections kept, over all clients.",
+        description="`new` for one connection per request, or a connection pool whose size is the "
+        "total over all clients.",
     )
     dns: DnsSpec = Field(
-        default=DnsSpec.defaults(), description="How a container that asks looks up the name."
+        default=DnsSpec.defaults(),
+        description="How a source inside the swarm resolves the target's name.",
     )
     timeout: PositiveDuration | None = Field(
-        default=None, description="An attempt fails after this."
+        default=None, description="Time after which an attempt fails. Default: no timeout."
     )
     connect_timeout: PositiveDuration | None = Field(
         default=None,
-        description="An attempt fails if there is no connection after this; without it, the kernel gives up after some two minutes.",
+        description="Time after which an attempt to connect fails. Default: the kernel gives up "
+        "after about two minutes.",
     )
     retries: RetrySpec = Field(
-        default=RetrySpec.defaults(), description="What happens after a failed attempt."
+        default=RetrySpec.defaults(), description="Retry policy. A number is short for `{max: N}`."
     )
     bulk: PositiveSize | None = Field(
-        default=None, description="Bytes to transfer, shared by the flows (size)."
+        default=None, description="Total size of a bulk transfer, split over `flows` connections."
     )
     datagram: PositiveSize | None = Field(
         default=None,
-        description="Arrivals are UDP datagrams of so many bytes (size) and not requests: nobody answers or sends them again.",
+        description="Send UDP datagrams of this size at `rate` instead of requests. Datagrams get "
+        "no response and are not retransmitted.",
     )
     write_size: PositiveSize | None = Field(
         default=None,
-        description="Bytes that a bulk transfer's sender writes at a time (size). Without it, what it writes always fills units.",
+        description="Size of each write by the sender of a bulk transfer. Default: large enough "
+        "to always fill a GSO packet.",
     )
-    start: Duration = Field(default=0, description="When it starts (duration after t = 0).")
-    flows: Annotated[int, whole(1, MAX_FLOWS)] = Field(
+    start: Duration = Field(
+        default=0,
+        description="Time at which the workload starts, counted from the end of the warm-up.",
+    )
+    flows: Annotated[int, integer_range(1, MAX_FLOWS)] = Field(
         default=1,
-        description="Parallel connections of a bulk transfer, or sockets from which datagrams are sent in turn (count).",
+        description="Number of parallel connections of a bulk transfer, or of sockets that send "
+        "datagrams in turn.",
     )
 
     @classmethod
-    def short_form(cls, value: Any) -> Any:
+    def expand_short_form(cls, value: Any) -> Any:
+        """Split the route off `to`."""
         return split_route(value)
 
     @property
     def sizes(self) -> tuple[int, int]:
-        """Bytes of what is sent and of what comes back, each time somebody asks."""
+        """The request and response sizes in bytes. A datagram's response size is 0."""
         return (
             (self.request_size, self.response_size) if self.datagram is None else (self.datagram, 0)
         )
 
-    @classmethod
-    def what(cls) -> str:
-        return "a workload, like {from: outside, to: web:8080, rate: {poisson: 100/s}}"
+    @property
+    def protocol(self) -> str:
+        """The transport protocol: "udp" for datagrams, otherwise "tcp"."""
+        return "tcp" if self.datagram is None else "udp"

@@ -1,112 +1,115 @@
-"""Networks, and how services attach to them and publish ports."""
+"""Docker networks and published ports."""
 
 import re
-from typing import Annotated, Any, ClassVar
+from typing import Annotated, Any
 
 from pydantic import Field
 
-from netsim.core.units import UnitError, parse_integer
 from netsim.scenario.schema.types import (
     Flag,
     Mtu,
     OptionValue,
     PortNumber,
-    Strict,
+    SchemaModel,
     Subnet,
     Text,
     choice,
-    fail,
+    schema_error,
 )
 
-DRIVERS = ("overlay", "bridge", "macvlan", "ipvlan", "host", "none")
-_SHORT_PORT = re.compile(r"(?:(\d{1,9}):)?(\d{1,9})(?:/(\w+))?")
+#: The networks that every Docker Engine has.
+BUILT_IN_NETWORKS = ("bridge", "host", "none")
+_SHORT_PORT = re.compile(r"(?:(?P<published>\d{1,9}):)?(?P<target>\d{1,9})(?:/(?P<protocol>\w+))?")
 
 
-class NetworkSpec(Strict):
-    """A network that services and containers attach to."""
+class NetworkSpec(SchemaModel):
+    """A Docker network that services and containers attach to."""
 
     driver: Text = Field(
         default="overlay",
-        description="Network driver: overlay, bridge, macvlan, ipvlan, host, none, or a plugin's name.",
+        description="Network driver: `overlay`, `bridge`, `macvlan`, `ipvlan`, or the name of a "
+        "plug-in.",
     )
-    encrypted: Flag = Field(default=False, description="IPsec between the nodes (overlay only).")
+    encrypted: Flag = Field(
+        default=False,
+        description="Encrypt traffic between nodes with IPsec. Overlay networks only.",
+    )
     attachable: Flag = Field(
-        default=False, description="Standalone containers may attach (overlay only)."
+        default=False, description="Allow standalone containers to attach. Overlay networks only."
     )
-    internal: Flag = Field(default=False, description="No way to the outside.")
-    ingress: Flag = Field(default=False, description="This network is the swarm's routing mesh.")
+    internal: Flag = Field(
+        default=False, description="Block traffic to and from external addresses."
+    )
+    ingress: Flag = Field(default=False, description="Use this network for the routing mesh.")
     subnet: Subnet | None = Field(
-        default=None, description="IPv4 subnet; without it, from the swarm's pool."
+        default=None, description="IPv4 subnet. Default: allocated from `swarm.default_addr_pool`."
     )
     mtu: Mtu | None = Field(
         default=None,
-        description="Largest IP packet of its containers (bytes); without it the driver's: 1500 less encapsulation.",
+        description="MTU of the containers' interfaces in bytes. Default: 1500 minus the driver's "
+        "encapsulation overhead.",
     )
-    parent: Text | None = Field(default=None, description="Parent interface (macvlan, ipvlan).")
+    parent: Text | None = Field(
+        default=None, description="Parent interface of a macvlan or ipvlan network."
+    )
     mode: Text | None = Field(
-        default=None, description="Mode of the driver: l2, l3, bridge, private, ..."
+        default=None,
+        description="Mode of a macvlan or ipvlan network, such as `bridge`, `private`, `l2` or "
+        "`l3`.",
     )
-    icc: Flag = Field(default=True, description="Containers on one bridge may talk to each other.")
+    icc: Flag = Field(
+        default=True,
+        description="Allow containers on a bridge network to communicate with each other.",
+    )
     options: dict[Text, OptionValue] = Field(
         default={},
-        description="Driver options, as in docker network create -o, like com.docker.network.driver.mtu.",
+        description="Driver options, as in `docker network create -o`, such as "
+        "`com.docker.network.driver.mtu`.",
     )
 
-    @classmethod
-    def what(cls) -> str:
-        return "a network, like {driver: overlay}"
+    expected = "a network such as {driver: overlay}"
 
 
-def _port_help(text: str) -> str | None:
-    """What to write instead of compose's forms that stand for several ports, or for an address of the node."""
+def _get_port_syntax_hint(text: str) -> str | None:
+    """Return a hint for the Compose port notations that scenarios do not support."""
     if re.fullmatch(r"(\d+\.){3}\d+:.*", text):
-        return "a port is published on all addresses of a node: leave the address out"
-    return "write each port of a range by itself" if re.search(r"\d-\d", text) else None
+        return "remove the IP address; ports are published on all addresses of a node"
+    return "list each port of the range separately" if re.search(r"\d-\d", text) else None
 
 
-class PortSpec(Strict):
-    """A published port, in compose's long form or as text like 8080:80/tcp."""
+class PortSpec(SchemaModel):
+    """A published port, in Compose's long syntax or as a string such as `8080:80/tcp`."""
 
     published: PortNumber | None = Field(
-        default=None, description="Port outside; without it the swarm picks one from 30000."
+        default=None,
+        description="Port that clients connect to. Default: the swarm assigns one, starting at "
+        "30000.",
     )
     target: PortNumber = Field(description="Port inside the container.")
     mode: Annotated[str, choice("ingress", "host")] = Field(
         default="ingress",
-        description="ingress: on every node through the mesh; host: on the task's node only.",
+        description="`ingress` publishes the port on every node through the routing mesh. `host` "
+        "publishes it only on nodes that run a task.",
     )
     protocol: Annotated[str, choice("tcp", "udp", "sctp")] = Field(
         default="tcp", description="Transport protocol."
     )
 
-    short_schema: ClassVar[dict[str, Any] | None] = {
-        "type": ["string", "integer"],
-        "pattern": r"^(\d+:)?\d+(/\w+)?$",
-    }
+    short_schema = {"type": ["string", "integer"], "pattern": r"^(\d+:)?\d+(/\w+)?$"}
+    expected = "a port such as 8080:80 or {published: 8080, target: 80}"
 
     @classmethod
-    def what(cls) -> str:
-        return "a port, like 8080:80 or {published: 8080, target: 80}"
-
-    @classmethod
-    def short_form(cls, value: Any) -> Any:
+    def expand_short_form(cls, value: Any) -> Any:
+        """Expand `[PUBLISHED:]TARGET[/PROTOCOL]` to a mapping."""
         if value is None:
-            raise fail("WRONG_TYPE", cls.what())
-        if isinstance(value, int) and not isinstance(value, bool):
-            value = str(value)
-        if not isinstance(value, str):
+            raise schema_error("WRONG_TYPE", expected=cls.expected)
+        if type(value) not in (str, int):
             return value
-        match = _SHORT_PORT.fullmatch(value)
+        match = _SHORT_PORT.fullmatch(str(value))
         if match is None:
-            raise fail("BAD_VALUE", cls.what(), help=_port_help(value))
-        mapping: dict[str, Any] = {"target": int(match[2])}
-        if match[1]:
-            mapping["published"] = int(match[1])
-        if match[3]:
-            mapping["protocol"] = match[3]
-        for number in (mapping.get("published", 1), mapping["target"]):
-            try:
-                parse_integer(number, low=1, high=65535)
-            except UnitError as error:
-                raise fail(error.code, "ports from 1 to 65535") from None
-        return mapping
+            help = _get_port_syntax_hint(str(value))
+            raise schema_error("BAD_VALUE", expected=cls.expected, help=help)
+        ports = {key: int(match[key]) for key in ("published", "target") if match[key]}
+        if not all(1 <= port <= 65535 for port in ports.values()):
+            raise schema_error("OUT_OF_RANGE", expected="port numbers from 1 to 65535")
+        return {**ports, "protocol": match["protocol"]} if match["protocol"] else ports

@@ -1,4 +1,4 @@
-"""The machines: node groups, their NICs, the fabric between them and the world outside."""
+"""Nodes and their NICs, the physical network, external clients and swarm-wide settings."""
 
 import re
 from typing import Annotated, Any
@@ -9,12 +9,17 @@ from netsim.core.data_files import load_data_table
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import UnitError, parse_duration, parse_size
 from netsim.scenario.engine_versions import get_default_release, list_releases, parse_release
+from netsim.scenario.instance_types import apply_machine_defaults, load_machine_catalog
 from netsim.scenario.problems import suggest
 from netsim.scenario.schema.ingress import LoadBalancerSpec
 from netsim.scenario.schema.types import (
+    DURATION_PATTERN,
+    NONEMPTY_STRING,
     SIZE_PATTERN,
+    BitRate,
     Duration,
     Flag,
+    HourlyPrice,
     LabelName,
     LabelValue,
     Mtu,
@@ -23,23 +28,26 @@ from netsim.scenario.schema.types import (
     PositiveDuration,
     PositiveMemory,
     PositiveSize,
-    Price,
-    Rate,
+    SchemaModel,
     Share,
-    Strict,
     Subnet,
     Text,
-    Value,
+    ValueParser,
+    any_of,
     choice,
-    number,
-    whole,
+    integer_range,
+    number_range,
+    string_schema,
+    wrap_in_list,
 )
 
-GBIT = 10**9
-US = 10**6
-#: Counted in millionths of a byte, this fits 64 bits.
-MAX_CREDIT = 4 * 2**40
-MS = 10**9
+BPS_PER_GBIT = 10**9
+PS_PER_US = 10**6
+PS_PER_MS = 10**9
+#: The data plane counts credit in millionths of a byte, which must fit in 64 bits.
+MAX_CREDIT_BYTES = 4 * 2**40
+#: Docker Engine needs Linux 3 or later.
+MIN_KERNEL_MAJOR = 3
 
 OFFLOADS = (
     "tso",
@@ -56,415 +64,441 @@ OFFLOADS = (
 )
 
 
-def _as_list(value: Any) -> Any:
-    return value if isinstance(value, (list, tuple, dict)) else [value]
-
-
-def _machine(value: Any) -> str:
-    from netsim.scenario.instance_types import load_machine_catalog
-
-    names = load_machine_catalog()
-    if not isinstance(value, str) or value not in names:
-        raise UnitError(
-            "BAD_VALUE",
-            "the name of a machine",
-            help=suggest(value, names) or "docs/machines.md lists them",
-        )
+def _parse_machine_name(value: Any) -> str:
+    catalog = load_machine_catalog()
+    if not isinstance(value, str) or value not in catalog:
+        help = suggest(value, catalog) or "see docs/machines.md for the list"
+        raise UnitError("BAD_VALUE", "a known instance type, such as aws/c5.xlarge", help)
     return value
 
 
-def _credit(value: Any) -> int:
-    size = parse_size(value)
-    if size > MAX_CREDIT:
-        raise UnitError("OUT_OF_RANGE", "a credit of at most 4TiB")
-    return size
+def _parse_credit(value: Any) -> int:
+    size_bytes = parse_size(value)
+    if size_bytes > MAX_CREDIT_BYTES:
+        raise UnitError("OUT_OF_RANGE", "at most 4TiB")
+    return size_bytes
 
 
-#: The first Linux that Docker Engine runs on has a 3 before the point.
-OLDEST = 3
-#: A release of Docker Engine; YAML reads one without quotes as a number.
-Release = Annotated[
-    str, Value(parse_release, {"type": ["string", "number"], "examples": list(list_releases())})
+#: A Docker Engine version. YAML reads an unquoted version as a number.
+EngineRelease = Annotated[
+    str,
+    ValueParser(parse_release, {"type": ["string", "number"], "examples": list(list_releases())}),
 ]
 
 
-class Burst(Strict):
-    """Burst credit, as clouds give it: the line rate while it lasts, the baseline after it."""
+class Burst(SchemaModel):
+    """Burstable bandwidth of a cloud instance: line rate while credit lasts, then a baseline."""
 
-    baseline: Rate = Field(
-        description="What always passes, and the pace at which credit comes back (bit/s)."
+    baseline: BitRate = Field(
+        description="Bandwidth that is always available. Credit also refills at this rate."
     )
-    credit: Annotated[int, Value(_credit, {"type": "string", "pattern": SIZE_PATTERN})] = Field(
-        description="Bytes that pass at the line rate before the baseline holds, full at the start."
+    credit: Annotated[int, ValueParser(_parse_credit, string_schema(SIZE_PATTERN))] = Field(
+        description="Amount of data that can be sent at line rate before the NIC is throttled to "
+        "`baseline`. The credit is full at the start."
     )
 
 
-class BondSpec(Strict):
-    """Several cables that are one card (Linux bonding)."""
+class BondSpec(SchemaModel):
+    """Several physical links that act as one NIC (Linux bonding)."""
 
-    links: Annotated[int, whole(2, 8)] = Field(
-        default=2, description="Cables (count), each with the card's rate."
+    links: Annotated[int, integer_range(2, 8)] = Field(
+        default=2, description="Number of physical links. Each has the NIC's `rate`."
     )
     mode: Annotated[str, choice("balance", "active-backup")] = Field(
         default="balance",
-        description="balance: each connection keeps to one cable by its hash (802.3ad, balance-xor); "
-        "active-backup: one cable, another when it fails.",
+        description="`balance` assigns each connection to a link by its hash (802.3ad, "
+        "balance-xor). `active-backup` uses one link and fails over to another.",
     )
     miimon: PositiveDuration = Field(
-        default=100 * MS,
-        description="Time between two looks at the cables; until then, what goes over a dead one is lost.",
+        default=100 * PS_PER_MS,
+        description="Link monitoring interval. Packets sent over a failed link are lost until the "
+        "next check.",
     )
 
 
-class NicSpec(Strict):
-    """The network card of a node."""
+class NicSpec(SchemaModel):
+    """The network interface of a node or hypervisor."""
 
-    name: Name = Field(default="eth0", description="Name of the interface, used in station names.")
-    rate: Rate = Field(default=10 * GBIT, description="Line rate in each direction (bit/s).")
-    mtu: Mtu = Field(default=1500, description="Largest IP packet (bytes).")
-    rx_queues: Annotated[int, whole(1, 256)] | None = Field(
-        default=None, description="Receive queues (count); without it one per core, at most 8."
+    name: Name = Field(
+        default="eth0", description="Interface name, used in the names of resources."
     )
-    ring: Annotated[int, whole(1, 65536)] = Field(
-        default=1024, description="Descriptors in each transmit and receive ring (packets)."
+    rate: BitRate = Field(default=10 * BPS_PER_GBIT, description="Line rate in each direction.")
+    mtu: Mtu = Field(default=1500, description="Maximum IP packet size in bytes.")
+    rx_queues: Annotated[int, integer_range(1, 256)] | None = Field(
+        default=None, description="Number of receive queues. Default: one per core, up to 8."
+    )
+    ring: Annotated[int, integer_range(1, 65536)] = Field(
+        default=1024, description="Number of descriptors in each transmit and receive ring."
     )
     offloads: tuple[Annotated[str, choice(*OFFLOADS)], ...] = Field(
         default=("tso", "gso", "gro", "rx-checksum", "tx-checksum", "udp-tunnel-tso"),
-        description="What the card or the kernel does for many packets at once, rfs (packets are received on the core that reads "
-        "them) and rps (the core of a receive queue hands packets on to all cores, by their flow); replaces the default list, which on a "
-        "hypervisor's nodes is without udp-tunnel-tso.",
+        description="Enabled offloads; replaces the default list. `rps` spreads received packets "
+        "over all cores by flow, and `rfs` steers them to the core that reads them. On a "
+        "hypervisor, the default list lacks `udp-tunnel-tso`.",
     )
     qdisc: Annotated[str, choice("pfifo_fast", "fq_codel")] = Field(
         default="pfifo_fast",
-        description="How flows share the transmit queue: in the order of arrival, or by turns (net.core.default_qdisc; "
-        "systemd sets fq_codel).",
+        description="Transmit queueing discipline (`net.core.default_qdisc`). `pfifo_fast` sends "
+        "in arrival order. `fq_codel`, which systemd sets, serves flows in turn.",
     )
-    bond: BondSpec | None = Field(default=None, description="Several cables; without it, one.")
+    bond: BondSpec | None = Field(
+        default=None, description="Bond several links into this NIC. Default: a single link."
+    )
     burst: Burst | None = Field(
         default=None,
-        description="Burst credit of each direction; without it, the line rate always holds.",
+        description="Burstable bandwidth, applied to each direction. Default: the line rate is "
+        "always available.",
     )
     pps: PerSecond | None = Field(
         default=None,
-        description="Most packets per second in each direction (1/s); without it, any number.",
+        description="Packet rate limit in each direction. Default: no limit.",
     )
 
 
-def _or_one_value(schema: dict[str, Any]) -> None:
-    """A label may be one value as well as a list."""
-    values = schema["patternProperties"]
-    for name, many in values.items():
-        values[name] = {"anyOf": [many["items"], {**many, "minItems": 1}]}
+def _allow_single_label_value(schema: dict[str, Any]) -> None:
+    """Let the JSON Schema of `labels` accept one value as well as a list."""
+    labels = schema["patternProperties"]
+    for pattern, values in labels.items():
+        labels[pattern] = any_of(values["items"], {**values, "minItems": 1})
 
 
 def parse_kernel_version(value: Any) -> str:
-    """A version of Linux, as somebody writes it. Raises ``UnitError``."""
-    expected = "a version of Linux, like 6.1 or 5.10"
-    # What distributions add behind it: 6.1.0-28-amd64, 6.6.51+rpt-rpi-v8, 5.15.167.4-microsoft-standard-WSL2, 4.4.302+
+    """Reduce a Linux version, as `uname -r` prints it, to `6.1` or `5.15.167`.
+
+    Distribution suffixes, as in `6.1.0-28-amd64` or `6.6.51+rpt-rpi-v8`, are dropped. So is a
+    patch level of 0, which distributions use as a placeholder.
+
+    Raises:
+        UnitError: The value is not a version, or is older than 3.0.
+    """
     match = re.fullmatch(r"(\d+(?:\.\d+){0,2})(?:\.\d\S*|[+_-]\S*)?", str(value), re.ASCII)
-    if isinstance(value, bool) or not match:
-        raise UnitError("BAD_VALUE", expected)
-    parts = match[1].split(".")
-    if not OLDEST <= int(parts[0]) < 100:
-        raise UnitError("OUT_OF_RANGE", f"{expected}, from {OLDEST}.0 on")
-    known = len(parts) == 3 and int(
-        parts[2]
-    )  # distributions have a 0 there, and then their own: 6.1.0-28
-    return ".".join((parts + ["0"])[: 3 if known else 2])
+    if not match:
+        raise UnitError("BAD_VALUE", "a Linux version such as 6.1 or 5.10")
+    major, minor, patch = f"{match[1]}.0.0".split(".")[:3]
+    if not MIN_KERNEL_MAJOR <= int(major) < 100:
+        raise UnitError("OUT_OF_RANGE", f"Linux {MIN_KERNEL_MAJOR}.0 or later, such as 6.1")
+    return f"{major}.{minor}.{patch}" if int(patch) else f"{major}.{minor}"
 
 
-class NodeGroup(Strict):
-    """Machines of one kind. Node names are the group's name and a number: worker-1, worker-2, ..."""
+KernelVersion = Annotated[
+    str,
+    ValueParser(parse_kernel_version, {"type": ["string", "number"], "examples": ["6.1", "5.10"]}),
+]
 
-    count: Annotated[int, whole(1, 10_000)] = Field(
-        default=1, description="Machines in the group (count)."
+
+class NodeGroup(SchemaModel):
+    """A group of identical nodes, named after the group: `worker-1`, `worker-2` and so on."""
+
+    count: Annotated[int, integer_range(1, 10_000)] = Field(
+        default=1, description="Number of nodes in the group."
     )
-    machine: Annotated[str, Value(_machine, {"type": "string", "minLength": 1})] | None = Field(
+    machine: Annotated[str, ValueParser(_parse_machine_name, NONEMPTY_STRING)] | None = Field(
         default=None,
-        description="Name of a machine, whose cores, memory, card and price it has; docs/machines.md.",
+        description="Instance type, such as `aws/c5.xlarge`. Supplies the defaults for `cores`, "
+        "`memory`, `nic` and `price`. See docs/machines.md.",
     )
     role: Annotated[str, choice("worker", "manager")] = Field(
-        default="worker", description="Role in the swarm."
+        default="worker", description="Role of the nodes in the swarm."
     )
-    cores: Annotated[int, whole(1, 1024)] = Field(
-        default=4, description="CPU cores of each machine (count)."
+    cores: Annotated[int, integer_range(1, 1024)] = Field(
+        default=4, description="Number of CPU cores (vCPUs) per node."
     )
     memory: PositiveMemory | None = Field(
         default=None,
-        description="Memory of each machine (size), as Docker writes it: 8GiB or 8G; without it, it never runs out.",
+        description="Memory per node, such as `8GiB` or `8G`. Default: unlimited.",
     )
-    sockets: Annotated[int, whole(1, 8)] = Field(
+    sockets: Annotated[int, integer_range(1, 8)] = Field(
         default=1,
-        description="Sockets (count); the card is on one, and copies on the others cost more.",
+        description="Number of CPU sockets. The NIC is attached to one, and copying data costs "
+        "more CPU time on the others.",
     )
-    smt: Annotated[float, number(0.5, 1)] | None = Field(
+    smt: Annotated[float, number_range(0.5, 1)] | None = Field(
         default=None,
-        description="cores are hardware threads, two on a core: the speed of each while both work (1); usual is 0.6.",
+        description="Treat `cores` as hardware threads, two per physical core. The value is the "
+        "relative speed of a thread while its sibling is busy, typically 0.6.",
     )
     profile: Text = Field(
         default="stock",
-        description="Host profile: stock, tuned, or a YAML file relative to the scenario.",
+        description="Host profile with kernel settings and network stack costs: `stock`, `tuned`, "
+        "`lab`, or the path of a YAML file relative to the scenario.",
     )
     cpu_model: Annotated[str, choice(*load_data_table("generations.yaml"))] | None = Field(
         default=None,
-        description="Generation of the processors, which stage costs and dockerd's work go by; without it, and with a profile of your own, the profile's.",
+        description="CPU generation, which scales the CPU time of the network stack and of "
+        "dockerd. Default: that of the profile. A custom profile is not scaled.",
     )
-    kernel: (
-        Annotated[
-            str,
-            Value(
-                parse_kernel_version, {"type": ["string", "number"], "examples": ["6.1", "5.10"]}
-            ),
-        ]
-        | None
-    ) = Field(
+    kernel: KernelVersion | None = Field(
         default=None,
-        description="Version of Linux (uname -r), which decides how some things are and what others are set to (6.1: its first release); without it, the profile's.",
+        description="Linux version (`uname -r`), which selects kernel behavior and defaults. "
+        "`6.1` means 6.1.0. Default: that of the profile.",
     )
-    nic: NicSpec = Field(default=NicSpec.defaults(), description="The network card.")
+    nic: NicSpec = Field(default=NicSpec.defaults(), description="Network interface of each node.")
     hostnames: tuple[Text, ...] = Field(
         default=(),
-        description="Real names of the machines, for node.hostname in constraints and wherever a node is named; without them, the names here.",
+        description="Real hostnames of the nodes, in order. They match `node.hostname` "
+        "constraints and can be used wherever a node is named. Default: GROUP-1, GROUP-2 and so "
+        "on.",
     )
-    labels: dict[LabelName, Annotated[tuple[LabelValue, ...], BeforeValidator(_as_list)]] = Field(
-        default={},
-        description="Node labels. A list of values is dealt out over the machines in turn.",
-        json_schema_extra=_or_one_value,
+    labels: dict[LabelName, Annotated[tuple[LabelValue, ...], BeforeValidator(wrap_in_list)]] = (
+        Field(
+            default={},
+            description="Node labels. A list of values is assigned to the nodes round-robin.",
+            json_schema_extra=_allow_single_label_value,
+        )
     )
     engine_labels: dict[LabelName, LabelValue] = Field(
         default={},
-        description="Labels of the engines (dockerd --label), for engine.labels in constraints.",
+        description="Engine labels (`dockerd --label`), which match `engine.labels` constraints.",
     )
-    engine: Release | None = Field(
-        default=None, description="Release of Docker Engine, where it is another than swarm.engine."
+    engine: EngineRelease | None = Field(
+        default=None, description="Docker Engine version of this group. Default: `swarm.engine`."
     )
     live_restore: Flag = Field(
         default=False,
-        description="dockerd keeps its containers when it starts again; a swarm refuses such nodes, so for services it is "
-        "a what-if.",
+        description="Keep containers running while dockerd restarts. Swarm mode does not allow "
+        "this, so it is hypothetical for services.",
     )
-    price: Price | None = Field(default=None, description="Price of one machine (money per hour).")
+    price: HourlyPrice | None = Field(default=None, description="Price per node, such as `0.34/h`.")
 
     @classmethod
-    def short_form(cls, value: Any) -> Any:
-        """With what its machine's facts say, where it says nothing itself."""
-        from netsim.scenario.instance_types import apply_machine_defaults, load_machine_catalog
-
-        name = value.get("machine") if isinstance(value, dict) else None
-        facts = load_machine_catalog().get(name) if isinstance(name, str) else None
-        return value if facts is None else apply_machine_defaults(value, facts)
+    def expand_short_form(cls, value: Any) -> Any:
+        """Fill in omitted keys from the instance type that `machine` names."""
+        return apply_machine_defaults(value) if isinstance(value, dict) else value
 
     def label(self, key: str, index: int) -> str | None:
-        """The value of a label on the group's machine number ``index`` (from 0)."""
+        """Return the value of a label on the node at a zero-based index, if it is set."""
         values = self.labels.get(key, ())
         return values[index % len(values)] if values else None
 
     def hostname(self, group: str, index: int) -> str:
-        """The real name of machine number ``index`` (from 0) of the group."""
+        """Return the hostname of the node at a zero-based index in the named group."""
         return self.hostnames[index] if index < len(self.hostnames) else f"{group}-{index + 1}"
 
     def rx_queues(self) -> int:
-        """Receive queues of the card, the default resolved (count)."""
-        queues: int | None = self.nic.rx_queues
-        return min(self.cores, 8) if queues is None else queues
+        """Return the NIC's number of receive queues, with the default applied."""
+        return self.nic.rx_queues or min(self.cores, 8)
 
 
-class Hypervisor(Strict):
-    """A machine that several nodes share."""
+class Hypervisor(SchemaModel):
+    """A physical host whose CPU cores several nodes share."""
 
-    cores: Annotated[int, whole(1, 4096)] = Field(description="Physical cores (count).")
+    cores: Annotated[int, integer_range(1, 4096)] = Field(description="Number of physical cores.")
     nodes: tuple[Text, ...] = Field(
-        description="Names of the nodes that run on it; worker-* stands for all that begin so."
+        description="Nodes that run on this host. Wildcards such as `worker-*` are allowed."
     )
     nic: NicSpec | None = Field(
         default=None,
-        description="Its card, which the nodes share behind a virtual switch; without it, each has a port of its own.",
+        description="Physical NIC that the nodes share through a virtual switch. Default: each "
+        "node has a dedicated switch port.",
     )
 
 
-def _vlan(value: Any) -> str:
-    text = str(value) if isinstance(value, int) and not isinstance(value, bool) else value
-    if (
-        not isinstance(text, str)
-        or not text.isascii()
-        or not text.isdigit()
-        or not 1 <= int(text[:9]) <= 4094
-    ):
-        raise UnitError("BAD_VALUE", "the number of a VLAN, from 1 to 4094")
+def _parse_vlan_id(value: Any) -> str:
+    text = str(value)
+    if not (re.fullmatch("[0-9]{1,9}", text) and 1 <= int(text) <= 4094):
+        raise UnitError("BAD_VALUE", "a VLAN ID from 1 to 4094")
     return text
 
 
-VlanId = Annotated[str, Value(_vlan, {"type": "string", "pattern": "^[1-9][0-9]{0,3}$"})]
+VlanId = Annotated[str, ValueParser(_parse_vlan_id, string_schema("^[1-9][0-9]{0,3}$"))]
 
 
-class Vlan(Strict):
-    """A VLAN of the switch."""
+class Vlan(SchemaModel):
+    """A VLAN that is configured on the switch."""
 
     gateway: Flag = Field(
-        default=True, description="The switch routes it to the outside and to the nodes."
+        default=True,
+        description="Whether the switch routes this VLAN to the nodes and to external clients.",
     )
 
 
-class LeafSpine(Strict):
-    """Racks with a leaf switch each, under spines: connections are spread over the spines by their flow hash (ECMP)."""
+class LeafSpine(SchemaModel):
+    """A leaf switch per rack, connected by spine switches. ECMP spreads flows over the spines."""
 
-    label: Text = Field(default="rack", description="The label by which nodes stand in racks.")
-    spines: Annotated[int, whole(1, 64)] = Field(
-        default=2, description="Spine switches, each with a link to every leaf (count)."
+    label: Text = Field(default="rack", description="Node label that names a node's rack.")
+    spines: Annotated[int, integer_range(1, 64)] = Field(
+        default=2, description="Number of spine switches. Each has one link to every leaf switch."
     )
-    uplink: Rate = Field(default=40 * 10**9, description="Rate of each of these links (bit/s).")
+    uplink: BitRate = Field(
+        default=40 * BPS_PER_GBIT, description="Bandwidth of each link between a leaf and a spine."
+    )
     buffer: PositiveSize = Field(
         default=12 * 2**20,
-        description="Buffer of each port between switches (bytes); beyond it, drops.",
+        description="Buffer size of each port between switches. Packets that do not fit are "
+        "dropped.",
     )
 
 
-class Wan(Strict):
-    """Sites that are joined by a line each."""
+class Wan(SchemaModel):
+    """Several sites, each connected to the others by one WAN link."""
 
-    label: Text = Field(default="site", description="The label by which nodes stand in sites.")
+    label: Text = Field(default="site", description="Node label that names a node's site.")
     latency: PositiveDuration = Field(
-        description="One way between two sites, besides the switches."
+        description="One-way latency between two sites, in addition to the switch latency."
     )
     between: dict[Text, PositiveDuration] = Field(
         default={},
-        description="One way between two named sites, as east/west, where that differs from latency.",
+        description="One-way latency for specific pairs of sites, such as `east/west: 30ms`. "
+        "Overrides `latency`.",
     )
-    rate: Rate = Field(description="Rate of each site's line to the others (bit/s).")
+    rate: BitRate = Field(description="Bandwidth of each site's WAN link.")
     buffer: PositiveSize = Field(
-        default=12 * 2**20, description="Buffer before each line (bytes); beyond it, drops."
+        default=12 * 2**20,
+        description="Buffer size of each WAN link. Packets that do not fit are dropped.",
     )
 
-    def one_way(self, a: str, b: str) -> int:
-        """Between two sites (ps); 0 within one."""
-        if a == b:
+    def one_way(self, site_a: str, site_b: str) -> int:
+        """Return the one-way latency between two sites in picoseconds; 0 within a site."""
+        if site_a == site_b:
             return 0
-        return self.between.get(f"{a}/{b}", self.between.get(f"{b}/{a}", self.latency))
+        reverse_ps = self.between.get(f"{site_b}/{site_a}", self.latency)
+        return self.between.get(f"{site_a}/{site_b}", reverse_ps)
 
 
-class FabricSpec(Strict):
-    """The switch that connects the nodes, or switches in racks and sites."""
+class FabricSpec(SchemaModel):
+    """The physical network: one switch, or several switches in racks and sites."""
 
     latency: Duration = Field(
-        default=1 * US, description="Time through the switch without queueing."
+        default=1 * PS_PER_US, description="Forwarding latency of a switch, without queueing."
     )
-    rate: Rate | None = Field(
+    rate: BitRate | None = Field(
         default=None,
-        description="What one switch forwards at most, all ports together (bit/s); without it, it never blocks.",
+        description="Total forwarding capacity of the switch across all ports. Default: "
+        "non-blocking.",
     )
     buffer: PositiveSize = Field(
-        default=12 * 2**20, description="Buffer of each port (bytes); beyond it, drops."
+        default=12 * 2**20,
+        description="Buffer size of each port. Packets that do not fit are dropped.",
     )
     mtu: Mtu | None = Field(
         default=None,
-        description="Largest IP packet that it carries (bytes), which nobody is told; without it, any.",
+        description="Largest IP packet that the fabric forwards, in bytes. Larger packets are "
+        "dropped silently, without ICMP. Default: no limit.",
     )
-    alpha: Annotated[float, number(0.01, 100)] | None = Field(
+    alpha: Annotated[float, number_range(0.01, 100)] | None = Field(
         default=None,
-        description="The ports of a switch share one buffer: each may queue up to alpha times what is free of it (1).",
+        description="Make the ports of a switch share one buffer. Each port may queue up to "
+        "`alpha` times the free space (dynamic threshold).",
     )
     vlans: dict[VlanId, Vlan] = Field(
         default={},
-        description="VLANs on the nodes' ports, by number; without any the switch carries and routes all.",
+        description="VLANs on the nodes' ports, by ID. If empty, the switch forwards and routes "
+        "every VLAN.",
     )
     reflective_relay: Flag = Field(
         default=False,
-        description="A frame may leave by the port that it came from (802.1Qbg), as vepa needs.",
+        description="Let a frame leave by the port it arrived on (hairpin mode, 802.1Qbg). "
+        "Required for `vepa` mode.",
     )
     leaf_spine: LeafSpine | None = Field(
         default=None,
-        description="Racks and spines; without it, one switch joins the nodes of a site.",
+        description="Leaf-spine topology with one leaf switch per rack. Default: one switch per "
+        "site.",
     )
-    wan: Wan | None = Field(default=None, description="Sites over a WAN; without it, there is one.")
+    wan: Wan | None = Field(
+        default=None, description="WAN links between sites. Default: a single site."
+    )
 
 
-class OutsideSpec(Strict):
-    """The world outside the swarm."""
+class OutsideSpec(SchemaModel):
+    """External clients and their network path to the swarm."""
 
-    clients: Annotated[int, whole(1, 10_000_000)] = Field(
-        default=1000, description="Client machines, each with an address (count)."
+    clients: Annotated[int, integer_range(1, 10_000_000)] = Field(
+        default=1000, description="Number of external clients. Each has a distinct IP address."
     )
     rtt: Duration = Field(
-        default=20 * MS, description="Round trip between a client and the swarm's edge."
+        default=20 * PS_PER_MS,
+        description="Round-trip time between a client and the edge of the swarm.",
     )
     loss: Share = Field(
-        default=0.0, description="Share of the packets from outside that get lost on their way."
+        default=0.0, description="Fraction of the packets from external clients that are lost."
     )
     reorder: Share = Field(
         default=0.0,
-        description="Share of the packets from outside that come so late that they were sent again before: where connections are translated, "
-        "kernels before 6.1 take them for invalid, and reset the connection.",
+        description="Fraction of the packets from external clients that arrive after their "
+        "retransmission. Behind NAT, kernels before 6.1 treat them as invalid and reset the "
+        "connection.",
     )
     load_balancer: LoadBalancerSpec = Field(
         default=LoadBalancerSpec.defaults(),
-        description="The load balancer or DNS list in front of the swarm.",
+        description="How external clients choose the node that they connect to.",
     )
 
     @property
     def loses(self) -> bool:
-        """Whether something happens to packets on their way from there."""
+        """Whether packets from external clients can be lost or reordered."""
         return self.loss > 0 or self.reorder > 0
 
 
-class ClusterStore(Strict):
-    """An external key-value store that engines share overlays by, without swarm mode (engines up to 20.10)."""
+class ClusterStore(SchemaModel):
+    """An external key-value store for overlay networks without swarm mode (Docker 20.10)."""
 
-    kind: Annotated[str, choice("consul", "etcd", "zookeeper")] = Field(description="Which store.")
+    kind: Annotated[str, choice("consul", "etcd", "zookeeper")] = Field(
+        description="Key-value store product."
+    )
     nodes: tuple[Text, ...] = Field(
-        description="Names of the nodes that it runs on, best 3 or 5; store-* stands for all that begin so."
+        description="Nodes that run the store, ideally 3 or 5. Wildcards such as `store-*` are "
+        "allowed."
     )
     heartbeat: PositiveDuration = Field(
         default=20 * PS_PER_S,
-        description="Time between two registrations of an engine (discovery.heartbeat).",
+        description="Interval at which each Docker Engine renews its registration "
+        "(`discovery.heartbeat`).",
     )
     ttl: PositiveDuration = Field(
         default=60 * PS_PER_S,
-        description="How long a registration lives (discovery.ttl); ZooKeeper goes by its session instead.",
+        description="Lifetime of a registration (`discovery.ttl`). ZooKeeper uses its session "
+        "timeout instead.",
     )
 
 
-def _expiry(value: Any) -> int:
-    """SK ca/certificates.go MinNodeCertExpiration."""
-    duration = parse_duration(value)
-    if duration < 3600 * PS_PER_S:
-        raise UnitError("OUT_OF_RANGE", "a validity of at least 1h, as docker swarm takes it")
-    return duration
+def _parse_cert_expiry(value: Any) -> int:
+    duration_ps = parse_duration(value)
+    if duration_ps < 3600 * PS_PER_S:  # MinNodeCertExpiration in SwarmKit's ca/certificates.go.
+        raise UnitError("OUT_OF_RANGE", "at least 1h, the minimum that Docker accepts")
+    return duration_ps
 
 
-class SwarmSpec(Strict):
-    """Settings of the swarm, in the words of docker swarm init and update, and the engine that it runs on."""
+class SwarmSpec(SchemaModel):
+    """Swarm-wide settings, named after the options of `docker swarm init`."""
 
-    engine: Release | None = Field(
+    engine: EngineRelease | None = Field(
         default=None,
-        description=f"Release of Docker Engine, from 20.10 on; without it {get_default_release()}, the newest that was measured (beside "
-        "cluster_store 20.10). next: the development branch.",
+        description="Docker Engine version, 20.10 or later, or `next` for the development branch. "
+        f"Default: {get_default_release()}, or 20.10 with `cluster_store`.",
     )
     dispatcher_heartbeat: PositiveDuration = Field(
-        default=5 * PS_PER_S, description="Time between two heartbeats of a node."
+        default=5 * PS_PER_S, description="Interval between heartbeats from a node to its manager."
     )
-    task_history_limit: Annotated[int, whole(0, 1000)] = Field(
-        default=5, description="Tasks kept for each slot, the running one among them (count)."
+    task_history_limit: Annotated[int, integer_range(0, 1000)] = Field(
+        default=5, description="Number of tasks to retain per slot, including the running one."
     )
-    snapshot_interval: Annotated[int, whole(1, 10_000_000)] = Field(
+    snapshot_interval: Annotated[int, integer_range(1, 10_000_000)] = Field(
         default=10_000,
-        description="Raft log entries between two snapshots (count); a manager that has missed more gets the whole store.",
+        description="Number of Raft log entries between snapshots. A manager that is further "
+        "behind receives a full snapshot.",
     )
-    max_snapshots: Annotated[int, whole(0, 1000)] = Field(
-        default=0, description="Old Raft snapshots kept (count)."
+    max_snapshots: Annotated[int, integer_range(0, 1000)] = Field(
+        default=0, description="Number of old Raft snapshots to retain."
     )
-    cert_expiry: Annotated[int, Value(_expiry, {"type": "string"})] = Field(
+    cert_expiry: Annotated[
+        int, ValueParser(_parse_cert_expiry, string_schema(DURATION_PATTERN))
+    ] = Field(
         default=90 * 86_400 * PS_PER_S,
-        description="Validity of the nodes' certificates, at least 1h; a node that is away until its own has ended is not let back.",
+        description="Validity period of node certificates, at least 1h. A node whose certificate "
+        "expires while it is down cannot rejoin.",
     )
     autolock: Flag = Field(
-        default=False, description="Managers need a key after a restart (operation unlock)."
+        default=False,
+        description="Require a key to start a manager after a restart. See the `unlock` operation.",
     )
-    data_path_port: Annotated[int, whole(1024, 49151)] = Field(
-        default=4789, description="UDP port of VXLAN."
+    data_path_port: Annotated[int, integer_range(1024, 49151)] = Field(
+        default=4789, description="UDP port for VXLAN traffic."
     )
     default_addr_pool: tuple[Subnet, ...] = Field(
-        default=("10.0.0.0/8",), description="Where overlay networks get their subnets from."
+        default=("10.0.0.0/8",),
+        description="Address pools from which overlay networks get their subnets.",
     )
-    default_addr_pool_mask_length: Annotated[int, whole(8, 30)] = Field(
-        default=24, description="Mask length of these subnets (bits)."
+    default_addr_pool_mask_length: Annotated[int, integer_range(8, 30)] = Field(
+        default=24, description="Prefix length of the subnets taken from the pools."
     )

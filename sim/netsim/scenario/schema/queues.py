@@ -1,27 +1,35 @@
-"""Queues of messages between services."""
+"""Message queues between services."""
 
 from typing import Annotated
 
 from pydantic import Field
 
-from netsim.scenario.schema.types import Name, Strict, choice, whole
+from netsim.scenario.schema.types import (
+    Name,
+    SchemaModel,
+    choice,
+    integer_range,
+)
 
 
-class QueueSpec(Strict):
-    """A queue of messages at a broker: services publish into it (calls: [{publish: NAME}]), others work it off (consume: NAME)."""
+class QueueSpec(SchemaModel):
+    """A message queue on a broker.
+
+    Services publish with `calls: [{publish: NAME}]` and consume with `consume: NAME`.
+    """
 
     at: Name = Field(
-        description="The service that is the broker, like rabbitmq. Of several tasks each has a part of the messages, as with partitions; size is then that of each."
+        description="Service that acts as the broker, such as `rabbitmq`. If it has several "
+        "tasks, the queue is partitioned over them."
     )
-    size: Annotated[int, whole(1, 10**9)] | None = Field(
-        default=None, description="Messages that may wait (count); without it, any number."
+    size: Annotated[int, integer_range(1, 10**9)] | None = Field(
+        default=None,
+        description="Maximum number of waiting messages per broker task. Default: no limit.",
     )
     overflow: Annotated[str, choice("reject", "block", "drop")] = Field(
         default="reject",
-        description="What happens to a message that finds no room: it is rejected, which its publisher hears; its publisher waits; "
-        "or the oldest one is dropped for it.",
+        description="What happens when the queue is full. `reject` returns an error to the "
+        "publisher, `block` makes the publisher wait, and `drop` discards the oldest message.",
     )
 
-    @classmethod
-    def what(cls) -> str:
-        return "a queue, like {at: rabbitmq, size: 10000, overflow: reject}"
+    expected = "a queue such as {at: rabbitmq, size: 10000, overflow: reject}"

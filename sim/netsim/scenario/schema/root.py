@@ -1,6 +1,7 @@
-"""The scenario: everything that a file may say, with the meaning and unit of every word."""
+"""The root model of a scenario file."""
 
 import fnmatch
+import math
 from typing import Annotated, Any
 
 from pydantic import BeforeValidator, Field, PrivateAttr, WithJsonSchema, model_validator
@@ -26,111 +27,130 @@ from netsim.scenario.schema.nodes import (
     SwarmSpec,
 )
 from netsim.scenario.schema.queues import QueueSpec
-from netsim.scenario.schema.services import ContainerSpec, ServiceSpec
+from netsim.scenario.schema.services import ContainerSpec, EndpointSpec, ServiceSpec
+from netsim.scenario.schema.software import AppliedPreset
 from netsim.scenario.schema.types import (
+    NONEMPTY_STRING,
     Duration,
-    ExpectText,
     Name,
     PositiveDuration,
     Precision,
-    Strict,
+    SchemaModel,
     Text,
-    Value,
-    fail,
-    whole,
+    ThresholdText,
+    ValueParser,
+    any_of,
+    integer_range,
+    schema_error,
+    wrap_in_list,
 )
 from netsim.scenario.yaml_tree import YamlNode
 
-__all__ = ["Scenario"]
+
+def _parse_language_version(value: Any) -> int:
+    if type(value) is not int or value != 1:
+        raise UnitError("VERSION", "1, the only version of the scenario language")
+    return 1
 
 
-def _version(value: Any) -> int:
-    if value == 1 and not isinstance(value, (bool, float)):
-        return 1
-    raise UnitError("VERSION", "1, the version of the language")
-
-
-def _as_list(value: Any) -> Any:
-    return value if isinstance(value, (list, tuple)) else [value]
-
-
-_FILE: dict[str, Any] = {"type": "string", "minLength": 1}
-#: One file or several, relative to the scenario.
-Files = Annotated[
+#: One path or a list of paths, relative to the scenario file.
+FileList = Annotated[
     tuple[Text, ...],
-    BeforeValidator(_as_list),
-    WithJsonSchema({"anyOf": [_FILE, {"type": "array", "items": _FILE, "minItems": 1}]}),
+    BeforeValidator(wrap_in_list),
+    WithJsonSchema(
+        any_of(NONEMPTY_STRING, {"type": "array", "items": NONEMPTY_STRING, "minItems": 1})
+    ),
 ]
 
 
-class Scenario(Strict):
-    """What is there, what it is asked to do, and what is expected of it."""
+class Scenario(SchemaModel):
+    """A swarm, the load and faults to apply to it, and the thresholds that it must meet."""
 
-    netsim: Annotated[int, Value(_version, {"enum": [1]})] = Field(
-        description="Version of the language: 1."
+    netsim: Annotated[int, ValueParser(_parse_language_version, {"enum": [1]})] = Field(
+        description="Version of the scenario language. Must be `1`."
     )
-    name: Name = Field(default="scenario", description="Name of the scenario, used in results.")
-    description: Text | None = Field(default=None, description="What it shows.")
-    stack: Files = Field(
+    name: Name = Field(default="scenario", description="Name of the scenario, shown in results.")
+    description: Text | None = Field(
+        default=None, description="Free text that describes the scenario."
+    )
+    stack: FileList = Field(
         default=(),
-        description="Stack files, read and merged as docker stack deploy -c A -c B does. Their services and networks are here, too; what both say, "
-        "this file decides.",
+        description="Stack files to include, merged as by `docker stack deploy -c A -c B`. Their "
+        "services and networks become part of the scenario. Values in the scenario take "
+        "precedence.",
     )
-    env_file: Files = Field(
+    env_file: FileList = Field(
         default=(),
-        description="Files with variables for the stack files, beside the environment, which comes first. docker stack itself reads none.",
+        description="Files with variables to substitute in the stack files. Environment variables "
+        "take precedence. Note that `docker stack deploy` itself reads no such file.",
     )
-    seed: Annotated[int, whole(0, 2**63 - 1)] = Field(default=1, description="Seed of all chance.")
-    duration: PositiveDuration = Field(default=60 * PS_PER_S, description="Measured time.")
+    seed: Annotated[int, integer_range(0, 2**63 - 1)] = Field(
+        default=1, description="Random seed. The same seed gives the same results."
+    )
+    duration: PositiveDuration = Field(
+        default=60 * PS_PER_S, description="Simulated time to measure, after the warm-up."
+    )
     warmup: Duration | None = Field(
         default=None,
-        description="Time before t = 0; without it the larger of 5s and 10 % of the duration.",
+        description="Simulated time before measurement starts at t = 0. Default: 10% of "
+        "`duration`, but at least 5s.",
     )
-    runs: Annotated[int, whole(1, 10_000)] = Field(
-        default=5, description="Independent repetitions (count)."
+    runs: Annotated[int, integer_range(1, 10_000)] = Field(
+        default=5,
+        description="Number of independent runs. More runs give narrower confidence intervals.",
     )
     precision: Precision | None = Field(
         default=None,
-        description="Repeat until throughput, mean latency and p99 are known this well (half of the 95 % interval).",
+        description="Add runs until the 95% confidence intervals of throughput, mean latency and "
+        "p99 latency are within this fraction of their values, such as `5%`.",
     )
-    max_runs: Annotated[int, whole(2, 10_000)] | None = Field(
-        default=None, description="Most repetitions for the precision (count); without it 100."
+    max_runs: Annotated[int, integer_range(2, 10_000)] | None = Field(
+        default=None,
+        description="Maximum number of runs to spend on reaching `precision`. Default: 100.",
     )
     max_time: PositiveDuration | None = Field(
         default=None,
-        description="Computing time after which no repetition begins for the precision.",
+        description="Wall-clock budget for reaching `precision`. No new run starts after it.",
     )
-    swarm: SwarmSpec = Field(default=SwarmSpec.defaults(), description="Settings of the swarm.")
-    nodes: dict[Name, NodeGroup] = Field(description="Groups of machines, by name.")
+    swarm: SwarmSpec = Field(
+        default=SwarmSpec.defaults(),
+        description="Swarm-wide settings and the Docker Engine version.",
+    )
+    nodes: dict[Name, NodeGroup] = Field(description="Groups of identical nodes, by group name.")
     hypervisors: dict[Name, Hypervisor] = Field(
-        default={}, description="Machines that nodes share."
+        default={}, description="Physical hosts that several nodes share, by name."
     )
     cluster_store: ClusterStore | None = Field(
         default=None,
-        description="A key-value store for overlays without swarm mode; excludes services and managers.",
+        description="External key-value store for overlay networks without swarm mode. Cannot be "
+        "combined with services or managers.",
     )
     fabric: FabricSpec = Field(
-        default=FabricSpec.defaults(), description="The switch that connects the nodes."
+        default=FabricSpec.defaults(), description="Physical network between the nodes."
     )
     outside: OutsideSpec = Field(
-        default=OutsideSpec.defaults(), description="The world outside the swarm."
+        default=OutsideSpec.defaults(),
+        description="External clients and the load balancer in front of the swarm.",
     )
-    networks: dict[Name, NetworkSpec] = Field(default={}, description="Networks, by name.")
-    services: dict[Name, ServiceSpec] = Field(default={}, description="Services, by name.")
-    queues: dict[Name, QueueSpec] = Field(
-        default={}, description="Queues of messages at brokers, by name."
-    )
+    networks: dict[Name, NetworkSpec] = Field(default={}, description="Docker networks, by name.")
+    services: dict[Name, ServiceSpec] = Field(default={}, description="Swarm services, by name.")
+    queues: dict[Name, QueueSpec] = Field(default={}, description="Message queues, by name.")
     containers: dict[Name, ContainerSpec] = Field(
         default={}, description="Standalone containers, by name."
     )
-    load: dict[Name, WorkloadSpec] = Field(default={}, description="Workloads, by name.")
-    faults: tuple[FaultSpec, ...] = Field(default=(), description="What breaks, and when.")
-    operations: tuple[OperationSpec, ...] = Field(
-        default=(), description="What operators do, and when."
+    load: dict[Name, WorkloadSpec] = Field(
+        default={}, description="Workloads that send traffic, by name."
     )
-    thresholds: tuple[ExpectText, ...] = Field(
+    faults: tuple[FaultSpec, ...] = Field(
+        default=(), description="Failures to inject during the run."
+    )
+    operations: tuple[OperationSpec, ...] = Field(
         default=(),
-        description="What must hold, like users.latency.p99 < 50ms; docs/expectations.md.",
+        description="Operator actions during the run, such as scaling, updates and drains.",
+    )
+    thresholds: tuple[ThresholdText, ...] = Field(
+        default=(),
+        description="Pass/fail criteria, such as `users.latency.p99 < 50ms`.",
     )
 
     _source: str | None = PrivateAttr(default=None)
@@ -139,20 +159,21 @@ class Scenario(Strict):
     _overrides: Overrides = PrivateAttr(default=Overrides())
     _warnings: tuple[Message, ...] = PrivateAttr(default=())
     _tolerant: bool = PrivateAttr(default=False)
-    _findings: tuple[Any, ...] = PrivateAttr(default=())
-    _assumptions: tuple[Any, ...] = PrivateAttr(default=())
-    _habits: tuple[Any, ...] = PrivateAttr(default=())
+    _findings: tuple[Finding, ...] = PrivateAttr(default=())
+    _assumptions: tuple[Assumption, ...] = PrivateAttr(default=())
+    _presets: tuple[AppliedPreset, ...] = PrivateAttr(default=())
 
     @model_validator(mode="before")
     @classmethod
-    def _has_nodes(cls, value: Any) -> Any:
+    def _require_nodes(cls, value: Any) -> Any:
         if isinstance(value, dict) and "nodes" in value and value["nodes"] in ({}, None):
-            raise fail("BAD_VALUE", "at least one group of nodes", at=("nodes",))
+            help = "add a node group, such as manager: {role: manager}"
+            raise schema_error("BAD_VALUE", "the scenario has no nodes", help=help, at=("nodes",))
         return value
 
     @property
     def source(self) -> str | None:
-        """The file that it was read from."""
+        """The path of the scenario file, or None if the scenario was not read from a file."""
         return self._source
 
     @property
@@ -171,120 +192,116 @@ class Scenario(Strict):
         return self._assumptions
 
     @property
-    def habits(self) -> tuple[Any, ...]:
-        """What services have taken on of known programs, each a `netsim.scenario.software_presets.AppliedPreset`."""
-        return self._habits
+    def habits(self) -> tuple[AppliedPreset, ...]:
+        """The software presets that supplied values to services and containers."""
+        return self._presets
 
     @property
     def tolerant(self) -> bool:
-        """Whether it is to run although a hard limit is exceeded."""
+        """Whether the scenario may be simulated even though it exceeds a hard limit."""
         return self._tolerant
 
     def tolerate(self) -> None:
-        """Let it run although a hard limit is exceeded."""
+        """Allow the scenario to be simulated even though it exceeds a hard limit."""
         self._tolerant = True
 
     @property
     def overrides(self) -> Overrides:
-        """What was asked for beside the file."""
+        """The overrides and the load factor that were applied to the file."""
         return self._overrides
 
     @property
     def sha256(self) -> str:
-        """SHA-256 of the text that it was read from, overrides included (hex)."""
+        """The hexadecimal SHA-256 hash of the file, the files it includes, and the overrides."""
         return self._sha256
 
     @property
     def warmup_ps(self) -> int:
-        """Warm-up (ps), the default resolved."""
-        if self.warmup is not None:
-            return self.warmup
-        return max(5 * PS_PER_S, self.duration // 10)
+        """The length of the warm-up, with the default applied."""
+        return max(5 * PS_PER_S, self.duration // 10) if self.warmup is None else self.warmup
 
     @property
     def changes(self) -> bool:
-        """Whether the swarm has anything to do while the clock runs: something fails, somebody or a rule changes something,
-        tasks end by themselves or for want of memory."""
-        return self.planned or self._fills
+        """Whether tasks or nodes can change during the run, by an event or by an OOM kill."""
+        return self.planned or self._can_run_out_of_memory
 
     @property
     def planned(self) -> bool:
-        """Whether it says itself that something is to happen."""
-        return bool(self.faults or self.operations) or self._changes_itself
+        """Whether the scenario has faults, operations, autoscaling or tasks that exit."""
+        return bool(self.faults or self.operations) or self._has_jobs_or_autoscaling
 
     @property
-    def _fills(self) -> bool:
-        """Whether processes may take more memory than there is: surely not if all that ever run have room on the smallest node."""
-        parties = [
-            (spec, 1 if spec.is_global else spec.replicas) for spec in self.services.values()
-        ]
-        filling: list[tuple[ServiceSpec | ContainerSpec, int]] = [
-            *parties,
-            *((one, 1) for one in self.containers.values()),
-        ]
-        large = [
-            spec.memory.per_request > 0
-            or spec.memory.base > (spec.resources.limits.memory or float("inf"))
-            for spec, _ in filling
-        ]
-        sizes = [group.memory for group in self.nodes.values() if group.memory is not None]
-        asked = sum(spec.memory.base * count for spec, count in filling)
-        return any(large) or asked > min(sizes, default=float("inf"))
+    def _can_run_out_of_memory(self) -> bool:
+        """False if memory use is constant, within limits, and all of it fits the smallest node."""
+        total_bytes = 0
+        for spec in self.parties.values():
+            limit_bytes = spec.resources.limits.memory or math.inf
+            if spec.memory.per_request or spec.memory.base > limit_bytes:
+                return True
+            count = spec.replicas if isinstance(spec, ServiceSpec) and not spec.is_global else 1
+            total_bytes += spec.memory.base * count
+        return any(total_bytes > (group.memory or math.inf) for group in self.nodes.values())
 
     @property
-    def _changes_itself(self) -> bool:
+    def _has_jobs_or_autoscaling(self) -> bool:
         return any(
-            s.image.job_duration is not None or s.autoscale is not None
-            for s in self.services.values()
+            service.image.job_duration is not None or service.autoscale is not None
+            for service in self.services.values()
         )
 
     @property
     def only_rewires(self) -> bool:
-        """Whether nothing happens while the clock runs but that containers join and leave networks."""
-        rewires = all(o.connect is not None or o.disconnect is not None for o in self.operations)
-        return rewires and not self.faults and not self._changes_itself
+        """Whether the only events, if any, are `connect` and `disconnect` operations."""
+        return (
+            all(operation.verb in ("connect", "disconnect") for operation in self.operations)
+            and not self.faults
+            and not self._has_jobs_or_autoscaling
+        )
 
     @property
     def price_per_h(self) -> float | None:
-        """What all nodes cost together (money per hour); None unless every group has a price."""
-        prices = [(spec.price, spec.count) for spec in self.nodes.values()]
-        if any(price is None for price, _ in prices):
-            return None
-        return sum(float(price) * count for price, count in prices if price is not None)
+        """The hourly price of all nodes, or None if a node group has no price."""
+        groups = self.nodes.values()
+        prices = [group.price * group.count for group in groups if group.price is not None]
+        return sum(prices) if len(prices) == len(groups) else None
 
     @property
-    def parties(self) -> dict[str, ServiceSpec | ContainerSpec]:
-        """All that may ask or be asked: services, then containers."""
+    def parties(self) -> dict[str, EndpointSpec]:
+        """The services, followed by the standalone containers, by name."""
         return {**self.services, **self.containers}
 
+    def get_endpoint_path(self, name: str) -> PathTuple:
+        """Return the key path of a service or container, such as `("services", "web")`."""
+        return ("services" if name in self.services else "containers", name)
+
     def node_names(self) -> list[str]:
-        """The names of all nodes, group by group."""
+        """Return the names of all nodes (`worker-1`, `worker-2`, ...), group by group."""
         return [
             f"{group}-{i}" for group, spec in self.nodes.items() for i in range(1, spec.count + 1)
         ]
 
     def release(self, group: str | None = None) -> str:
-        """The release of Docker Engine on a group of nodes, or on those that name none."""
-        own = None if group is None else self.nodes[group].engine
+        """Return the Docker Engine version of a node group, or the swarm's default for None."""
         return (
-            own
+            (None if group is None else self.nodes[group].engine)
             or self.swarm.engine
             or (get_default_release() if self.cluster_store is None else list_releases()[0])
         )
 
     def label_values(self, key: str) -> list[str]:
-        """All values that nodes have of a label, in the order of the file."""
+        """Return the distinct values that a node label has, in file order."""
         values = (spec.label(key, i) for spec in self.nodes.values() for i in range(spec.count))
         return list(dict.fromkeys(value for value in values if value is not None))
 
     def store_nodes(self) -> list[str]:
-        """The nodes that the key-value store runs on; none with swarm mode."""
+        """Return the names of the nodes that run `cluster_store`; none in swarm mode."""
         names = self.node_names()
         patterns = () if self.cluster_store is None else self.cluster_store.nodes
-        return list(dict.fromkeys(name for one in patterns for name in fnmatch.filter(names, one)))
+        matches = (name for pattern in patterns for name in fnmatch.filter(names, pattern))
+        return list(dict.fromkeys(matches))
 
     def hypervisor_of(self) -> dict[str, str]:
-        """The machine that a node shares with others, by the node's name; nodes with one of their own are not in it."""
+        """Map node names to hypervisor names. Nodes on dedicated hardware are omitted."""
         names = self.node_names()
         return {
             node: hypervisor
@@ -294,18 +311,17 @@ class Scenario(Strict):
         }
 
     def container_networks(self, name: str) -> tuple[str, ...]:
-        """The networks of a container, then those that it joins while the clock runs."""
-        joined = (
-            o.connect[name] for o in self.operations if o.connect is not None and name in o.connect
-        )
-        return tuple(dict.fromkeys((*self.containers[name].networks, *joined)))
+        """Return a container's networks, followed by those that it connects to during the run."""
+        connects = [operation.connect or {} for operation in self.operations]
+        later = (connect[name] for connect in connects if name in connect)
+        return tuple(dict.fromkeys((*self.containers[name].networks, *later)))
 
     def written(self) -> Any:
-        """What the file says with all that was set and added, as plain data; None for a scenario that was never written."""
+        """Return the YAML input with overrides applied as plain data, or None if there was none."""
         return None if self._tree is None else self._tree.plain()
 
     def line_of(self, path: PathTuple) -> tuple[int, int]:
-        """Line and column of a value in the file; (0, 0) without one, as for what ``--set`` replaced."""
+        """Return the line and column of a value, or (0, 0) if it is not from the scenario file."""
         if self._tree is None:
             return (0, 0)
         file, line, col = self._tree.place(path)

@@ -1,16 +1,18 @@
-"""Services and containers, in the words of compose."""
+"""Services and standalone containers. Keys follow the Compose file format where it has them."""
 
 import re
-from typing import Annotated, Any, ClassVar
+from typing import Annotated, Any
 
 from pydantic import Field
 
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import UnitError
-from netsim.scenario.schema.attachments import Networks
+from netsim.scenario.schema.attachments import AttachmentList
 from netsim.scenario.schema.networks import PortSpec
-from netsim.scenario.schema.software import Software
+from netsim.scenario.schema.software import PresetName
 from netsim.scenario.schema.types import (
+    NONEMPTY_STRING,
+    ContainerRestart,
     Cpus,
     Duration,
     Flag,
@@ -19,20 +21,20 @@ from netsim.scenario.schema.types import (
     PerSecond,
     PositiveDuration,
     PositiveMemory,
-    Restart,
+    SchemaModel,
     Share,
     Size,
-    Strict,
     Text,
-    Value,
+    ValueParser,
+    any_of,
     choice,
-    fail,
+    integer_range,
     parse_text,
-    whole,
+    schema_error,
 )
-from netsim.scenario.schema.work import CallSpec, RouteName, RouteSpec, Spread, WorkSpec
+from netsim.scenario.schema.work import CallSpec, RandomDuration, RouteName, RouteSpec, WorkSpec
 
-#: swarmkit, manager/constraint/constraint.go.
+#: The syntax that SwarmKit accepts (manager/constraint/constraint.go).
 _CONSTRAINT = re.compile(
     r"\s*([a-zA-Z_][\w.-]+)\s*(==|!=)\s*([\w:.*()?+\[\]\\^$|/-]+(?: [\w:.*()?+\[\]\\^$|/-]+)*)\s*"
 )
@@ -44,167 +46,171 @@ _CONSTRAINT_KEYS = (
     "node.platform.os",
     "node.platform.arch",
 )
-_COUNT = Annotated[int, whole(0, 1_000_000)]
+_LABEL_PREFIXES = ("node.labels.", "engine.labels.")
+_Count = Annotated[int, integer_range(0, 1_000_000)]
 
 
 def parse_constraint(value: Any) -> str:
-    """``KEY == VALUE`` or ``KEY != VALUE`` with one blank on each side. Raises `UnitError` for what swarmkit refuses."""
-    expected = "a constraint, like node.role == worker or node.labels.zone != b"
+    """Normalize a placement constraint to `KEY == VALUE` or `KEY != VALUE`.
+
+    Raises:
+        UnitError: SwarmKit would reject the constraint.
+    """
+    expected = 'a constraint such as "node.role == worker" or "node.labels.zone != b"'
     if not isinstance(value, str):
         raise UnitError("WRONG_TYPE", expected)
     match = _CONSTRAINT.fullmatch(value)
     if match is None:
         raise UnitError("BAD_CONSTRAINT", expected)
-    key = match[1]
-    if key not in _CONSTRAINT_KEYS and not key.startswith(("node.labels.", "engine.labels.")):
-        raise UnitError(
-            "BAD_CONSTRAINT",
-            expected,
-            help="keys: node.role, node.hostname, node.labels.NAME, engine.labels.NAME",
-        )
-    if key == "node.role" and match[3] not in ("worker", "manager"):
-        raise UnitError("BAD_CONSTRAINT", "worker or manager as a node.role")
-    return f"{key} {match[2]} {match[3]}"
+    key, operator, operand = match.groups()
+    if key not in _CONSTRAINT_KEYS and not key.startswith(_LABEL_PREFIXES):
+        help = "use node.role, node.hostname, node.labels.NAME or engine.labels.NAME"
+        raise UnitError("BAD_CONSTRAINT", expected, help)
+    if key == "node.role" and operand not in ("worker", "manager"):
+        raise UnitError("BAD_CONSTRAINT", "the role worker or manager", found=operand)
+    return f"{key} {operator} {operand}"
 
 
-def _spread(value: Any) -> str:
-    expected = "a preference, like {spread: node.labels.zone}"
+def _parse_preference(value: Any) -> str:
     if isinstance(value, dict) and set(value) == {"spread"}:
         value = value["spread"]
-    if not isinstance(value, str) or not value.startswith(("node.labels.", "engine.labels.")):
-        raise UnitError("BAD_VALUE", expected)
+    if not isinstance(value, str) or not value.startswith(_LABEL_PREFIXES):
+        raise UnitError("BAD_VALUE", "a preference such as {spread: node.labels.zone}")
     return value
 
 
-class Placement(Strict):
-    """Conditions, spreading and limits for the choice of a node."""
+_PREFERENCE_SCHEMA = {
+    "type": "object",
+    "properties": {"spread": {"type": "string", "description": "Label, such as node.labels.zone."}},
+    "required": ["spread"],
+}
 
-    constraints: tuple[Annotated[str, Value(parse_constraint, {"type": "string"})], ...] = Field(
-        default=(), description="Conditions that a node must meet, all of them."
+
+class Placement(SchemaModel):
+    """Rules for choosing the nodes that run a service's tasks."""
+
+    constraints: tuple[Annotated[str, ValueParser(parse_constraint, {"type": "string"})], ...] = (
+        Field(
+            default=(),
+            description="Constraints that a node must all satisfy, such as `node.role == worker`.",
+        )
     )
-    preferences: tuple[
-        Annotated[
-            str,
-            Value(
-                _spread,
-                {
-                    "type": "object",
-                    "properties": {
-                        "spread": {
-                            "type": "string",
-                            "description": "A label, like node.labels.zone.",
-                        }
-                    },
-                    "required": ["spread"],
-                },
-            ),
-        ],
-        ...,
-    ] = Field(default=(), description="Labels over whose values tasks are spread evenly.")
-    max_replicas_per_node: Annotated[int, whole(0, 100_000)] = Field(
-        default=0, description="Tasks of the service on one node at most (count); 0: no limit."
+    preferences: tuple[Annotated[str, ValueParser(_parse_preference, _PREFERENCE_SCHEMA)], ...] = (
+        Field(default=(), description="Labels over whose values the tasks are spread evenly.")
+    )
+    max_replicas_per_node: Annotated[int, integer_range(0, 100_000)] = Field(
+        default=0, description="Maximum number of tasks per node. 0 means no limit."
     )
 
 
-class ResourceAmounts(Strict):
-    """An amount of processor and memory."""
+class ResourceAmounts(SchemaModel):
+    """The amounts of CPU, memory and processes in a limit or a reservation."""
 
-    cpus: Cpus | None = Field(default=None, description="Cores (number).")
+    cpus: Cpus | None = Field(default=None, description="Number of CPU cores, such as `0.5`.")
     memory: PositiveMemory | None = Field(
-        default=None, description="Memory (size), as Docker writes it: 512M."
+        default=None, description="Amount of memory, such as `512M`."
     )
-    pids: Annotated[int, whole(1, 10**7)] | None = Field(
-        default=None, description="Processes (count)."
+    pids: Annotated[int, integer_range(1, 10**7)] | None = Field(
+        default=None, description="Number of processes."
     )
 
 
-class Resources(Strict):
-    """Limits and reservations."""
+class Resources(SchemaModel):
+    """The resource limits and reservations of a task or container."""
 
     limits: ResourceAmounts = Field(
-        default=ResourceAmounts.defaults(), description="What a task gets at most."
+        default=ResourceAmounts.defaults(), description="Maximum resources that a task may use."
     )
     reservations: ResourceAmounts = Field(
-        default=ResourceAmounts.defaults(), description="What a node must have free for a task."
+        default=ResourceAmounts.defaults(),
+        description="Resources that a node must have unreserved to accept a task.",
     )
 
 
-class MemoryUse(Strict):
-    """Memory that a process takes. Beyond the limit of its container the kernel kills it (exit code 137); on a node without any left
-    it kills the one that has most."""
+class MemoryUse(SchemaModel):
+    """The memory that a process actually uses.
 
-    base: Memory = Field(default=0, description="Once it has started (size).")
+    The kernel kills a process that exceeds its limit (exit code 137). If a node runs out of
+    memory, the kernel kills the largest process.
+    """
+
+    base: Memory = Field(default=0, description="Memory in use after startup.")
     per_request: Memory = Field(
-        default=0, description="More for each request that it works on (size)."
+        default=0, description="Additional memory for each request in progress."
     )
 
-    short_schema: ClassVar[dict[str, Any] | None] = {"type": "string"}
+    short_schema = {"type": "string"}
+    expected = "an amount of memory such as 200MiB or {base: 200MiB, per_request: 2MiB}"
 
     @classmethod
-    def short_form(cls, value: Any) -> Any:
+    def expand_short_form(cls, value: Any) -> Any:
+        """Expand an amount to `{base: AMOUNT}`."""
         return {"base": value} if isinstance(value, (str, int, float)) else value
 
-    @classmethod
-    def what(cls) -> str:
-        return "an amount of memory, like 200MiB or {base: 200MiB, request_size: 2MiB}"
 
-
-class RestartPolicy(Strict):
-    """Whether and when an ended task is replaced."""
+class RestartPolicy(SchemaModel):
+    """Whether and when the swarm replaces a task that has exited."""
 
     condition: Annotated[str, choice("any", "on-failure", "none")] = Field(
-        default="any", description="When a task is replaced."
+        default="any", description="Which exits cause a task to be replaced."
     )
-    delay: Duration = Field(default=5 * PS_PER_S, description="Wait before a replacement starts.")
-    max_attempts: _COUNT = Field(
-        default=0, description="Replacements at most (count); 0: no limit."
+    delay: Duration = Field(
+        default=5 * PS_PER_S, description="Delay before the replacement starts."
+    )
+    max_attempts: _Count = Field(
+        default=0, description="Maximum number of restarts. 0 means no limit."
     )
     window: Duration = Field(
-        default=0, description="A task that ran this long counts as started well."
+        default=0, description="Time that a task must run for its restart to count as successful."
     )
 
 
-class UpdateConfig(Strict):
-    """How an update or a rollback proceeds."""
+class UpdateConfig(SchemaModel):
+    """The pace and failure handling of a rolling update or a rollback."""
 
-    parallelism: _COUNT = Field(default=1, description="Tasks changed at a time (count); 0: all.")
-    delay: Duration = Field(default=0, description="Wait between two groups.")
+    parallelism: _Count = Field(
+        default=1, description="Number of tasks to update at a time. 0 means all."
+    )
+    delay: Duration = Field(default=0, description="Delay between batches.")
     failure_action: Annotated[str, choice("pause", "continue", "rollback")] = Field(
-        default="pause", description="What happens when it fails."
+        default="pause", description="What to do if the update fails."
     )
     monitor: Duration = Field(
-        default=5 * PS_PER_S, description="How long a new task is watched for failure."
+        default=5 * PS_PER_S, description="Time for which each new task is monitored for failure."
     )
-    max_failure_ratio: Share = Field(default=0.0, description="Share of tasks that may fail.")
+    max_failure_ratio: Share = Field(
+        default=0.0, description="Fraction of the tasks that may fail before the update fails."
+    )
     order: Annotated[str, choice("stop-first", "start-first")] = Field(
         default="stop-first",
-        description="Which comes first: the old task's stop or the new one's start.",
+        description="Whether the old task stops or the new task starts first.",
     )
 
 
-class Healthcheck(Strict):
-    """How a container's health is found out."""
+class Healthcheck(SchemaModel):
+    """A container health check, as in a Compose file."""
 
-    test: Text | tuple[Text, ...] | None = Field(default=None, description="The command.")
-    interval: PositiveDuration = Field(
-        default=30 * PS_PER_S, description="Time between two checks."
+    test: Text | tuple[Text, ...] | None = Field(
+        default=None, description="Command to run. It is accepted but not executed."
     )
+    interval: PositiveDuration = Field(default=30 * PS_PER_S, description="Time between checks.")
     timeout: PositiveDuration = Field(
-        default=30 * PS_PER_S, description="A check fails after this."
+        default=30 * PS_PER_S, description="Time after which a check fails."
     )
-    retries: Annotated[int, whole(1, 1000)] = Field(
-        default=3, description="Failures in a row until the container is unhealthy (count)."
+    retries: Annotated[int, integer_range(1, 1000)] = Field(
+        default=3,
+        description="Number of consecutive failures after which the container is unhealthy.",
     )
     start_period: Duration = Field(
-        default=0, description="Failures in this time after the start do not count."
+        default=0, description="Time after startup during which failures do not count."
     )
     start_interval: PositiveDuration = Field(
-        default=5 * PS_PER_S, description="Time between two checks in the start period."
+        default=5 * PS_PER_S, description="Time between checks during the start period."
     )
-    disable: Flag = Field(default=False, description="No check at all.")
+    disable: Flag = Field(default=False, description="Turn the health check off.")
 
 
-#: What ``ip_vs`` has; Docker uses rr alone.
+#: The IPVS schedulers in the Linux kernel. Docker uses only `rr`.
 SCHEDULERS = (
     "rr",
     "wrr",
@@ -223,235 +229,271 @@ SCHEDULERS = (
 )
 
 
-class Ipvs(Strict):
-    """How IPVS balances a service. Docker has no such setting: rr, each task of weight 1."""
+class Ipvs(SchemaModel):
+    """Hypothetical IPVS settings for a service. Docker always uses `rr` with equal weights."""
 
     scheduler: Annotated[
-        str,
-        Value(
-            parse_text, {"anyOf": [{"enum": list(SCHEDULERS)}, {"type": "string", "minLength": 1}]}
-        ),
+        str, ValueParser(parse_text, any_of({"enum": list(SCHEDULERS)}, NONEMPTY_STRING))
     ] = Field(
         default="rr",
-        description="Who gets a new connection; anything but rr is a what-if. Packages may bring more (netsim.schedulers).",
+        description="Algorithm that picks the backend for a new connection. Plug-ins can add more "
+        "through the `netsim.schedulers` entry point.",
     )
     flags: tuple[Annotated[str, choice("fallback", "port")], ...] = Field(
         default=(),
-        description="Of sh and mh: go on when a task is unavailable; hash the source port, too.",
+        description="Flags for the `sh` and `mh` schedulers. `fallback` picks another task if the "
+        "chosen one is unavailable. `port` includes the source port in the hash.",
     )
     persistence: PositiveDuration | None = Field(
         default=None,
-        description="Clients stay with their task until they opened no connection for so long (ipvsadm -p); a what-if.",
+        description="Session affinity timeout (`ipvsadm -p`). A client stays with its task until "
+        "it has opened no connection for this time.",
     )
-    persistence_prefix: Annotated[int, whole(1, 32)] = Field(
+    persistence_prefix: Annotated[int, integer_range(1, 32)] = Field(
         default=32,
-        description="How many bits of a client's address persistence looks at (ipvsadm -M).",
+        description="Prefix length by which persistence groups client addresses (`ipvsadm -M`).",
     )
 
 
-class Image(Strict):
-    """The image that a task runs."""
+class Image(SchemaModel):
+    """A container image, and how long its process takes to start and to exit."""
 
-    name: Text = Field(default="image", description="Name and tag.")
-    size: Size = Field(default=0, description="Bytes to pull where it is missing (size).")
+    name: Text = Field(default="image", description="Image name and tag.")
+    size: Size = Field(
+        default=0, description="Amount of data to pull on a node that does not have the image."
+    )
     startup_time: Duration = Field(
-        default=0, description="Time from the container's start until it can serve."
+        default=0, description="Time from container start until the process can serve requests."
     )
     shutdown_time: Duration | None = Field(
         default=None,
-        description="Time from SIGTERM until its process ends; without it SIGTERM is ignored, as the first process of "
-        "a container does that has no handler for it, and the grace period runs out.",
+        description="Time from SIGTERM until the process exits. Default: the process ignores "
+        "SIGTERM, as PID 1 does without a handler, and is killed after `stop_grace_period`.",
     )
-    job_duration: Spread | None = Field(
+    job_duration: RandomDuration | None = Field(
         default=None,
-        description="Time from the container's start until its process ends by itself, with success; without it, never. Where its threads compute "
-        "(work.background_threads), the processor time that each of them needs, so it takes longer where such tasks and requests share cores.",
+        description="Time from container start until the process exits successfully. With "
+        "`work.background_threads`, it is the CPU time that each thread needs, so the job takes "
+        "longer on a busy node. Default: the process never exits.",
     )
 
-    short_schema: ClassVar[dict[str, Any] | None] = {"type": "string"}
+    short_schema = {"type": "string"}
 
     @classmethod
-    def short_form(cls, value: Any) -> Any:
+    def expand_short_form(cls, value: Any) -> Any:
+        """Expand a string to `{name: NAME}`."""
         return {"name": value} if isinstance(value, str) else value
 
 
-class ScaleTarget(Strict):
-    """What a rule looks at, and how much of it a task shall have: one of the two."""
+class ScaleTarget(SchemaModel):
+    """The metric that an autoscaler tracks. Exactly one key must be given."""
 
-    requests: PerSecond | None = Field(
-        default=None, description="Requests that come to a task (per second)."
-    )
+    requests: PerSecond | None = Field(default=None, description="Target request rate per task.")
     workers: Share | None = Field(
         default=None,
-        description="Share of a task's workers that are busy, by the requests that have ended.",
+        description="Target utilization of a task's workers, measured from completed requests.",
     )
 
-    @classmethod
-    def short_form(cls, value: Any) -> Any:
-        if isinstance(value, dict) and len(value) != 1:
-            raise fail("BAD_VALUE", "one metric, like {requests: 50/s}", found=f"{len(value)} keys")
-        return value
+    expected = "one metric with its target, such as {requests: 50/s} or {workers: 70%}"
 
     @classmethod
-    def what(cls) -> str:
-        return "a metric and its target, like {requests: 50/s} or {workers: 70%}"
+    def expand_short_form(cls, value: Any) -> Any:
+        """Reject a mapping that does not have exactly one key."""
+        if isinstance(value, dict) and len(value) != 1:
+            raise schema_error("BAD_VALUE", expected=cls.expected, found=f"{len(value)} keys")
+        return value
 
     @property
     def per_task(self) -> float:
-        """The target of one task: requests per second, or a share of its workers."""
+        """The target per task: requests per second, or a fraction of the task's workers."""
         return (self.requests if self.workers is None else self.workers) or 0.0
 
     def text(self, value: float) -> str:
-        """A measured value in words."""
+        """Format a measured value of the metric with its unit."""
         if self.workers is None:
-            return f"{value:.4g} requests/s a task"
-        return f"{value:.3g} of the workers busy"
+            return f"{value:.4g} req/s per task"
+        return f"{value:.0%} of workers busy"
 
 
-class Autoscale(Strict):
-    """A rule that sets a service's replicas while the clock runs, from outside the swarm, as Docker has none."""
+class Autoscale(SchemaModel):
+    """An external autoscaler that adjusts a service's replicas. Docker has none built in."""
 
-    target: ScaleTarget = Field(
-        description="The metric, and what each task shall have of it at most."
+    target: ScaleTarget = Field(description="Metric to track, with its maximum value per task.")
+    min: Annotated[int, integer_range(1, 100_000)] = Field(
+        default=1, description="Minimum number of replicas."
     )
-    min: Annotated[int, whole(1, 100_000)] = Field(
-        default=1, description="Fewest replicas (count)."
+    max: Annotated[int, integer_range(1, 100_000)] = Field(
+        description="Maximum number of replicas."
     )
-    max: Annotated[int, whole(1, 100_000)] = Field(description="Most replicas (count).")
     interval: PositiveDuration = Field(
-        default=15 * PS_PER_S, description="Time between two looks, over which the metric is taken."
+        default=15 * PS_PER_S,
+        description="Time between evaluations. The metric is averaged over this interval.",
     )
     cooldown: Duration = Field(
-        default=60 * PS_PER_S, description="Time after a change in which there is no other."
+        default=60 * PS_PER_S, description="Minimum time between two scaling actions."
     )
 
-    @classmethod
-    def what(cls) -> str:
-        return "a rule, like {target: {requests: 50/s}, min: 2, max: 10}"
+    expected = "an autoscaling rule such as {target: {requests: 50/s}, min: 2, max: 10}"
 
 
-class ServiceSpec(Strict):
-    """A swarm service."""
+class ServiceSpec(SchemaModel):
+    """A swarm service: its deployment settings and the work that its tasks do per request."""
 
     mode: Annotated[str, choice("replicated", "global", "replicated-job", "global-job")] = Field(
         default="replicated",
-        description="replicated: so many tasks; global: one on each node; jobs: tasks that end and are not started "
-        "again if they succeeded.",
+        description="`replicated` runs `replicas` tasks, and `global` runs one task per node. The "
+        "job modes run their tasks to completion.",
     )
-    replicas: Annotated[int, whole(0, 100_000)] = Field(
-        default=1, description="Tasks wanted, of a replicated-job tasks to complete (count)."
+    replicas: Annotated[int, integer_range(0, 100_000)] = Field(
+        default=1,
+        description="Number of tasks. For a `replicated-job`, the number of tasks to complete.",
     )
-    max_concurrent: _COUNT = Field(
-        default=0, description="Tasks of a replicated-job at the same time (count); 0: all."
+    max_concurrent: _Count = Field(
+        default=0,
+        description="Maximum number of tasks of a `replicated-job` that run at once. 0 means all.",
     )
     autoscale: Autoscale | None = Field(
         default=None,
-        description="A rule that changes the replicas while the clock runs (a what-if).",
+        description="Adjust `replicas` during the run, as an external autoscaler would.",
     )
-    networks: Networks = Field(
+    networks: AttachmentList = Field(
         default=(),
-        description="Names of the networks that its tasks attach to. Services without any that call each other share the "
-        "network default, as in a stack.",
+        description="Networks to attach the tasks to. Services that list none and call each other "
+        "share the network `default`, as in a stack.",
     )
     endpoint_mode: Annotated[str, choice("vip", "dnsrr")] = Field(
         default="vip",
-        description="vip: one virtual address, balanced by IPVS; dnsrr: the tasks' addresses, as each node's DNS knows them.",
+        description="`vip` resolves the service name to one VIP that IPVS balances. `dnsrr` "
+        "resolves it to the addresses of the tasks.",
     )
-    ipvs: Ipvs = Field(default=Ipvs.defaults(), description="How IPVS balances it (a what-if).")
+    ipvs: Ipvs = Field(
+        default=Ipvs.defaults(),
+        description="Hypothetical IPVS settings. Docker always uses round-robin.",
+    )
     ports: tuple[PortSpec, ...] = Field(default=(), description="Published ports.")
     placement: Placement = Field(
-        default=Placement.defaults(), description="Where its tasks may run."
+        default=Placement.defaults(), description="Rules for the nodes on which tasks may run."
     )
     resources: Resources = Field(
-        default=Resources.defaults(), description="Limits and reservations of each task."
+        default=Resources.defaults(), description="Resource limits and reservations per task."
     )
     memory: MemoryUse = Field(
-        default=MemoryUse.defaults(), description="Memory that the process of a task takes."
+        default=MemoryUse.defaults(),
+        description="Memory that each task actually uses. An amount is short for `{base: AMOUNT}`.",
     )
     restart_policy: RestartPolicy = Field(
-        default=RestartPolicy.defaults(), description="What happens when a task ends."
+        default=RestartPolicy.defaults(),
+        description="Whether and when a task that exited is replaced.",
     )
     update_config: UpdateConfig = Field(
-        default=UpdateConfig.defaults(), description="How an update proceeds."
+        default=UpdateConfig.defaults(), description="How rolling updates proceed."
     )
     rollback_config: UpdateConfig = Field(
-        default=UpdateConfig.defaults(), description="How a rollback proceeds."
+        default=UpdateConfig.defaults(), description="How rollbacks proceed."
     )
     healthcheck: Healthcheck | None = Field(
-        default=None, description="Health check; without it a running task is healthy."
+        default=None,
+        description="Container health check. Default: a running task counts as healthy.",
     )
     stop_grace_period: Duration = Field(
         default=10 * PS_PER_S, description="Time between SIGTERM and SIGKILL."
     )
-    software: Software | None = Field(
+    software: PresetName | None = Field(
         default=None,
-        description="The program, like nginx, whose habits hold for what is not said here (docs/software.md). Left out: by the image's name; unknown: none.",
+        description="Software preset, such as `nginx`, that supplies defaults for omitted keys "
+        "(see docs/software.md). `unknown` turns presets off. Default: detected from the image "
+        "name.",
     )
-    image: Image = Field(default=Image.defaults(), description="The image.")
+    image: Image = Field(
+        default=Image.defaults(),
+        description="Container image and its startup and shutdown behavior. A string is short for "
+        "`{name: NAME}`.",
+    )
     work: WorkSpec = Field(
-        default=WorkSpec.defaults(), description="What serving one request takes."
+        default=WorkSpec.defaults(),
+        description="CPU time, waiting time and concurrency for handling requests.",
     )
     calls: tuple[CallSpec, ...] = Field(
-        default=(), description="Calls to others while a request is served."
+        default=(), description="Calls to other services that each request makes, in order."
     )
     consume: Name | None = Field(
         default=None,
-        description="The queue whose messages its tasks work off, each as many at a time as it has workers.",
+        description="Queue that the tasks consume. Each task processes up to `work.workers` "
+        "messages at a time.",
     )
     routes: dict[RouteName, RouteSpec] = Field(
         default={},
-        description="Requests that differ, by their path: a load or a call may ask for one (to: web:8080/search).",
+        description="Request types with different work or calls, by path. A workload or call can "
+        "select one, as in `to: web:8080/search`.",
     )
 
-    @classmethod
-    def what(cls) -> str:
-        return "a service, like {replicas: 2, networks: [shop]}"
+    expected = "a service such as {replicas: 2, networks: [shop]}"
 
     @property
     def is_global(self) -> bool:
-        """Whether it has a task on each node."""
+        """Whether the service runs one task on every eligible node."""
         return self.mode.startswith("global")
 
     @property
     def is_job(self) -> bool:
-        """Whether its tasks are to end."""
+        """Whether the service's tasks run to completion."""
         return self.mode.endswith("-job")
 
     @property
     def at_once(self) -> int:
-        """Tasks of a service that is not global at the beginning (count)."""
+        """The number of tasks that a replicated service or job starts with."""
         return min(self.replicas, self.max_concurrent or self.replicas)
 
 
-class ContainerSpec(Strict):
-    """A container outside any service."""
+class ContainerSpec(SchemaModel):
+    """A standalone container, as started by `docker run`."""
 
-    node: Text = Field(description="The node that it runs on, like worker-1.")
-    networks: Networks = Field(
+    node: Text = Field(description="Node that runs the container, such as `worker-1`.")
+    networks: AttachmentList = Field(
         default=("bridge",),
-        description="Its networks: names, or names with ipv4_address, gw_priority and aliases; without it the default bridge.",
+        description="Networks to attach to: a list of names, or a mapping from names to "
+        "`ipv4_address`, `gw_priority` and `aliases`.",
     )
     links: tuple[Name, ...] = Field(
-        default=(), description="Containers of its node whose names it knows on the default bridge."
+        default=(),
+        description="Containers on the same node that this one can reach by name on the default "
+        "bridge.",
     )
-    ports: tuple[PortSpec, ...] = Field(default=(), description="Published ports (on its node).")
-    resources: Resources = Field(default=Resources.defaults(), description="Limits.")
+    ports: tuple[PortSpec, ...] = Field(
+        default=(), description="Ports to publish on the container's node."
+    )
+    resources: Resources = Field(default=Resources.defaults(), description="Resource limits.")
     memory: MemoryUse = Field(
-        default=MemoryUse.defaults(), description="Memory that its process takes."
+        default=MemoryUse.defaults(),
+        description="Memory that the process actually uses. An amount is short for `{base: "
+        "AMOUNT}`.",
     )
-    restart: Restart = Field(
+    restart: ContainerRestart = Field(
         default="no",
-        description="Whether dockerd starts it again: no, on-failure or on-failure:5 (after its process was killed, at most so often), "
-        "always, unless-stopped (the same here: also when the node or dockerd is back).",
+        description="Restart policy, as in `docker run --restart`. `on-failure` and "
+        "`on-failure:N` restart a killed process. `always` and `unless-stopped` also restart it "
+        "after the node or dockerd comes back.",
     )
-    software: Software | None = Field(
+    software: PresetName | None = Field(
         default=None,
-        description="The program, like nginx, whose habits hold for what is not said here (docs/software.md). Left out: by the image's name; unknown: none.",
+        description="Software preset, such as `nginx`, that supplies defaults for omitted keys "
+        "(see docs/software.md). `unknown` turns presets off. Default: detected from the image "
+        "name.",
     )
-    image: Image = Field(default=Image.defaults(), description="The image.")
+    image: Image = Field(
+        default=Image.defaults(),
+        description="Container image and its startup and shutdown behavior. A string is short for "
+        "`{name: NAME}`.",
+    )
     work: WorkSpec = Field(
-        default=WorkSpec.defaults(), description="What serving one request takes."
+        default=WorkSpec.defaults(),
+        description="CPU time, waiting time and concurrency for handling requests.",
     )
     calls: tuple[CallSpec, ...] = Field(
-        default=(), description="Calls to others while a request is served."
+        default=(),
+        description="Calls to other services or containers that each request makes, in order.",
     )
+
+
+#: Anything that can make or receive calls.
+EndpointSpec = ServiceSpec | ContainerSpec

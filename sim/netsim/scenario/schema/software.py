@@ -1,32 +1,60 @@
-"""The name of a known program."""
+"""The value of the `software` key, and the record of which preset values were applied."""
 
 from functools import cache
 from importlib.resources import files
-from typing import Annotated, Any
+from typing import Annotated, Any, NamedTuple
 
 from netsim.core.units import UnitError
-from netsim.scenario.problems import suggest
-from netsim.scenario.schema.types import Value
+from netsim.scenario.problems import suggest_closest
+from netsim.scenario.schema.types import NONEMPTY_STRING, ValueParser
 
-#: Takes nothing on, whatever the image is called.
-UNKNOWN = "unknown"
+#: The name that turns presets off, regardless of the image name.
+NO_PRESET = "unknown"
 
 
 @cache
 def list_presets() -> tuple[str, ...]:
-    """The programs whose habits are known, by name."""
-    names = (one.name for one in (files("netsim") / "data" / "software").iterdir())
+    """Return the sorted names of the presets in `data/software`."""
+    names = (file.name for file in (files("netsim") / "data" / "software").iterdir())
     return tuple(sorted(name.removesuffix(".yaml") for name in names if name.endswith(".yaml")))
 
 
-def _software(value: Any) -> str:
-    if isinstance(value, str) and value in (UNKNOWN, *list_presets()):
+def _parse_preset_name(value: Any) -> str:
+    names = (*list_presets(), NO_PRESET)
+    if isinstance(value, str) and value in names:
         return value
-    help = (
-        suggest(value, list_presets(), "programs")
-        or f"programs: {', '.join(list_presets())}; or {UNKNOWN}"
-    )
-    raise UnitError("BAD_VALUE", "the name of a known program", help=help)
+    help = suggest_closest(value, names) or f"valid names: {', '.join(names)}"
+    raise UnitError("BAD_VALUE", "the name of a software preset", help)
 
 
-Software = Annotated[str, Value(_software, {"type": "string", "minLength": 1})]
+PresetName = Annotated[str, ValueParser(_parse_preset_name, NONEMPTY_STRING)]
+
+
+class PresetValue(NamedTuple):
+    """One default of a software preset.
+
+    Attributes:
+        key: The key path below the service, such as `work.backlog`.
+        value: The value as it is shown to the user.
+        source: Where the value comes from: a measurement or the program's documentation.
+    """
+
+    key: str
+    value: str
+    source: str
+
+
+class AppliedPreset(NamedTuple):
+    """The defaults that a service or container took from a software preset.
+
+    Attributes:
+        endpoint: The name of the service or container.
+        description: The program that the preset describes, such as "nginx as a reverse proxy".
+        is_explicit: True if `software` names the preset, false if the image name selected it.
+        values: The defaults that were applied.
+    """
+
+    endpoint: str
+    description: str
+    is_explicit: bool
+    values: tuple[PresetValue, ...]

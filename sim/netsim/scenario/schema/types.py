@@ -1,8 +1,9 @@
-"""The building blocks of the schema: quantities, names and the base of every model."""
+"""Value types and base classes of the scenario schema."""
 
 import re
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass
+from functools import partial
 from ipaddress import IPv4Network
 from typing import Annotated, Any, ClassVar, Self
 
@@ -13,160 +14,197 @@ from pydantic import (
     GetJsonSchemaHandler,
     model_validator,
 )
+from pydantic.fields import FieldInfo
 from pydantic_core import CoreSchema, PydanticCustomError, core_schema
 
-from netsim.core.units import (
-    UnitError,
-    parse_bit_rate,
-    parse_duration,
-    parse_fraction,
-    parse_integer,
-    parse_memory,
-    parse_number,
-    parse_per_second,
-    parse_precision,
-    parse_price,
-    parse_size,
-)
-from netsim.scenario.problems import find_closest_name, format_yaml_value
+from netsim.core import units
+from netsim.core.formatting import format_list
+from netsim.core.units import UnitError
+from netsim.scenario.problems import PathTuple, format_yaml_value, suggest_closest
 
-NAME = re.compile(r"[a-zA-Z0-9](?:[a-zA-Z0-9_-]{0,61}[a-zA-Z0-9])?")
+JsonSchema = dict[str, Any]
+
 NAME_PATTERN = r"^[a-zA-Z0-9]([a-zA-Z0-9_-]{0,61}[a-zA-Z0-9])?$"
+NAME = re.compile(NAME_PATTERN)
 LABEL_PATTERN = r"^[a-zA-Z0-9_]([a-zA-Z0-9_./-]{0,253}[a-zA-Z0-9_])?$"
-NAME_EXPECTED = "a name of up to 63 letters, digits, - and _"
-_NOBODY = IPv4Network("0.0.0.0/8")  # "this network" (RFC 1122, 3.2.1.3)
-#: Docker's words for `docker run --restart`.
-RESTART = re.compile(r"no|always|unless-stopped|on-failure(:[1-9][0-9]{0,5})?")
-_DECIMAL = re.compile(r"[0-9]{1,9}(\.[0-9]{1,9})?")
+DURATION_PATTERN = r"^([0-9]+(\.[0-9]+)?(ps|ns|us|µs|μs|ms|s|m|h|d))+$"
+_NUMBER_PATTERN = r"^[0-9]+(\.[0-9]+)?"
+SIZE_PATTERN = _NUMBER_PATTERN + r" *(B|kB|KB|MB|GB|TB|KiB|MiB|GiB|TiB)$"
+PER_SECOND_PATTERN = _NUMBER_PATTERN + r" */ *(s|m|h)$"
+_MEMORY_PATTERN = _NUMBER_PATTERN + r" *([kKmMgGtT]([iI]?[bB])?|[bB])$"
+_RESTART_PATTERN = r"^(no|always|unless-stopped|on-failure(:[1-9][0-9]{0,5})?)$"
+_THIS_NETWORK = IPv4Network("0.0.0.0/8")  # Not valid for hosts (RFC 1122, 3.2.1.3).
+MAX_TEXT_CHARS = 1000
 
 
-def fail(
+def schema_error(
     code: str,
-    expected: str,
+    message: str | None = None,
     *,
-    help: str | None = None,
+    expected: str | None = None,
     found: str | None = None,
-    at: tuple[str | int, ...] = (),
+    help: str | None = None,
+    at: PathTuple = (),
 ) -> PydanticCustomError:
-    """An error that the loader turns into a `Problem`; ``at`` is the way to the value from where it is raised."""
-    return PydanticCustomError(
-        "netsim",
-        "expected {expected}",
-        {"code": code, "expected": expected, "help": help, "found": found, "at": at},
-    )
+    """Create the error that a validator raises. The loader turns it into a `Problem`.
+
+    Args:
+        code: The problem's code.
+        message: What is wrong. If None, the message is "expected ..., got ...".
+        expected: A description of the valid values.
+        found: A description of the actual value. Defaults to the value as it is written.
+        help: What to do about it.
+        at: The path of the offending value, relative to the value being validated.
+    """
+    context = {"message": message, "expected": expected, "found": found, "help": help}
+    return PydanticCustomError("netsim", "{code}", {"code": code, "at": at, **context})
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Value:
-    """Metadata of a field: how its value is read, and what an editor may be told about it."""
+class ValueParser:
+    """Annotation that gives a field a parse function and the JSON Schema of what it accepts.
+
+    The function raises `UnitError` for an invalid value.
+    """
 
     parse: Callable[[Any], Any]
-    json: dict[str, Any]
+    json_schema: JsonSchema
 
     def __get_pydantic_core_schema__(
         self, source: Any, handler: GetCoreSchemaHandler
     ) -> CoreSchema:
-        parse = self.parse
-
-        def validate(value: Any) -> Any:
-            try:
-                return parse(value)
-            except UnitError as error:
-                raise fail(error.code, error.expected, help=error.help, found=error.found) from None
-
-        return core_schema.no_info_plain_validator_function(validate)
+        return core_schema.no_info_plain_validator_function(self._validate)
 
     def __get_pydantic_json_schema__(
         self, schema: CoreSchema, handler: GetJsonSchemaHandler
-    ) -> dict[str, Any]:
-        return dict(self.json)
+    ) -> JsonSchema:
+        return dict(self.json_schema)
+
+    def _validate(self, value: Any) -> Any:
+        try:
+            return self.parse(value)
+        except UnitError as error:
+            raise schema_error(
+                error.code, expected=error.expected, found=error.found, help=error.help
+            ) from None
 
 
-def _name(value: Any) -> str:
-    if not isinstance(value, str):
-        raise UnitError("WRONG_TYPE", NAME_EXPECTED)
-    if not NAME.fullmatch(value):
-        raise UnitError("BAD_NAME", NAME_EXPECTED)
-    return value
+def string_schema(pattern: str) -> JsonSchema:
+    """Return the JSON Schema of a string that matches a regular expression."""
+    return {"type": "string", "pattern": pattern}
 
 
-def _label_name(value: Any) -> str:
-    """Docker's labels have dots: com.example.zone."""
-    if not isinstance(value, str) or not re.fullmatch(LABEL_PATTERN.strip("^$"), value):
-        raise UnitError("BAD_NAME", "a label's name of letters, digits, dots, -, / and _")
-    return value
+def any_of(*schemas: JsonSchema) -> JsonSchema:
+    """Return the JSON Schema of a value that matches at least one of the given schemas."""
+    return {"anyOf": list(schemas)}
+
+
+def integer_range(low: int, high: int) -> ValueParser:
+    """Return the parser of an integer from `low` to `high`, inclusive."""
+    schema = {"type": "integer", "minimum": low, "maximum": high}
+    return ValueParser(partial(units.parse_integer, low=low, high=high), schema)
+
+
+def number_range(low: float, high: float) -> ValueParser:
+    """Return the parser of a unitless number from `low` to `high`, inclusive."""
+    schema = {"type": "number", "minimum": low, "maximum": high}
+    return ValueParser(partial(units.parse_number, low=low, high=high), schema)
+
+
+def choice(*options: str) -> ValueParser:
+    """Return the parser of a string that must be one of the options."""
+
+    def parse(value: Any) -> str:
+        if isinstance(value, str) and value in options:
+            return value
+        raise UnitError("BAD_VALUE", format_list(options, "or"), suggest_closest(value, options))
+
+    return ValueParser(parse, {"type": "string", "enum": list(options)})
+
+
+def name_matching(pattern: str, expected: str, max_chars: int = MAX_TEXT_CHARS) -> ValueParser:
+    """Return the parser of a name that matches `pattern`, which errors describe as `expected`."""
+
+    def parse(value: Any) -> str:
+        if not isinstance(value, str):
+            raise UnitError("WRONG_TYPE", expected)
+        if len(value) > max_chars or not re.fullmatch(pattern, value):
+            raise UnitError("BAD_NAME", expected)
+        return value
+
+    return ValueParser(parse, string_schema(pattern))
+
+
+def wrap_in_list(value: Any) -> Any:
+    """Accept a single value where a list is expected."""
+    return value if isinstance(value, (list, tuple)) else [value]
 
 
 def parse_text(value: Any) -> str:
+    """Accept a string that is neither blank nor very long. Raises `UnitError` otherwise."""
     if not isinstance(value, str):
-        raise UnitError("WRONG_TYPE", "a text")
-    if not value.strip() or len(value) > 1000:
-        raise UnitError("BAD_VALUE", "a text of 1 to 1000 characters")
+        raise UnitError("WRONG_TYPE", "a string")
+    if not value.strip() or len(value) > MAX_TEXT_CHARS:
+        raise UnitError("BAD_VALUE", f"a string of 1 to {MAX_TEXT_CHARS} characters")
     return value
 
 
-def _expect(value: Any) -> str:
-    """``baseline: +5%`` is a mapping to YAML and a sentence to its reader."""
-    if isinstance(value, dict):
-        if set(value) != {"baseline"} or not isinstance(value["baseline"], (str, int, float)):
-            key = next(iter(value), "nothing")
-            raise UnitError(
-                "WRONG_TYPE",
-                "a text, like users.latency.p99 < 50ms, or baseline: +5%",
-                found=f"a mapping of {key}",
-            )
-        return f"baseline: {value['baseline']}"
-    return parse_text(value)
+def _parse_threshold_text(value: Any) -> str:
+    """Accept a string, or `baseline: +5%`, which YAML reads as a mapping."""
+    if not isinstance(value, dict):
+        return parse_text(value)
+    if set(value) != {"baseline"} or not isinstance(value["baseline"], (str, int, float)):
+        found = f'a mapping with the key "{next(iter(value))}"' if value else None
+        expected = 'a threshold such as "users.latency.p99 < 50ms" or "baseline: +5%"'
+        raise UnitError("WRONG_TYPE", expected, found=found)
+    return f"baseline: {value['baseline']}"
 
 
-def _label(value: Any) -> str:
-    if isinstance(value, (bool, int)) and not isinstance(value, float):
-        return format_yaml_value(value)
-    return parse_text(value)
+def _parse_label_value(value: Any) -> str:
+    return format_yaml_value(value) if isinstance(value, int) else parse_text(value)
 
 
-def _option(value: Any) -> str | int | bool:
-    if value is None or (isinstance(value, str) and len(value) <= 1000):
+def _parse_option_value(value: Any) -> str | int | bool:
+    if value is None or (isinstance(value, str) and len(value) <= MAX_TEXT_CHARS):
         return value or ""
-    if isinstance(value, (bool, int)):
+    if isinstance(value, int):
         return value
-    raise UnitError("WRONG_TYPE", "a text, a whole number, true or false")
+    raise UnitError("WRONG_TYPE", "a string, an integer, true or false")
 
 
-def _flag(value: Any) -> bool:
+def _parse_flag(value: Any) -> bool:
     if isinstance(value, bool):
         return value
-    says = {"yes": "true", "on": "true", "no": "false", "off": "false"}.get(str(value).lower())
-    raise UnitError("WRONG_TYPE", "true or false", help=f"write {says}" if says else None)
+    meant = {"yes": "true", "on": "true", "no": "false", "off": "false"}.get(str(value).lower())
+    raise UnitError("WRONG_TYPE", "true or false", meant and f"write {meant}")
 
 
-def _restart(value: Any) -> str:
-    """YAML 1.1 reads an unquoted ``no`` as false."""
-    expected = (
-        "no, always, unless-stopped or on-failure, with at most so many tries as in on-failure:5"
-    )
+def _parse_restart(value: Any) -> str:
+    """Parse a policy of `docker run --restart`. YAML 1.1 reads an unquoted `no` as false."""
     if value is False:
         return "no"
-    if not isinstance(value, str):
-        raise UnitError("WRONG_TYPE", expected)
-    if not RESTART.fullmatch(value):
-        near = find_closest_name(value, ("no", "always", "unless-stopped", "on-failure"))
-        raise UnitError("BAD_VALUE", expected, help=f"did you mean {near}?" if near else None)
-    return value
+    if isinstance(value, str) and re.fullmatch(_RESTART_PATTERN, value):
+        return value
+    policies = ("no", "always", "unless-stopped", "on-failure")
+    code = "BAD_VALUE" if isinstance(value, str) else "WRONG_TYPE"
+    raise UnitError(
+        code, format_list([*policies, "on-failure:N"], "or"), suggest_closest(value, policies)
+    )
 
 
-def _cpus(value: Any) -> float:
-    """Compose writes ``cpus: "0.50"`` as a text; a number is as good."""
-    expected = "a number of cores above zero, like 0.5"
-    number = float(value) if isinstance(value, str) and _DECIMAL.fullmatch(value) else value
-    cores = parse_number(number, high=1024, expected=expected)
-    if cores <= 0:
-        raise UnitError("OUT_OF_RANGE", expected)
+def _parse_cpus(value: Any) -> float:
+    """Parse a number of cores, which Compose files often quote: `cpus: "0.50"`."""
+    expected = "a positive number of cores, such as 0.5"
+    if isinstance(value, str) and re.fullmatch(r"[0-9]{1,9}(\.[0-9]{1,9})?", value):
+        value = float(value)
+    cores = units.parse_number(value, expected=expected)
+    if not 0 < cores <= 1024:
+        raise UnitError("OUT_OF_RANGE", "more than 0 and at most 1024 cores")
     return cores
 
 
-def _subnet(value: Any) -> str:
-    expected = "an IPv4 subnet, like 10.1.0.0/24"
+def _parse_subnet(value: Any) -> str:
+    expected = "an IPv4 subnet such as 10.1.0.0/24"
     if not isinstance(value, str):
         raise UnitError("WRONG_TYPE", expected)
     try:
@@ -174,251 +212,185 @@ def _subnet(value: Any) -> str:
     except ValueError:
         raise UnitError("BAD_SUBNET", expected) from None
     if "/" not in value:
-        raise UnitError("BAD_SUBNET", expected, help=f"write {value}/24")
+        raise UnitError("BAD_SUBNET", expected, f"write {value}/24")
     if str(network) != value:
-        raise UnitError("BAD_SUBNET", "a subnet without host bits", help=f"write {network}")
-    if network.prefixlen > 31:  # which engine takes a /31 is asked by the checks
-        raise UnitError(
-            "BAD_SUBNET", "a subnet of /31 or larger, with room for a gateway and an endpoint"
-        )
-    if network.is_multicast or network.is_loopback or network.network_address in _NOBODY:
-        raise UnitError("BAD_SUBNET", "a subnet of addresses that hosts may have")
+        raise UnitError("BAD_SUBNET", "a subnet without host bits", f"write {network}")
+    if network.prefixlen > 31:  # The driver checks know which engine versions accept a /31.
+        help = "a network needs addresses for its gateway and at least one container"
+        raise UnitError("BAD_SUBNET", "a prefix length of at most 31", help)
+    if network.is_multicast or network.is_loopback or network.network_address in _THIS_NETWORK:
+        help = "multicast, loopback and 0.0.0.0/8 addresses cannot be assigned to containers"
+        raise UnitError("BAD_SUBNET", "a unicast subnet such as 10.1.0.0/24", help)
     return value
 
 
-def _mtu(value: Any) -> int:
-    expected = "an MTU from 576 to 65535 bytes"
-    size = parse_size(value) if isinstance(value, str) else value
-    if isinstance(size, bool) or not isinstance(size, int):
-        raise UnitError("WRONG_TYPE", expected)
-    if not 576 <= size <= 65535:
-        raise UnitError("OUT_OF_RANGE", expected)
-    return size
+def _parse_mtu(value: Any) -> int:
+    size_bytes = units.parse_size(value) if isinstance(value, str) else value
+    return units.parse_integer(size_bytes, low=576, high=65535, noun="an MTU in bytes")
 
 
-def whole(low: int, high: int) -> Value:
-    """A whole number inside its limits."""
-    return Value(
-        lambda v: parse_integer(v, low=low, high=high),
-        {"type": "integer", "minimum": low, "maximum": high},
-    )
+def _quantity(parse: Callable[..., Any], pattern: str, **options: bool) -> ValueParser:
+    return ValueParser(partial(parse, **options), string_schema(pattern))
 
 
-def number(low: float, high: float) -> Value:
-    """A plain number inside its limits."""
-    return Value(
-        lambda v: parse_number(v, low=low, high=high),
-        {"type": "number", "minimum": low, "maximum": high},
-    )
+_PERCENT = string_schema(_NUMBER_PATTERN + r" *%$")
+NONEMPTY_STRING = {"type": "string", "minLength": 1}
+_BASELINE_MAPPING = {
+    "type": "object",
+    "properties": {"baseline": string_schema(r"^\+?[0-9]+(\.[0-9]+)? *%$")},
+    "required": ["baseline"],
+    "additionalProperties": False,
+}
 
-
-def choice(*valid: str) -> Value:
-    """One of a few words."""
-
-    def parse(value: Any) -> str:
-        if isinstance(value, str) and value in valid:
-            return value
-        expected = valid[0] if len(valid) == 1 else f"{', '.join(valid[:-1])} or {valid[-1]}"
-        close = find_closest_name(value, valid)
-        raise UnitError("BAD_VALUE", expected, help=f"did you mean {close}?" if close else None)
-
-    return Value(parse, {"type": "string", "enum": list(valid)})
-
-
-def _quantity(parse: Callable[[Any], Any], pattern: str) -> Value:
-    return Value(parse, {"type": "string", "pattern": pattern})
-
-
-_DURATION = r"^([0-9]+(\.[0-9]+)?(ps|ns|us|µs|μs|ms|s|m|h|d))+$"
-SIZE_PATTERN = r"^[0-9]+(\.[0-9]+)? *(B|kB|KB|MB|GB|TB|KiB|MiB|GiB|TiB)$"
-_NUMBER = r"^[0-9]+(\.[0-9]+)?"
-
-Duration = Annotated[int, _quantity(parse_duration, _DURATION)]
-PositiveDuration = Annotated[int, _quantity(lambda v: parse_duration(v, positive=True), _DURATION)]
-Rate = Annotated[int, _quantity(parse_bit_rate, _NUMBER + r" *(|k|M|G|T)bit(/s)?$")]
-Size = Annotated[int, _quantity(parse_size, SIZE_PATTERN)]
-PositiveSize = Annotated[int, _quantity(lambda v: parse_size(v, positive=True), SIZE_PATTERN)]
-#: Docker's own form: powers of 1024, whether it says M, MB or MiB.
-_MEMORY = r"^[0-9]+(\.[0-9]+)? *([kKmMgGtT]([iI]?[bB])?|[bB])$"
-Memory = Annotated[int, _quantity(lambda v: parse_memory(v, positive=False), _MEMORY)]
-PositiveMemory = Annotated[int, _quantity(parse_memory, _MEMORY)]
-PerSecond = Annotated[float, _quantity(parse_per_second, _NUMBER + r" */ *(s|m|h)$")]
-Price = Annotated[float, _quantity(parse_price, _NUMBER + r" */ *h$")]
+#: Picoseconds.
+Duration = Annotated[int, _quantity(units.parse_duration, DURATION_PATTERN)]
+PositiveDuration = Annotated[int, _quantity(units.parse_duration, DURATION_PATTERN, positive=True)]
+#: Bits per second.
+BitRate = Annotated[
+    int, _quantity(units.parse_bit_rate, _NUMBER_PATTERN + r" *(|k|M|G|T)bit(/s)?$")
+]
+#: Bytes.
+Size = Annotated[int, _quantity(units.parse_size, SIZE_PATTERN)]
+PositiveSize = Annotated[int, _quantity(units.parse_size, SIZE_PATTERN, positive=True)]
+#: Bytes, in Docker's notation: M, MB and MiB all mean 1024 * 1024.
+Memory = Annotated[int, _quantity(units.parse_memory, _MEMORY_PATTERN, positive=False)]
+PositiveMemory = Annotated[int, _quantity(units.parse_memory, _MEMORY_PATTERN)]
+PerSecond = Annotated[float, _quantity(units.parse_per_second, PER_SECOND_PATTERN)]
+HourlyPrice = Annotated[float, _quantity(units.parse_price, _NUMBER_PATTERN + r" */ *h$")]
+#: A fraction from 0 to 1.
 Share = Annotated[
-    float,
-    Value(
-        parse_fraction,
-        {
-            "anyOf": [
-                {"type": "number", "minimum": 0, "maximum": 1},
-                {"type": "string", "pattern": _NUMBER + r" *%$"},
-            ]
-        },
-    ),
+    float, ValueParser(units.parse_fraction, any_of(number_range(0, 1).json_schema, _PERCENT))
 ]
 Precision = Annotated[
     float,
-    Value(
-        parse_precision,
-        {
-            "anyOf": [
-                {"type": "number", "exclusiveMinimum": 0, "exclusiveMaximum": 1},
-                {"type": "string", "pattern": _NUMBER + r" *%$"},
-            ]
-        },
+    ValueParser(
+        units.parse_precision,
+        any_of({"type": "number", "exclusiveMinimum": 0, "exclusiveMaximum": 1}, _PERCENT),
     ),
 ]
 Mtu = Annotated[
     int,
-    Value(
-        _mtu,
-        {
-            "anyOf": [
-                {"type": "integer", "minimum": 576, "maximum": 65535},
-                {"type": "string", "pattern": SIZE_PATTERN},
-            ]
-        },
+    ValueParser(
+        _parse_mtu, any_of(integer_range(576, 65535).json_schema, string_schema(SIZE_PATTERN))
     ),
 ]
 Cpus = Annotated[
     float,
-    Value(
-        _cpus,
-        {
-            "anyOf": [
-                {"type": "number", "exclusiveMinimum": 0},
-                {"type": "string", "pattern": _NUMBER},
-            ]
-        },
+    ValueParser(
+        _parse_cpus,
+        any_of({"type": "number", "exclusiveMinimum": 0}, string_schema(_NUMBER_PATTERN)),
     ),
 ]
-Restart = Annotated[str, Value(_restart, {"type": "string", "pattern": f"^({RESTART.pattern})$"})]
-Flag = Annotated[bool, Value(_flag, {"type": "boolean"})]
-Text = Annotated[str, Value(parse_text, {"type": "string", "minLength": 1})]
-ExpectText = Annotated[
-    str,
-    Value(
-        _expect,
-        {
-            "anyOf": [
-                {"type": "string", "minLength": 1},
-                {
-                    "type": "object",
-                    "properties": {
-                        "baseline": {"type": "string", "pattern": r"^\+?[0-9]+(\.[0-9]+)? *%$"}
-                    },
-                    "required": ["baseline"],
-                    "additionalProperties": False,
-                },
-            ]
-        },
-    ),
+ContainerRestart = Annotated[str, ValueParser(_parse_restart, string_schema(_RESTART_PATTERN))]
+Flag = Annotated[bool, ValueParser(_parse_flag, {"type": "boolean"})]
+Text = Annotated[str, ValueParser(parse_text, NONEMPTY_STRING)]
+ThresholdText = Annotated[
+    str, ValueParser(_parse_threshold_text, any_of(NONEMPTY_STRING, _BASELINE_MAPPING))
 ]
 OptionValue = Annotated[
-    str | int | bool, Value(_option, {"type": ["string", "integer", "boolean", "null"]})
+    str | int | bool,
+    ValueParser(_parse_option_value, {"type": ["string", "integer", "boolean", "null"]}),
 ]
-LabelValue = Annotated[str, Value(_label, {"type": ["string", "integer", "boolean"]})]
-Name = Annotated[str, Value(_name, {"type": "string", "pattern": NAME_PATTERN})]
-LabelName = Annotated[str, Value(_label_name, {"type": "string", "pattern": LABEL_PATTERN})]
-Subnet = Annotated[
-    str, Value(_subnet, {"type": "string", "pattern": r"^[0-9]+(\.[0-9]+){3}/[0-9]+$"})
+LabelValue = Annotated[
+    str, ValueParser(_parse_label_value, {"type": ["string", "integer", "boolean"]})
 ]
-PortNumber = Annotated[int, whole(1, 65535)]
+Name = Annotated[
+    str, name_matching(NAME_PATTERN, "a name of up to 63 letters, digits, hyphens and underscores")
+]
+LabelName = Annotated[
+    str, name_matching(LABEL_PATTERN, 'a label name of letters, digits, ".", "-", "/" and "_"')
+]
+Subnet = Annotated[str, ValueParser(_parse_subnet, string_schema(r"^[0-9]+(\.[0-9]+){3}/[0-9]+$"))]
+PortNumber = Annotated[int, integer_range(1, 65535)]
 
 
-def or_words(*words: str) -> Callable[[dict[str, Any]], None]:
-    """For ``json_schema_extra``: the field may also be one of these words."""
+class SchemaModel(BaseModel):
+    """Base class of the scenario's models, which are immutable and reject unknown keys.
 
-    def extend(schema: dict[str, Any]) -> None:
-        if "anyOf" in schema:
-            schema["anyOf"].append({"enum": list(words)})
+    An empty YAML value stands for a model with all defaults.
+    """
 
-    return extend
-
-
-class Strict(BaseModel):
-    """Base of every model: nothing unknown, nothing changed later. Nothing at all means all defaults."""
-
-    # What reads YAML is built with the model that is read, not once more for each that it is made of.
+    # Deferring saves start-up time: only the root model's validator has to be built.
     model_config = ConfigDict(extra="forbid", frozen=True, defer_build=True)
 
-    #: JSON Schema of a shorter notation that `short_form` understands.
-    short_schema: ClassVar[dict[str, Any] | None] = None
+    #: The JSON Schema of the short notation that `expand_short_form` accepts, if there is one.
+    short_schema: ClassVar[JsonSchema | None] = None
+    #: How errors describe a valid value. If empty, they list the model's first keys.
+    expected: ClassVar[str] = ""
 
     @classmethod
     def defaults(cls) -> Self:
-        """All defaults, as ``cls()`` has them: nothing is read, so what reads YAML need not be built for it."""
+        """Return an instance with all defaults, without building the model's validator."""
         return cls.model_construct()
+
+    @classmethod
+    def get_fields_by_key(cls) -> dict[str, FieldInfo]:
+        """Return the model's fields by their YAML keys, such as `from` for the field `from_`."""
+        return {field.alias or name: field for name, field in cls.model_fields.items()}
+
+    @classmethod
+    def expand_short_form(cls, value: Any) -> Any:
+        """Convert a short notation to the full mapping. Subclasses that have one override this."""
+        return value
 
     @model_validator(mode="before")
     @classmethod
-    def _from_yaml(cls, value: Any) -> Any:
-        value = cls.short_form(value)
+    def _normalize_input(cls, value: Any) -> Any:
+        value = cls.expand_short_form(value)
         if value is None:
             return {}
         if isinstance(value, (dict, cls)):
             return value
-        raise fail("WRONG_TYPE", cls.what())
-
-    @classmethod
-    def short_form(cls, value: Any) -> Any:
-        """The mapping that a shorter notation stands for; models with such a notation override this."""
-        return value
-
-    @classmethod
-    def what(cls) -> str:
-        """What a value of this model is called in messages."""
-        words = [field.alias or name for name, field in cls.model_fields.items()]
-        return f"a mapping of {', '.join(words[:3])}{' ...' if len(words) > 3 else ''}"
+        keys = format_list(list(cls.get_fields_by_key())[:3])
+        expected = cls.expected or f"a mapping with keys such as {keys}"
+        raise schema_error("WRONG_TYPE", expected=expected)
 
     @classmethod
     def __get_pydantic_json_schema__(
         cls, schema: CoreSchema, handler: GetJsonSchemaHandler
-    ) -> dict[str, Any]:
+    ) -> JsonSchema:
         full = handler(schema)
-        return full if cls.short_schema is None else {"anyOf": [cls.short_schema, full]}
+        return full if cls.short_schema is None else any_of(cls.short_schema, full)
 
 
-class Form(Strict):
-    """The words in which a value is written that is kept as something else."""
+class InputForm(SchemaModel):
+    """Base class of YAML notations that are converted to a simpler value after validation."""
 
     def resolve(self) -> Any:
-        """The value meant."""
+        """Return the value that the scenario stores."""
         raise NotImplementedError
 
 
-def one_of(value: Mapping[str, Any], kinds: Collection[str]) -> None:
-    """Raises unless a mapping has one key, and that is one of ``kinds``."""
-    if len(value) != 1:
-        raise fail("BAD_VALUE", f"one of {', '.join(kinds)}", found=f"{len(value)} keys")
-    (kind,) = value
-    if kind not in kinds:
-        close = find_closest_name(kind, kinds)
-        hint = f"did you mean {close}?" if close else None
-        raise fail(
-            "UNKNOWN_KEY", f"one of {', '.join(kinds)}", found=format_yaml_value(kind), help=hint
-        )
+def require_single_key(mapping: Mapping[str, Any], valid_keys: Collection[str]) -> None:
+    """Raise a schema error unless a mapping has exactly one key and that key is valid."""
+    options = format_list(valid_keys, "or")
+    if len(mapping) != 1:
+        found = f"{len(mapping)} keys"
+        raise schema_error("BAD_VALUE", expected=f"exactly one of {options}", found=found)
+    (key,) = mapping
+    if key not in valid_keys:
+        help = suggest_closest(key, valid_keys)
+        raise schema_error("UNKNOWN_KEY", expected=options, found=format_yaml_value(key), help=help)
 
 
 @dataclass(frozen=True, slots=True)
 class WrittenAs:
-    """Marks a value that is written in the words of ``form`` and kept as what ``form().resolve()`` returns.
+    """Annotation for a field that is written as an `InputForm` and stored as its resolved value.
 
-    Errors inside ``form`` keep the way that the user wrote, and the JSON Schema shows ``form``.
+    Errors and the JSON Schema refer to the form, because that is what the user writes.
     """
 
-    form: type[Form]
+    form: type[InputForm]
 
     def __get_pydantic_core_schema__(
         self, source: Any, handler: GetCoreSchemaHandler
     ) -> CoreSchema:
-        form = self.form
         return core_schema.no_info_plain_validator_function(
-            lambda value: form.model_validate(value).resolve()
+            lambda value: self.form.model_validate(value).resolve()
         )
 
     def __get_pydantic_json_schema__(
         self, schema: CoreSchema, handler: GetJsonSchemaHandler
-    ) -> dict[str, Any]:
+    ) -> JsonSchema:
         full, short = handler(self.form.__pydantic_core_schema__), self.form.short_schema
-        return full if short is None or "anyOf" in full else {"anyOf": [short, full]}
+        return full if short is None or "anyOf" in full else any_of(short, full)

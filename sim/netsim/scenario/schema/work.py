@@ -1,55 +1,56 @@
-"""What a task does with a request: processor time, waiting, and calls to other services."""
+"""The work that a task does for a request: CPU time, waiting, and calls to other services."""
 
-import re
 from dataclasses import dataclass
-from typing import Annotated, Any, ClassVar
+from typing import Annotated, Any
 
 from pydantic import ConfigDict, Field
 
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import UnitError, parse_duration
 from netsim.scenario.schema.types import (
+    DURATION_PATTERN,
     Duration,
     Flag,
-    Form,
+    InputForm,
     Name,
     PositiveDuration,
+    SchemaModel,
     Share,
     Size,
-    Strict,
     Text,
-    Value,
+    ValueParser,
     WrittenAs,
+    any_of,
     choice,
-    fail,
-    number,
-    one_of,
-    whole,
+    integer_range,
+    name_matching,
+    number_range,
+    require_single_key,
+    schema_error,
+    string_schema,
 )
 
-_KINDS = {
-    "constant": ("value",),
-    "exponential": ("mean",),
-    "lognormal": ("mean", "cv"),
-    "uniform": ("low", "high"),
-}
-_EXPECTED = "a duration or a distribution, like 2ms or {lognormal: {mean: 2ms, cv: 1}}"
-
-
-#: Congestion controls, the default first.
+#: The supported TCP congestion control algorithms. The first is the default.
 CONGESTION_CONTROLS = ("cubic", "reno", "bbr")
-
-#: Before a service's name: the addresses of its tasks instead of the virtual one, as Docker's DNS has it.
+#: In Docker's DNS, `tasks.NAME` resolves to the addresses of a service's tasks instead of its VIP.
 TASKS_PREFIX = "tasks."
-#: As a target of a load from a node: what is published there, asked at 127.0.0.1.
+#: The target by which a workload on a node reaches that node's published ports.
 LOCALHOST = "localhost"
-#: In a target, before the node at whose address a port is asked: ``web:80@node-2``. So the reader writes ``node-2:80``.
+#: The loader rewrites the target `node-2:80` as `web:80@node-2`, naming the port's owner.
 NODE_SEPARATOR = "@"
 
 
 @dataclass(frozen=True, slots=True)
 class Distribution:
-    """A duration that is drawn anew each time. ``mean``, ``low``, ``high`` in ps; ``cv`` is a ratio."""
+    """A probability distribution of durations.
+
+    Attributes:
+        kind: "constant", "exponential", "lognormal" or "uniform".
+        mean: The mean in picoseconds.
+        cv: The coefficient of variation of an exponential or lognormal distribution.
+        low: The minimum of a uniform distribution in picoseconds.
+        high: The maximum of a uniform distribution in picoseconds.
+    """
 
     kind: str
     mean: int
@@ -58,60 +59,55 @@ class Distribution:
     high: int = 0
 
 
-class Exponential(Strict):
-    """Exponential with this mean."""
+class Exponential(SchemaModel):
+    """An exponential distribution of durations."""
 
-    mean: PositiveDuration = Field(description="Mean (duration).")
+    mean: PositiveDuration = Field(description="Mean duration.")
 
 
-class Lognormal(Strict):
-    """Lognormal with this mean and coefficient of variation."""
+class Lognormal(SchemaModel):
+    """A lognormal distribution of durations."""
 
-    mean: PositiveDuration = Field(description="Mean (duration).")
-    cv: Annotated[float, number(0.001, 100)] = Field(
-        default=1.0, description="Standard deviation over mean (ratio)."
+    mean: PositiveDuration = Field(description="Mean duration.")
+    cv: Annotated[float, number_range(0.001, 100)] = Field(
+        default=1.0,
+        description="Coefficient of variation: the standard deviation divided by the mean.",
     )
 
 
-class Uniform(Strict):
-    """Uniform between two durations."""
+class Uniform(SchemaModel):
+    """A uniform distribution of durations."""
 
-    low: Duration = Field(default=0, description="Shortest (duration).")
-    high: PositiveDuration = Field(description="Longest (duration).")
+    low: Duration = Field(default=0, description="Minimum duration.")
+    high: PositiveDuration = Field(description="Maximum duration.")
 
 
-class DistributionForm(Form):
-    """A duration, or one distribution of durations."""
+class DistributionForm(InputForm):
+    """A fixed duration such as `2ms`, or a mapping with exactly one distribution."""
 
-    constant: Duration | None = Field(default=None, description="Always this long.")
-    exponential: Exponential | None = Field(default=None, description="Exponentially distributed.")
-    lognormal: Lognormal | None = Field(default=None, description="Lognormally distributed.")
-    uniform: Uniform | None = Field(default=None, description="Uniformly distributed.")
+    constant: Duration | None = Field(default=None, description="Fixed duration.")
+    exponential: Exponential | None = Field(default=None, description="Exponential distribution.")
+    lognormal: Lognormal | None = Field(default=None, description="Lognormal distribution.")
+    uniform: Uniform | None = Field(default=None, description="Uniform distribution.")
 
-    short_schema: ClassVar[dict[str, Any] | None] = {
-        "type": "string",
-        "pattern": r"^([0-9]+(\.[0-9]+)?(ps|ns|us|µs|μs|ms|s|m|h|d))+$",
-    }
+    short_schema = string_schema(DURATION_PATTERN)
+    expected = "a duration or a distribution, such as 2ms or {lognormal: {mean: 2ms, cv: 1}}"
 
     @classmethod
-    def what(cls) -> str:
-        return _EXPECTED
-
-    @classmethod
-    def short_form(cls, value: Any) -> Any:
+    def expand_short_form(cls, value: Any) -> Any:
+        """Expand a plain duration to `{constant: DURATION}`."""
         if isinstance(value, dict):
-            one_of(value, _KINDS)
+            require_single_key(value, cls.model_fields)
             return value
-        if isinstance(value, list) or value is None:
-            raise fail("WRONG_TYPE", _EXPECTED)
         try:
             parse_duration(value)
         except UnitError as error:
-            expected = _EXPECTED if error.code in ("UNIT", "WRONG_TYPE") else error.expected
-            raise fail(error.code, expected, help=error.help) from None
+            expected = cls.expected if error.code in ("UNIT", "WRONG_TYPE") else error.expected
+            raise schema_error(error.code, expected=expected, help=error.help) from None
         return {"constant": value}
 
     def resolve(self) -> Distribution:
+        """Return the distribution that the one given key describes."""
         if self.exponential is not None:
             return Distribution("exponential", self.exponential.mean, 1.0)
         if self.lognormal is not None:
@@ -119,55 +115,55 @@ class DistributionForm(Form):
         if self.uniform is not None:
             low, high = self.uniform.low, self.uniform.high
             if low > high:
-                raise fail("BAD_VALUE", "low of at most high", at=("uniform", "low"))
+                text, help = '"low" is greater than "high"', "swap the two values"
+                raise schema_error("BAD_VALUE", text, help=help, at=("uniform", "low"))
             return Distribution("uniform", (low + high) // 2, 0.0, low, high)
         if self.constant is None:
-            raise fail("WRONG_TYPE", _EXPECTED)
+            raise schema_error("WRONG_TYPE", expected=self.expected)
         return Distribution("constant", self.constant)
 
 
-Spread = Annotated[Distribution, WrittenAs(DistributionForm)]
-ZERO = Distribution("constant", 0)
+RandomDuration = Annotated[Distribution, WrittenAs(DistributionForm)]
+ZERO_DURATION = Distribution("constant", 0)
 
 
-class PoolForm(Form):
-    """``new``, or a pool of connections that are kept."""
+class PoolForm(InputForm):
+    """How a client uses TCP connections: `new` for one per request, or a keep-alive pool."""
 
-    pool: Annotated[int, whole(1, 1_000_000)] = Field(
-        default=1, description="Connections that each client keeps (count)."
+    pool: Annotated[int, integer_range(1, 1_000_000)] = Field(
+        default=1, description="Number of keep-alive connections in the pool."
     )
-    requests: Annotated[int, whole(1, 10**9)] | None = Field(
+    requests: Annotated[int, integer_range(1, 10**9)] | None = Field(
         default=None,
-        description="Requests until a connection is closed (count); without it, never.",
+        description="Close a connection after this number of requests. Default: no limit.",
     )
     idle: PositiveDuration | None = Field(
-        default=None, description="A connection unused for this long is closed."
+        default=None,
+        description="Close a connection after it has been idle for this time. Default: never.",
     )
     tls: Flag = Field(
-        default=False, description="TLS 1.3 on top (one more round trip, processor time)."
+        default=False, description="Use TLS 1.3, which adds a round trip and CPU time."
     )
     congestion: Annotated[str, choice(*CONGESTION_CONTROLS)] = Field(
         default="cubic",
-        description="Congestion control of both ends (net.ipv4.tcp_congestion_control).",
+        description="TCP congestion control at both ends (`net.ipv4.tcp_congestion_control`).",
     )
 
-    short_schema: ClassVar[dict[str, Any] | None] = {"enum": ["new"]}
+    short_schema = {"enum": ["new"]}
+    expected = '"new" or a connection pool such as {pool: 200}'
 
     @classmethod
-    def what(cls) -> str:
-        return "new or a pool, like {pool: 200}"
-
-    @classmethod
-    def short_form(cls, value: Any) -> Any:
+    def expand_short_form(cls, value: Any) -> Any:
+        """Expand `new` to a connection that is closed after one request."""
         if value == "new":
             return {"requests": 1}
-        if isinstance(value, dict) and set(value) == {"new"}:
-            raise fail("BAD_VALUE", cls.what())
-        if not isinstance(value, dict):
-            raise fail("BAD_VALUE" if isinstance(value, str) else "WRONG_TYPE", cls.what())
+        if not isinstance(value, dict) or set(value) == {"new"}:
+            code = "BAD_VALUE" if isinstance(value, (str, dict)) else "WRONG_TYPE"
+            raise schema_error(code, expected=cls.expected)
         return value
 
     def resolve(self) -> "ConnectionPolicy":
+        """Return the policy. Connections are reused only if `pool` is given."""
         kind = "pool" if "pool" in self.model_fields_set else "new"
         requests = self.requests if kind == "pool" else 1
         return ConnectionPolicy(kind, self.pool, requests, self.idle, self.tls, self.congestion)
@@ -175,7 +171,16 @@ class PoolForm(Form):
 
 @dataclass(frozen=True, slots=True)
 class ConnectionPolicy:
-    """How a client uses TCP connections: ``new`` for each request, or from a pool. ``idle`` in ps."""
+    """How a client opens and reuses TCP connections.
+
+    Attributes:
+        kind: "new" for one connection per request, or "pool" for keep-alive connections.
+        pool: The number of connections in the pool.
+        requests: The number of requests after which a connection is closed; None for no limit.
+        idle: The idle timeout in picoseconds; None for no timeout.
+        tls: Whether connections use TLS 1.3.
+        congestion: One of `CONGESTION_CONTROLS`.
+    """
 
     kind: str = "new"
     pool: int = 1
@@ -188,264 +193,265 @@ class ConnectionPolicy:
 ConnectionField = Annotated[ConnectionPolicy, WrittenAs(PoolForm)]
 
 
-class RetrySpec(Strict):
-    """What a client does after a failed attempt."""
+class RetrySpec(SchemaModel):
+    """When and how a client retries a failed attempt."""
 
-    max: Annotated[int, whole(0, 100)] = Field(
-        default=0, description="Further attempts at most (count)."
+    max: Annotated[int, integer_range(0, 100)] = Field(
+        default=0, description="Maximum number of retries."
     )
-    backoff: Duration = Field(
-        default=0, description="Wait before the first further attempt; doubles with each one."
-    )
-    jitter: Share = Field(default=0.0, description="Share of the wait that is random (0 to 1).")
+    backoff: Duration = Field(default=0, description="Delay before the first retry.")
+    jitter: Share = Field(default=0.0, description="Fraction of the delay that is randomized.")
     exponential: Flag = Field(
         default=True,
-        description="Whether the wait doubles with each further attempt. With false it counts from the begin of the last one.",
+        description="Double the delay after each retry. If false, the delay is fixed and counts "
+        "from the start of the previous attempt.",
     )
     retry_on: Annotated[str, choice("any", "no-response", "no-connection")] = Field(
         default="any",
-        description="What is repeated. any: whatever failed, also where an answer says so; no-response: what got none; no-connection: where none came about.",
+        description="Failures to retry. `any` includes error responses, `no-response` covers "
+        "attempts that got no response, and `no-connection` covers only failures to connect.",
     )
     try_all_backends: Flag = Field(
         default=False,
-        description="Instead of max: each address that the caller knows (discovery) is tried once, as nginx does.",
+        description="Try each discovered backend once, as nginx does, instead of using `max`. See "
+        "`discovery`.",
     )
     same_backend: Flag = Field(
         default=False,
-        description="Further attempts go to the same address, as those of HAProxy do; without it to the next one that the caller knows.",
+        description="Retry the same backend, as HAProxy does. If false, a retry goes to the next "
+        "known backend.",
     )
 
-    short_schema: ClassVar[dict[str, Any] | None] = {
-        "type": "integer",
-        "minimum": 0,
-        "maximum": 100,
-    }
+    short_schema = integer_range(0, 100).json_schema
 
     @classmethod
-    def short_form(cls, value: Any) -> Any:
-        return {"max": value} if isinstance(value, int) and not isinstance(value, bool) else value
+    def expand_short_form(cls, value: Any) -> Any:
+        """Expand a number to `{max: N}`."""
+        return {"max": value} if type(value) is int else value
 
 
-class PassiveCheck(Strict):
-    """What a proxy learns from its requests: an address at which they fail is left out for a while."""
+class PassiveCheck(SchemaModel):
+    """A passive health check: a proxy temporarily ejects backends whose requests fail."""
 
-    max_fails: Annotated[int, whole(1, 1000)] = Field(
+    max_fails: Annotated[int, integer_range(1, 1000)] = Field(
         default=1,
-        description="Attempts without an answer after which an address is left out (count).",
+        description="Number of attempts without a response after which a backend is ejected.",
     )
     fail_timeout: PositiveDuration = Field(
-        default=10 * PS_PER_S, description="For how long; then one request tries it again."
+        default=10 * PS_PER_S,
+        description="Time for which the backend stays ejected. One request then probes it.",
     )
 
-    @classmethod
-    def what(cls) -> str:
-        return "a passive health check, like {max_fails: 1, fail_timeout: 10s}"
+    expected = "a passive health check such as {max_fails: 1, fail_timeout: 10s}"
 
 
-class DnsSpec(Strict):
-    """How a client looks up names, by the embedded DNS server of its container."""
+class DnsSpec(SchemaModel):
+    """How a client resolves names through Docker's embedded DNS server."""
 
     cache: Flag = Field(
         default=False,
-        description="An answer is kept for its TTL of 600 s, whatever becomes of its address; without it, every new connection asks again.",
+        description="Cache a response for its TTL of 600s, even if the address goes away. If "
+        "false, every new connection does a lookup.",
     )
     once: Flag = Field(
-        default=False, description="The first answer is kept for ever, as proxies do."
+        default=False,
+        description="Resolve the name once and keep the result forever, as many proxies do.",
     )
     address_selection: Annotated[str, choice("any", "nearest")] = Field(
         default="any",
-        description="Which of several addresses is taken. any: the first, as Docker shuffles them (musl, Go); nearest: the one that shares the longest "
-        "prefix with the caller's own, as glibc sorts them (RFC 6724).",
+        description="How to choose among several addresses. `any` takes the first in Docker's "
+        "shuffled order (musl, Go). `nearest` takes the one with the longest prefix in common "
+        "with the caller's address (glibc, RFC 6724).",
     )
 
 
-#: Of `Call.discovery`: once.
+#: The value of `CallSpec.discovery` for `once`: resolve the tasks only at startup.
 DISCOVER_ONCE = 0
+#: The size of a broker's confirmation: an AMQP frame (8 bytes) with `basic.ack` (13 bytes).
+PUBLISH_CONFIRM_SIZE = "21B"
 
 
-def _discovery(value: Any) -> int:
+def _parse_discovery(value: Any) -> int:
     return DISCOVER_ONCE if value == "once" else parse_duration(value, positive=True)
 
 
-Discovery = Annotated[
-    int, Value(_discovery, {"anyOf": [{"const": "once"}, DistributionForm.short_schema]})
+DiscoveryInterval = Annotated[
+    int, ValueParser(_parse_discovery, any_of({"const": "once"}, string_schema(DURATION_PATTERN)))
 ]
-
-#: A path, like those that web frameworks and reverse proxies tell requests apart by.
-ROUTE_PATTERN = r"^/[^\s?#]*$"
-
-
-def _route(value: Any) -> str:
-    expected = "a route, like /search"
-    if not isinstance(value, str):
-        raise UnitError("WRONG_TYPE", expected)
-    if re.fullmatch(ROUTE_PATTERN.strip("^$"), value) is None or len(value) > 200:
-        raise UnitError("BAD_NAME", expected)
-    return value
-
-
-RouteName = Annotated[str, Value(_route, {"type": "string", "pattern": ROUTE_PATTERN})]
+RouteName = Annotated[str, name_matching(r"^/[^\s?#]*$", "a route such as /search", 200)]
 
 
 def split_route(value: Any) -> Any:
-    """``to: web:8080/search`` is the route /search of web:8080."""
+    """Expand `to: web:8080/search` in a call or workload to `to: web:8080, route: /search`."""
     target = value.get("to") if isinstance(value, dict) else None
     if not isinstance(target, str) or "/" not in target:
         return value
     if "route" in value:
-        raise fail("BAD_VALUE", "the route once, in to or as route", found=target, at=("to",))
-    party, _, route = target.partition("/")
-    return {**value, "to": party, "route": f"/{route}"}
+        text = 'the route is given both in "to" and as "route"'
+        raise schema_error("BAD_VALUE", text, help="remove one of them", at=("to",))
+    endpoint, _, route = target.partition("/")
+    return {**value, "to": endpoint, "route": f"/{route}"}
 
 
-#: What a broker answers: a frame of AMQP with basic.ack (8 bytes around 13).
-CONFIRM = "21B"
-
-
-def _to_or_publish(schema: dict[str, Any]) -> None:
+def _require_to_or_publish(schema: dict[str, Any]) -> None:
     del schema["required"]
     schema["anyOf"] = [{"required": ["to"]}, {"required": ["publish"]}]
 
 
-class CallSpec(Strict):
-    """A call to another service while a request is served."""
+class CallSpec(SchemaModel):
+    """A call that a task makes to another service while it handles a request."""
 
-    model_config = ConfigDict(extra="forbid", frozen=True, json_schema_extra=_to_or_publish)
+    model_config = ConfigDict(json_schema_extra=_require_to_or_publish)
 
     to: Text = Field(
-        description="The service or container called, like db or db:5432; tasks.db for its tasks' own addresses; api/search for a route of it."
+        description="Service or container to call, such as `db` or `db:5432`. Use `tasks.db` to "
+        "bypass the VIP, and `api/search` to call a route."
     )
     route: RouteName | None = Field(
         default=None,
-        description="The route that is asked for, if the service has routes; also written behind to. Left out: any, by their shares.",
+        description="Route of the target to call; can also be appended to `to`. Default: a random "
+        "route, weighted by `share`.",
     )
     share: Share = Field(
         default=1.0,
-        description="Part of the requests that make this call, like 10% for what a cache does not have.",
+        description="Fraction of requests that make this call, such as `10%` for cache misses.",
     )
-    discovery: Discovery | None = Field(
+    discovery: DiscoveryInterval | None = Field(
         default=None,
-        description="The caller has a list of the service's tasks and asks them in turn: by a duration it asks a manager so often for those that run, as "
-        "Traefik does; once: it takes the addresses that there are as it begins, as nginx does. With tasks.NAME.",
+        description="Keep a list of the target's tasks and balance over them round-robin. A "
+        "duration is the interval for polling a manager, as Traefik does. `once` resolves the "
+        "tasks at startup, as nginx does. Requires `to: tasks.NAME`.",
     )
     passive_check: PassiveCheck | None = Field(
         default=None,
-        description="Addresses of that list at which requests fail are left out for a while (max_fails of nginx, outlier detection).",
+        description="Temporarily eject discovered backends whose requests fail (nginx "
+        "`max_fails`, outlier detection).",
     )
     publish: Name | None = Field(
         default=None,
-        description="Instead of to: the queue that gets a message of so many bytes (request). Its broker answers once it has it.",
+        description="Queue to publish a message of `request_size` to, instead of calling `to`. "
+        "The broker confirms the message when it has received it.",
     )
     wait: Flag = Field(
         default=True,
-        description="Whether the answer is waited for. With false the request goes on at once, and nobody hears of a failure.",
+        description="Wait for the response. If false, the call is fire-and-forget and its failure "
+        "does not fail the request.",
     )
-    count: Annotated[int, whole(1, 1000)] = Field(
-        default=1, description="Calls per request (count)."
+    count: Annotated[int, integer_range(1, 1000)] = Field(
+        default=1, description="Number of times that each request makes this call."
     )
-    request_size: Size = Field(default=400, description="Bytes sent (size).")
-    response_size: Size = Field(default=4096, description="Bytes returned (size).")
+    request_size: Size = Field(default=400, description="Size of the request.")
+    response_size: Size = Field(default=4096, description="Size of the response.")
     parallel: Flag = Field(
         default=False,
-        description="All at the same time, together with neighbouring parallel calls.",
+        description="Make these calls concurrently, together with adjacent calls that are also "
+        "parallel.",
     )
     connection: ConnectionField = Field(
         default=ConnectionPolicy("pool", 64, None),
-        description="new, or {pool: N}: connections per calling task.",
+        description="`new` for one connection per call, or a connection pool for each calling "
+        "task.",
     )
     dns: DnsSpec = Field(
-        default=DnsSpec.defaults(), description="How the caller looks up the name."
+        default=DnsSpec.defaults(), description="How the caller resolves the target's name."
     )
     timeout: PositiveDuration | None = Field(
-        default=None, description="The call fails after this; without it, it waits."
+        default=None, description="Time after which an attempt fails. Default: no timeout."
     )
     connect_timeout: PositiveDuration | None = Field(
         default=None,
-        description="An attempt fails if there is no connection after this; without it, the kernel gives up after some two minutes.",
+        description="Time after which an attempt to connect fails. Default: the kernel gives up "
+        "after about two minutes.",
     )
     retries: RetrySpec = Field(
-        default=RetrySpec.defaults(), description="What happens after a failed attempt."
+        default=RetrySpec.defaults(), description="Retry policy. A number is short for `{max: N}`."
     )
 
     @classmethod
-    def short_form(cls, value: Any) -> Any:
+    def expand_short_form(cls, value: Any) -> Any:
+        """Split off the route, or give a publishing call its defaults."""
         if not isinstance(value, dict) or "publish" not in value:
             return split_route(value)
         if "to" in value or "route" in value:
-            raise fail("BAD_VALUE", "to or publish", found="both", at=("publish",))
-        return {
-            "response_size": CONFIRM,
-            **value,
-            "to": value["publish"],
-        }  # whose broker is known later
+            text = '"publish" cannot be combined with "to" or "route"'
+            raise schema_error("BAD_VALUE", text, help="write two calls", at=("publish",))
+        # The loader later replaces `to` with the queue's broker.
+        return {"response_size": PUBLISH_CONFIRM_SIZE, **value, "to": value["publish"]}
 
     @property
     def per_request(self) -> float:
-        """How often a request makes it, in the mean."""
+        """The average number of times that one request makes this call."""
         return self.count * self.share
 
 
-class RouteWork(Strict):
-    """What differs in the work of a route."""
+class RouteWork(SchemaModel):
+    """The work per request of one route, where it differs from that of the service."""
 
-    cpu: Spread | None = Field(
-        default=None, description="Processor time of one request; without it that of the service."
+    cpu: RandomDuration | None = Field(
+        default=None, description="CPU time per request. Default: that of the service."
     )
-    io_wait: Spread | None = Field(
+    io_wait: RandomDuration | None = Field(
         default=None,
-        description="Time waiting for something else, like a disk; without it that of the service.",
+        description="Time per request spent waiting, such as for a disk. Default: that of the "
+        "service.",
     )
 
 
-class RouteSpec(Strict):
-    """One kind of request that a service gets."""
+class RouteSpec(SchemaModel):
+    """One type of request that a service handles, such as `/search`."""
 
     share: Share | None = Field(
         default=None,
-        description="Part of the requests that ask for no route in particular. Those without a share have equal parts of what is left.",
+        description="Fraction of the requests that go to this route when the caller names none. "
+        "Routes without a share split the remainder equally.",
     )
     work: RouteWork = Field(
-        default=RouteWork.defaults(), description="Its work, where that differs."
+        default=RouteWork.defaults(),
+        description="Work per request, where it differs from that of the service.",
     )
     calls: tuple[CallSpec, ...] | None = Field(
-        default=None, description="Its calls; without them those of the service."
+        default=None, description="Calls that this route makes. Default: those of the service."
     )
 
-    @classmethod
-    def what(cls) -> str:
-        return "a route, like {share: 20%, work: {cpu: 20ms}, calls: [{to: db}]}"
+    expected = "a route such as {share: 20%, work: {cpu: 20ms}, calls: [{to: db}]}"
 
 
-#: Workers of a task where nobody wrote how many: more than ever have something to do.
+#: The default number of workers per task, which is more than are ever busy at once.
 UNLIMITED_WORKERS = 10_000
 
 
-class WorkSpec(Strict):
-    """Processor time, waiting and workers of a service."""
+class WorkSpec(SchemaModel):
+    """The CPU time and waiting time per request, and the concurrency limits of a task."""
 
-    cpu: Spread = Field(default=ZERO, description="Processor time of one request.")
-    io_wait: Spread = Field(
-        default=ZERO, description="Time waiting for something else, like a disk."
+    cpu: RandomDuration = Field(default=ZERO_DURATION, description="CPU time per request.")
+    io_wait: RandomDuration = Field(
+        default=ZERO_DURATION,
+        description="Time per request spent waiting without using the CPU, such as for a disk.",
     )
-    workers: Annotated[int, whole(1, 100_000)] = Field(
+    workers: Annotated[int, integer_range(1, 100_000)] = Field(
         default=UNLIMITED_WORKERS,
-        description="Requests that a task serves at the same time (count). Left out: no limit in practice, as for servers with an event loop.",
+        description="Number of requests that one task handles concurrently. The default is "
+        "practically unlimited, as in a server with an event loop.",
     )
-    blocking: Flag = Field(default=True, description="A worker is held during its calls.")
-    background_threads: Annotated[int, whole(0, 1024)] = Field(
+    blocking: Flag = Field(
+        default=True, description="Whether a worker stays occupied while it waits for its calls."
+    )
+    background_threads: Annotated[int, integer_range(0, 1024)] = Field(
         default=0,
-        description="Threads that compute for as long as its process runs, besides requests (count).",
+        description="Number of threads that use the CPU continuously, independent of requests.",
     )
-    connections: Annotated[int, whole(1, 10**6)] | None = Field(
+    connections: Annotated[int, integer_range(1, 10**6)] | None = Field(
         default=None,
-        description="Connections that a task takes at the same time (count): the next one gets an error, as from PostgreSQL. Left out: no limit.",
+        description="Maximum number of open connections per task. Further connections get an "
+        "error, as with PostgreSQL's `max_connections`. Default: no limit.",
     )
-    backlog: Annotated[int, whole(1, 65535)] = Field(
+    backlog: Annotated[int, integer_range(1, 65535)] = Field(
         default=4096,
-        description="Connections that wait to be accepted (count); beyond it a SYN is dropped.",
+        description="Length of the accept queue. When it is full, new SYN packets are dropped.",
     )
     receive_buffer: Size | None = Field(
         default=None,
-        description="Bytes of datagrams, as the kernel counts them (skb->truesize), that wait for a worker; beyond it they are "
-        "dropped. Left out: net.core.rmem_default of the node.",
+        description="Size of the UDP receive buffer, counted as the kernel does "
+        "(`skb->truesize`). Datagrams that do not fit are dropped. Default: the node's "
+        "`net.core.rmem_default`.",
     )

@@ -1,211 +1,183 @@
-"""Calls: whom they ask, for which route, and whether circles of them end."""
+"""Checks of calls, routes and queues: targets must exist and cycles of calls must end."""
 
 from __future__ import annotations
 
+import re
+from collections import defaultdict
 from collections.abc import Iterator
-from typing import TYPE_CHECKING
+from typing import NamedTuple
 
 from netsim.scenario.call_graph import (
     MAX_CALL_DEPTH,
     NEGLIGIBLE_REQUESTS,
-    get_endpoint_spec,
+    HandlerKey,
     iter_calls,
+    list_consumers,
     list_route_handlers,
     resolve_endpoint,
 )
 from netsim.scenario.problems import PathTuple, suggest
-from netsim.scenario.schema.services import ContainerSpec, ServiceSpec
+from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.work import TASKS_PREFIX, CallSpec
+from netsim.scenario.validation.collector import ProblemCollector
+from netsim.scenario.validation.networks import check_shared_network
 
-if TYPE_CHECKING:
-    from netsim.scenario.validation.collector import ProblemCollector
+_SHARE_TOLERANCE = 1e-9
 
-#: A party and the place of a route among what it serves.
-Served = tuple[str, int]
-#: Whom it asks, the share of its requests that do, and how often these do so.
-Edges = dict[Served, list[tuple[Served, float, int, PathTuple]]]
+
+class _AwaitedCall(NamedTuple):
+    """An edge of the call graph: a handler calls `callee` and waits for the response."""
+
+    callee: HandlerKey
+    probability: float
+    repeats: int
+    path: PathTuple
+
+
+_AwaitGraph = dict[HandlerKey, list[_AwaitedCall]]
 
 
 def check_calls(collector: ProblemCollector) -> None:
-    """All problems of routes and calls."""
-    from netsim.scenario.validation.validate import shares_network
-
+    """Report the problems of all routes and calls."""
     scenario = collector.scenario
-    parties = scenario.parties
-    known: set[int] = set()
-    for name, party in parties.items():
-        room = "services" if name in scenario.services else "containers"
-        _shares(collector, name)
-        for way, call in iter_calls(party):
-            path: PathTuple = (room, name, *way, "to")
-            if call.publish is not None and call.publish not in scenario.queues:
-                collector.check_reference(
-                    (room, name, *way, "publish"), call.publish, scenario.queues, "queue"
-                )
-                continue
-            target = _target(collector, path, call, parties)
-            if target is not None:
-                known.add(id(call))
-                if call.discovery is not None and not call.to.startswith(TASKS_PREFIX):
-                    help = f"write to: {TASKS_PREFIX}{call.to}"
-                    collector.report_mismatch(
-                        path,
-                        "BAD_VALUE",
-                        "the tasks of a service, since a manager tells no other addresses",
-                        call.to,
-                        help,
-                    )
-                check_route(collector, (room, name, *way), target, call.route)
-                shares_network(collector, path, name, target)
-    edges = _edges(collector, parties, known)
-    sure = {
-        who: [(to, path) for to, share, _, path in targets if share >= 1]
-        for who, targets in edges.items()
-    }
-    told = False
-    for cycle, path in _cycles(sure):
-        told = True
-        help = "give one of them a share below 100%, or wait: false"
-        collector.report_mismatch(
-            path, "CALL_CYCLE", "calls without a cycle", " -> ".join(cycle), help
-        )
-    if not told:
-        _growing(collector, edges)
+    for name, spec in scenario.parties.items():
+        _check_route_shares(collector, name)
+        for path, call in iter_calls(spec):
+            _check_call(collector, (*scenario.get_endpoint_path(name), *path), name, call)
+    graph = _build_await_graph(scenario)
+    cycles = list(_iter_certain_cycles(graph))
+    for names, path in cycles:
+        text = f"these calls wait for each other forever: {' -> '.join(names)}"
+        help = "give one of them a share below 100%, or set wait: false"
+        collector.report(path, "CALL_CYCLE", text, help)
+    if not cycles:
+        _check_cycles_die_out(collector, graph)
 
 
-def _target(
-    collector: ProblemCollector,
-    path: PathTuple,
-    call: CallSpec,
-    parties: dict[str, ServiceSpec | ContainerSpec],
-) -> str | None:
-    """The service or container that a call asks; None if there is no such thing, which is told."""
-    target, _, port = call.to.partition(":")
-    if port and not (port.isascii() and port.isdigit() and 0 < int(port[:9]) < 65536):
-        collector.report_mismatch(
-            path, "BAD_VALUE", "a port from 1 to 65535 after the colon", call.to
-        )
-    short = target.removeprefix(TASKS_PREFIX)
-    if target not in parties and short in collector.scenario.services:
-        return short
-    if short != target and short in collector.scenario.containers:
-        help = f"names with {TASKS_PREFIX} are those of a service's tasks: call {short}"
-        collector.report_mismatch(path, "UNKNOWN_SERVICE", "the name of a service", target, help)
-        return None
-    return target if collector.check_reference(path, target, parties, "service") else None
+def _check_call(collector: ProblemCollector, path: PathTuple, caller: str, call: CallSpec) -> None:
+    scenario, to_path = collector.scenario, (*path, "to")
+    if call.publish is not None and not collector.check_reference(
+        (*path, "publish"), call.publish, scenario.queues, "queue"
+    ):
+        return
+    name, _, port = call.to.partition(":")
+    if port:
+        check_port_number(collector, to_path, port)
+    target = name.removeprefix(TASKS_PREFIX)
+    if target != name and target in scenario.containers:
+        text = f'"{TASKS_PREFIX}" works only for services, but {target} is a container'
+        collector.report(to_path, "UNKNOWN_SERVICE", text, f"write to: {target}")
+    elif target in scenario.services or collector.check_reference(
+        to_path, name, scenario.parties, "service"
+    ):
+        if call.discovery is not None and target == name:
+            text = '"discovery" requires the tasks of a service as the target'
+            collector.report(to_path, "BAD_VALUE", text, f"write to: {TASKS_PREFIX}{call.to}")
+        check_route(collector, path, target, call.route)
+        check_shared_network(collector, to_path, caller, target)
+
+
+def check_port_number(collector: ProblemCollector, path: PathTuple, port: str) -> bool:
+    """Report the port of a target unless it is valid. Return whether it is valid."""
+    if re.fullmatch("[0-9]{1,9}", port) and 0 < int(port) < 65536:
+        return True
+    collector.report_mismatch(path, "BAD_VALUE", "a port from 1 to 65535 after the colon", port)
+    return False
 
 
 def check_route(
     collector: ProblemCollector, path: PathTuple, target: str, route: str | None
 ) -> None:
-    """A route that is asked for is one that the target has."""
-    if route is None:
-        return
-    service = collector.scenario.services.get(target)
-    routes = list(service.routes) if service is not None else []
-    if route not in routes:
+    """Report the route of the call or workload at `path` if the target does not have it."""
+    routes = getattr(collector.scenario.services.get(target), "routes", {})
+    if route is not None and route not in routes:
         help = (
-            suggest(route, routes, "routes")
-            if routes
-            else f"say routes: {{{route}: {{}}}} at {target}"
+            suggest(route, routes, "routes") if routes else f"add routes: {{{route}: {{}}}} to it"
         )
-        way = collector.tree.place((*path, "route"))
-        place = "route" if way != collector.tree.place(path) else "to"
-        collector.report_mismatch(
-            (*path, place), "UNKNOWN_ROUTE", f"a route of {target}", route, help
-        )
+        key = "to" if collector.tree.find((*path, "route")) is None else "route"
+        collector.report((*path, key), "UNKNOWN_ROUTE", f"{target} has no route {route}", help)
 
 
-def _shares(collector: ProblemCollector, name: str) -> None:
-    """The shares of a service's routes are all of its requests."""
-    service = collector.scenario.services.get(name)
-    if service is None or not service.routes:
-        return
-    total = sum(route.share or 0.0 for route in service.routes.values())
-    rest = any(route.share is None for route in service.routes.values())
-    if total > 1 + NEGLIGIBLE_REQUESTS or (total < 1 - NEGLIGIBLE_REQUESTS and not rest):
-        help = None if total > 1 else "a route without a share gets what is left"
-        collector.report_mismatch(
-            ("services", name, "routes"),
-            "BAD_VALUE",
-            "shares of 100 % together",
-            f"{100 * total:g} %",
-            help,
-            of_key=True,
-        )
+def _check_route_shares(collector: ProblemCollector, name: str) -> None:
+    routes = getattr(collector.scenario.services.get(name), "routes", {})
+    shares = [route.share for route in routes.values()]
+    total = sum(share or 0.0 for share in shares)
+    is_short = shares and None not in shares and total < 1 - _SHARE_TOLERANCE
+    if is_short or total > 1 + _SHARE_TOLERANCE:
+        text = f"the shares of the routes add up to {100 * total:g}% instead of 100%"
+        help = "adjust the shares; a route without a share gets the remainder"
+        collector.report(("services", name, "routes"), "BAD_VALUE", text, help, of_key=True)
 
 
-def _edges(
-    collector: ProblemCollector, parties: dict[str, ServiceSpec | ContainerSpec], known: set[int]
-) -> Edges:
-    """Of each route, which others it waits for."""
-    scenario, edges = collector.scenario, Edges()
-    for name, party in parties.items():
-        room = "services" if name in scenario.services else "containers"
-        ways = list(iter_calls(party))
-        for k, one in enumerate(list_route_handlers(party)):
-            targets = edges.setdefault((name, k), [])
-            for i, call in enumerate(one.calls):
-                if not call.wait or id(call) not in known:
-                    continue
+def _build_await_graph(scenario: Scenario) -> _AwaitGraph:
+    specs = scenario.parties
+    handlers = {name: list_route_handlers(spec) for name, spec in specs.items()}
+    graph: _AwaitGraph = {}
+    for name, spec in specs.items():
+        paths = [(*scenario.get_endpoint_path(name), *path, "to") for path, _ in iter_calls(spec)]
+        for index, handler in enumerate(handlers[name]):
+            edges = graph[name, index] = []
+            for call, path in zip(handler.calls, paths[handler.first :], strict=False):
                 target = resolve_endpoint(scenario, call.to)
-                spec = get_endpoint_spec(scenario, target)
-                for j, asked in enumerate(list_route_handlers(spec) if spec is not None else ()):
-                    share = asked.share if call.route is None else float(asked.route == call.route)
-                    if share:
-                        path: PathTuple = (room, name, *ways[one.first + i][0], "to")
-                        targets.append(((target, j), share * call.share, call.count, path))
-    return edges
+                for callee_index, callee in enumerate(handlers.get(target, ())):
+                    share = callee.share if call.route is None else callee.route == call.route
+                    if share and call.wait:
+                        key = target, callee_index
+                        edges.append(_AwaitedCall(key, share * call.share, call.count, path))
+    return graph
 
 
-def _growing(collector: ProblemCollector, edges: Edges) -> None:
-    """Circles that may end, but in the mean lead to more requests with each round."""
-    now, rounds = dict.fromkeys(edges, 1.0), 0
-    while now and rounds <= MAX_CALL_DEPTH and sum(now.values()) < 1 / NEGLIGIBLE_REQUESTS:
-        following: dict[Served, float] = {}
-        for who, times in now.items():
-            for to, share, count, _ in edges[who]:
-                following[to] = following.get(to, 0.0) + times * share * count
-        now, rounds = (
-            {who: times for who, times in following.items() if times > NEGLIGIBLE_REQUESTS},
-            rounds + 1,
+def _check_cycles_die_out(collector: ProblemCollector, graph: _AwaitGraph) -> None:
+    """Report a cycle of optional calls in which the expected number of requests does not shrink."""
+    requests = dict.fromkeys(graph, 1.0)
+    for _ in range(MAX_CALL_DEPTH + 1):
+        if not requests or sum(requests.values()) >= 1 / NEGLIGIBLE_REQUESTS:
+            break
+        following: dict[HandlerKey, float] = defaultdict(float)
+        for key, count in requests.items():
+            for edge in graph[key]:
+                following[edge.callee] += count * edge.probability * edge.repeats
+        requests = {key: count for key, count in following.items() if count > NEGLIGIBLE_REQUESTS}
+    if requests:
+        busiest = max(requests, key=requests.__getitem__)
+        path = graph[busiest][0].path if graph[busiest] else ("services", busiest[0])
+        text = f"a cycle of calls through {busiest[0]} multiplies requests without end"
+        help = "lower the share or count of a call in the cycle, or set wait: false"
+        collector.report(path, "CALL_CYCLE", text, help)
+
+
+def _iter_certain_cycles(graph: _AwaitGraph) -> Iterator[tuple[list[str], PathTuple]]:
+    """Yield each cycle of calls that are always made, with the path of the call that closes it."""
+    finished: set[HandlerKey] = set()
+    for root in graph:
+        # The current branch of a depth-first search, with the edges left to follow at each step.
+        branch = {} if root in finished else {root: iter(graph[root])}
+        while branch:
+            edge = next(next(reversed(branch.values())), None)
+            if edge is None:
+                finished.add(branch.popitem()[0])
+            elif edge.probability >= 1 and edge.callee in branch:
+                cycle = list(branch)[list(branch).index(edge.callee) :]
+                yield [name for name, _ in (*cycle, edge.callee)], edge.path
+            elif edge.probability >= 1 and edge.callee not in finished:
+                branch[edge.callee] = iter(graph[edge.callee])
+
+
+def check_queues(collector: ProblemCollector) -> None:
+    """Report queues without a broker or a consumer, and consumers that cannot reach the broker."""
+    services, queues = collector.scenario.services, collector.scenario.queues
+    for name, queue in queues.items():
+        has_broker = collector.check_reference(
+            ("queues", name, "at"), queue.at, services, "service"
         )
-    if now:
-        name = max(now, key=lambda who: now[who])
-        path = edges[name][0][3] if edges[name] else ("services", name[0])
-        help = (
-            "calls in a circle wait for each other: make their shares smaller, or say wait: false"
-        )
-        collector.report_mismatch(
-            path,
-            "CALL_CYCLE",
-            "calls in a circle that becomes less with each round",
-            f"one through {name[0]} that grows",
-            help,
-        )
-
-
-def _cycles(
-    edges: dict[Served, list[tuple[Served, PathTuple]]],
-) -> Iterator[tuple[list[str], PathTuple]]:
-    """Each cycle once, with the call that closes it. Depth first, without recursion."""
-    done: set[Served] = set()
-    for root in edges:
-        way: list[Served] = []
-        stack: list[tuple[Served, int]] = [(root, 0)]
-        while stack:
-            name, index = stack.pop()
-            if index == 0:
-                if name in done:
-                    continue
-                way.append(name)
-            if index < len(edges[name]):
-                stack.append((name, index + 1))
-                target, path = edges[name][index]
-                if target in way:
-                    yield [one for one, _ in (*way[way.index(target) :], target)], path
-                elif target not in done:
-                    stack.append((target, 0))
-            else:
-                done.add(name)
-                way.pop()
+        if has_broker and not list_consumers(collector.scenario, name):
+            text, help = "no service consumes this queue", f"add consume: {name} to a service"
+            collector.report(("queues", name), "BAD_VALUE", text, help, of_key=True)
+    for name, service in services.items():
+        path = ("services", name, "consume")
+        if (
+            service.consume is not None
+            and collector.check_reference(path, service.consume, queues, "queue")
+            and queues[service.consume].at in services
+        ):
+            check_shared_network(collector, path, name, queues[service.consume].at)

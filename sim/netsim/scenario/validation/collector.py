@@ -9,7 +9,6 @@ from netsim.scenario.problems import (
     PathTuple,
     Problem,
     describe_mismatch,
-    format_key_path,
     format_yaml_value,
     suggest,
 )
@@ -68,8 +67,7 @@ class ProblemCollector:
             help: What to do about it.
             of_key: Point at the key instead of its value.
         """
-        position = self.tree.place(path, of_key=of_key)
-        self.problems.append(Problem(*position, code, format_key_path(path), message, help))
+        self.problems.append(self.tree.create_problem(path, code, message, help, of_key=of_key))
 
     def report_mismatch(
         self,

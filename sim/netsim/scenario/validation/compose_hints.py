@@ -1,56 +1,58 @@
-"""Words of compose and of docker commands that the language has not, and what to write instead: help for who guesses."""
+"""Help lines for keys that Compose or the Docker CLI has but scenarios do not."""
 
-from __future__ import annotations
+_NO_EFFECT = "remove it; it does not affect the simulation"
+_IPV4_ONLY = "remove it; only IPv4 is simulated"
+_EXPOSE = "remove it; containers on the same network can reach all of each other's ports"
+_CPUS = "write resources: {limits: {cpus: 0.5}}"
+_ALIASES = "write networks: {NETWORK: {aliases: [NAME]}}"
 
-#: By the model that would have the word.
-FOREIGN: dict[str, dict[str, str]] = {
+#: The help line for an unknown key, by the name of the model in which it was found.
+UNKNOWN_KEY_HINTS: dict[str, dict[str, str]] = {
     "NodeGroup": {"cpus": "did you mean cores?", "instance_type": "did you mean machine?"},
+    "WorkSpec": {"concurrency": "did you mean workers?"},
+    "WorkloadSpec": {"vus": "did you mean users?", "rps": "write rate: 100/s"},
     "NetworkSpec": {
-        "enable_ipv6": "IPv4 is simulated: leave it out",
+        "enable_ipv6": _IPV4_ONLY,
         "driver_opts": "write options: {...}",
         "ipam": "write subnet: 10.1.0.0/24",
-        "gateway": "the first address of the subnet is the gateway",
-        "external": "say what the network is: driver, subnet, options",
-        "scope": "overlay, and whatever services attach to, spans the swarm",
-        "labels": "labels of networks change nothing: leave them out",
+        "gateway": "remove it; the gateway is always the first address of the subnet",
+        "external": "describe the existing network with driver, subnet and options",
+        "scope": "remove it; every network that services use has swarm scope",
+        "labels": _NO_EFFECT,
     },
     "ServiceSpec": {
-        "deploy": "write its words (replicas, mode, placement, ...) as words of the service",
+        "deploy": "move replicas, mode, placement and the other keys of deploy up one level",
         "network_mode": "write networks: [host]",
-        "aliases": "write networks: {NETWORK: {aliases: [NAME]}}",
-        "links": "services on a common network find each other by name",
-        "container_name": "tasks are called SERVICE.1, SERVICE.2, ...",
-        "expose": "containers on one network reach all of each other's ports: leave it out",
-        "depends_on": "a swarm starts services in any order: leave it out",
-        "cpus": "write resources: {limits: {cpus: 0.5}}",
+        "aliases": _ALIASES,
+        "links": "remove it; services on the same network reach each other by name",
+        "container_name": "remove it; tasks are named SERVICE.1, SERVICE.2 and so on",
+        "expose": _EXPOSE,
+        "depends_on": "remove it; a swarm starts services in any order",
+        "cpus": _CPUS,
         "restart": "write restart_policy: {condition: any}",
-        "node": "write placement: {constraints: [node.hostname == NODE]}, or make it a container",
+        "node": "write placement: {constraints: [node.hostname == NODE]}, or use a container",
     },
     "ContainerSpec": {
-        "network_mode": "write networks: [host] or networks: [none]; the namespace of another container cannot be shared",
+        "network_mode": "write networks: [host] or networks: [none]; sharing another "
+        "container's network namespace is not supported",
         "network": "write networks: [NAME]",
-        "expose": "containers on one network reach all of each other's ports: leave it out",
+        "expose": _EXPOSE,
         "restart_policy": "write restart: on-failure:5",
-        "cpus": "write resources: {limits: {cpus: 0.5}}",
-        "replicas": "a container is one: make it a service",
+        "cpus": _CPUS,
+        "replicas": "a standalone container has no replicas; use a service",
         "ip": "write networks: {NAME: {ipv4_address: 10.1.0.9}}",
-        "network_alias": "write networks: {NETWORK: {aliases: [NAME]}}",
+        "network_alias": _ALIASES,
     },
     "PortSpec": {
-        "host_ip": "a port is published on all addresses of a node: leave it out",
-        "name": "ports have no names: leave it out",
-        "app_protocol": "it changes nothing: leave it out",
+        "host_ip": "remove it; ports are published on all addresses of a node",
+        "name": _NO_EFFECT,
+        "app_protocol": _NO_EFFECT,
     },
-    "Attachment": {
-        "ipv6_address": "IPv4 is simulated: write ipv4_address",
-        "link_local_ips": "IPv4 is simulated, with one address for each network: leave it out",
-        "mac_address": "MAC addresses change nothing: leave it out",
-        "priority": "for the default route write gw_priority",
-        "interface_name": "names of interfaces change nothing: leave it out",
+    "NetworkAttachment": {
+        "ipv6_address": "only IPv4 is simulated; use ipv4_address",
+        "link_local_ips": "remove it; each attachment has exactly one IPv4 address",
+        "mac_address": _NO_EFFECT,
+        "priority": "use gw_priority to choose the default route",
+        "interface_name": _NO_EFFECT,
     },
 }
-
-
-def instead(model: str, word: object) -> str | None:
-    """What to write instead of a word of Docker's that the model has not."""
-    return FOREIGN.get(model, {}).get(str(word))

@@ -1,47 +1,29 @@
-"""What a release of Docker Engine refuses of a scenario; networks are asked of their drivers."""
+"""Checks for features that the nodes' Docker Engine versions do not have."""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
 from netsim.scenario.engine_versions import get_engine_value, list_releases
-from netsim.scenario.problems import PathTuple
-
-if TYPE_CHECKING:
-    from netsim.scenario.validation.collector import ProblemCollector
+from netsim.scenario.validation.collector import ProblemCollector
 
 
-def check_releases(collector: ProblemCollector) -> None:
-    """Words that the engines of the nodes do not know, or no longer."""
+def check_engine_versions(collector: ProblemCollector) -> None:
+    """Report features that are too new or too old. The driver checks cover those of networks."""
     scenario = collector.scenario
-    running = {group: scenario.release(group) for group in scenario.nodes}
-    old = [
-        name
-        for name in dict.fromkeys(running.values())
-        if not get_engine_value("start_interval", name)
-    ]
+    releases = {group: scenario.release(group) for group in scenario.nodes}
+    too_old = [name for name in releases.values() if not get_engine_value("start_interval", name)]
     for name, service in scenario.services.items():
-        check = service.healthcheck
-        if old and check is not None and "start_interval" in check.model_fields_set:
-            collector.report_mismatch(
+        healthcheck = service.healthcheck
+        if too_old and healthcheck and "start_interval" in healthcheck.model_fields_set:
+            collector.report(
                 ("services", name, "healthcheck", "start_interval"),
                 "ENGINE",
-                "no start_interval before Docker Engine 25.0",
-                f"start_interval on {old[0]}",
-                "leave it out, or set swarm.engine",
+                f'"start_interval" requires Docker Engine 25.0, but some nodes run {too_old[0]}',
+                "remove it, or set swarm.engine to a newer version",
                 of_key=True,
             )
-    if scenario.cluster_store is None:
-        return
-    first = list_releases()[0]
-    for group, release in running.items():
-        if not release.startswith(first):
-            path: PathTuple = (
-                ("nodes", group, "engine") if scenario.nodes[group].engine else ("swarm", "engine")
-            )
-            collector.report_mismatch(
-                path,
-                "ENGINE",
-                f"Docker Engine {first} beside cluster_store, which 23.0 took away",
-                release,
-            )
+    for group, release in releases.items():
+        if scenario.cluster_store is not None and not release.startswith(list_releases()[0]):
+            section = ("nodes", group) if scenario.nodes[group].engine else ("swarm",)
+            text = f'Docker Engine {release} does not support "cluster_store" (removed in 23.0)'
+            help = f'set engine: "{list_releases()[0]}", or use swarm mode'
+            collector.report((*section, "engine"), "ENGINE", text, help)

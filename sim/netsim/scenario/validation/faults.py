@@ -5,7 +5,7 @@ from __future__ import annotations
 from netsim.scenario.problems import PathTuple, suggest
 from netsim.scenario.schema.fault_spec import FAULT_KINDS, FaultSpec
 from netsim.scenario.validation.collector import ProblemCollector
-from netsim.scenario.validation.targets import RANDOM_TARGET, check_nodes, check_task
+from netsim.scenario.validation.targets import RANDOM_TARGET, check_nodes_target, check_task_target
 
 
 def check_fault(collector: ProblemCollector, path: PathTuple, fault: FaultSpec) -> None:
@@ -27,7 +27,7 @@ def check_fault(collector: ProblemCollector, path: PathTuple, fault: FaultSpec) 
             )
     target_path = (*path, fault.verb)
     if fault.kind.targets_nodes:
-        check_nodes(collector, target_path, fault.target)
+        check_nodes_target(collector, target_path, fault.target)
     match fault.verb:
         case "link_down" if fault.cable is not None:
             _check_bond_link(collector, (*path, "cable"), fault.target, fault.cable)
@@ -36,7 +36,9 @@ def check_fault(collector: ProblemCollector, path: PathTuple, fault: FaultSpec) 
         case "switch_down":
             _check_switch(collector, target_path, fault)
         case "kill_task":
-            check_task(collector, target_path, fault.target, tuple(collector.scenario.containers))
+            check_task_target(
+                collector, target_path, fault.target, tuple(collector.scenario.containers)
+            )
         case "unhealthy":
             _check_has_healthcheck(collector, target_path, fault.target)
         case "random":
@@ -93,7 +95,7 @@ def _check_switch(collector: ProblemCollector, path: PathTuple, fault: FaultSpec
 
 def _check_has_healthcheck(collector: ProblemCollector, path: PathTuple, target: str) -> None:
     """Check that the task's service has a health check, from the start or after an update."""
-    service = check_task(collector, path, target)
+    service = check_task_target(collector, path, target)
     if service is None:
         return
     healthcheck = collector.scenario.services[service].healthcheck

@@ -1,73 +1,54 @@
-"""What a file looks like that is neither a scenario nor a stack file, and what to do with it."""
+"""Recognition of common files that users pass by mistake instead of a scenario or stack file."""
 
 from __future__ import annotations
 
 import re
 
-from netsim.scenario.problems import Problem, ScenarioError, describe_mismatch
+from netsim.scenario.problems import Problem, ScenarioError
 
-_BEGIN = "netsim init writes a first scenario"
-#: All patterns have to be somewhere in the file.
-_KINDS: tuple[tuple[tuple[str, ...], str, str], ...] = (
+_CI_HELP = "see docs/ci.md for how to run netsim in a pipeline"
+#: The patterns that must all occur in the file, its description, and the help line.
+_FOREIGN_FILES: tuple[tuple[tuple[str, ...], str, str], ...] = (
     (
         (r"^\s*\{", r'"schema": ', r'"workloads": '),
-        "a result of netsim",
-        "netsim report and netsim compare read results",
+        "a netsim result",
+        'pass it to "netsim report" or "netsim compare"',
     ),
-    ((r"^sweep\s*:",), "a sweep", "write netsim sweep FILE"),
+    ((r"^sweep\s*:",), "a sweep file", 'pass it to "netsim sweep"'),
     (
         (r"^apiVersion\s*:", r"^kind\s*:"),
-        "a manifest of Kubernetes",
-        f"netsim simulates Docker Swarm; {_BEGIN}",
+        "a Kubernetes manifest",
+        'netsim simulates Docker Swarm; run "netsim init" to create a scenario',
     ),
     (
         (r"^\s*[\[{]", r'"(Spec|Endpoint|ServiceStatus)": '),
-        "what docker inspect prints",
-        "give the stack file that was deployed",
+        "the output of docker inspect",
+        "pass the stack file that was deployed",
     ),
     (
         (r"^FROM\s+\S+", r"^(RUN|CMD|COPY|ENTRYPOINT)\s"),
         "a Dockerfile",
-        "give the stack file that runs the image",
+        "pass the stack file that runs the image",
     ),
-    ((r"^scrape_configs\s*:",), "settings of Prometheus", "give the stack file"),
-    (
-        (r"^(stages|\.?[\w-]+)\s*:", r"^  script\s*:"),
-        "a pipeline of GitLab",
-        f"docs/ci.md says how to run netsim in it; {_BEGIN}",
-    ),
-    (
-        (r"^jobs\s*:", r"^(on|true)\s*:"),
-        "a workflow of GitHub",
-        f"docs/ci.md says how to run netsim in it; {_BEGIN}",
-    ),
+    ((r"^scrape_configs\s*:",), "a Prometheus configuration", "pass your stack file"),
+    ((r"^(stages|\.?[\w-]+)\s*:", r"^  script\s*:"), "a GitLab pipeline", _CI_HELP),
+    ((r"^jobs\s*:", r"^(on|true)\s*:"), "a GitHub workflow", _CI_HELP),
     (
         (r"^[\w-]+\s*:\s*$", r"^\s+(image|build)\s*:"),
-        "a compose file of the first form",
-        "put services: above, and everything under it two blanks in",
+        "a version 1 Compose file",
+        'add a top-level "services:" key and indent the services under it',
     ),
     (
         (r"\A(\s*(#.*)?\n)*\s*(export )?[A-Za-z_]\w*=",),
-        "a file of variables",
-        "write env_file: FILE in a scenario beside stack: docker-stack.yml",
+        "an environment file",
+        'name it as "env_file" in a scenario that includes your stack file with "stack"',
     ),
 )
 
 
 def reject_foreign_file(text: str, file: str) -> None:
-    """Raises `ScenarioError` if a file is something else that is well known."""
-    for patterns, what, help in _KINDS:
+    """Raise `ScenarioError` if the text looks like a well-known file of another kind."""
+    for patterns, description, help in _FOREIGN_FILES:
         if all(re.search(pattern, text, re.MULTILINE) for pattern in patterns):
-            raise ScenarioError(
-                [
-                    Problem(
-                        file,
-                        1,
-                        1,
-                        "ANOTHER_KIND",
-                        "",
-                        describe_mismatch("a scenario or a stack file", what),
-                        help,
-                    )
-                ]
-            )
+            reason = f"this looks like {description}, not a scenario or a stack file"
+            raise ScenarioError([Problem(file, 1, 1, "ANOTHER_KIND", "", reason, help)])

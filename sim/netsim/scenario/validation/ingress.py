@@ -1,83 +1,62 @@
-"""The entry of outside traffic: its nodes exist, and keepalived's words fit each other and the protocol's fields."""
+"""Checks of `outside.load_balancer` and its keepalived (VRRP) settings."""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import format_exact_duration
-from netsim.scenario.problems import PathTuple, suggest
+from netsim.scenario.problems import suggest
+from netsim.scenario.schema.ingress import VrrpSpec
+from netsim.scenario.validation.collector import ProblemCollector
 
-if TYPE_CHECKING:
-    from netsim.scenario.validation.collector import ProblemCollector
-
-HERE: PathTuple = ("outside", "load_balancer")
-#: Unit and limits of the interval between advertisements: RFC 3768, 5.3.7 (8 bits of seconds) and RFC 5798, 5.2.7 (12 bits of
-#: hundredths of a second).
-INTERVALS = {2: (PS_PER_S, 255 * PS_PER_S), 3: (PS_PER_S // 100, 4095 * PS_PER_S // 100)}
-
-
-def check_entry(collector: ProblemCollector) -> None:
-    """All problems of ``outside.load_balancer``."""
-    scenario = collector.scenario
-    entry, names = scenario.outside.load_balancer, scenario.node_names()
-    if isinstance(entry.nodes, tuple):
-        for i, name in enumerate(entry.nodes):
-            collector.check_reference((*HERE, "nodes", i), name, names, "node")
-    if entry.vrrp is not None:
-        _vrrp(collector, names if isinstance(entry.nodes, str) else list(entry.nodes))
+_PATH = ("outside", "load_balancer")
+#: The resolution and the maximum of the advertisement interval, by VRRP version. The field has
+#: 8 bits of seconds (RFC 3768, 5.3.7) or 12 bits of centiseconds (RFC 5798, 5.2.7).
+_ADVERT_INTERVAL_LIMITS_PS = {
+    2: (PS_PER_S, 255 * PS_PER_S),
+    3: (PS_PER_S // 100, 4095 * PS_PER_S // 100),
+}
 
 
-def _vrrp(collector: ProblemCollector, holders: list[str]) -> None:
-    scenario = collector.scenario
-    entry, path = scenario.outside.load_balancer, (*HERE, "vrrp")
-    vrrp = entry.vrrp
-    assert vrrp is not None
-    for word in ("algorithm", "healthcheck"):
-        if word in entry.model_fields_set:
-            why = "its holder is the only node that traffic enters by; what checks it are advertisements and track_script"
-            collector.report_mismatch(
-                (*HERE, word), "BAD_VALUE", f"no {word} beside vrrp", word, why, of_key=True
-            )
-    unit, most = INTERVALS[vrrp.version]
-    if vrrp.advert_int % unit or vrrp.advert_int > most:
+def check_load_balancer(collector: ProblemCollector) -> None:
+    """Report unknown ingress nodes and invalid VRRP settings."""
+    balancer, names = collector.scenario.outside.load_balancer, collector.scenario.node_names()
+    if isinstance(balancer.nodes, tuple):
+        for index, name in enumerate(balancer.nodes):
+            collector.check_reference((*_PATH, "nodes", index), name, names, "node")
+    if balancer.vrrp is None:
+        return
+    for key in ("algorithm", "healthcheck"):
+        if key in balancer.model_fields_set:
+            text = f'"{key}" cannot be combined with "vrrp", where one node gets all traffic'
+            help = f'remove "{key}"; use vrrp.track_script for health checks'
+            collector.report((*_PATH, key), "BAD_VALUE", text, help, of_key=True)
+    _check_vrrp(collector, balancer.vrrp, names if balancer.nodes == "all" else [*balancer.nodes])
+
+
+def _check_vrrp(collector: ProblemCollector, vrrp: VrrpSpec, members: list[str]) -> None:
+    path = (*_PATH, "vrrp")
+    resolution_ps, max_ps = _ADVERT_INTERVAL_LIMITS_PS[vrrp.version]
+    if vrrp.advert_int % resolution_ps or vrrp.advert_int > max_ps:
         collector.report_mismatch(
             (*path, "advert_int"),
             "OUT_OF_RANGE",
-            f"a multiple of {format_exact_duration(unit)} up to {format_exact_duration(most)} with version {vrrp.version}",
+            f"a multiple of {format_exact_duration(resolution_ps)} up to "
+            f"{format_exact_duration(max_ps)} for VRRP version {vrrp.version}",
             format_exact_duration(vrrp.advert_int),
-            "version: 3 allows hundredths of a second" if vrrp.version == 2 else None,
+            "version: 3 allows multiples of 10ms" if vrrp.version == 2 else None,
         )
     for name in vrrp.priorities:
-        if name not in holders:
-            collector.report_mismatch(
-                (*path, "priorities", name),
-                "UNKNOWN_NODE",
-                "a node of the entry",
-                name,
-                suggest(name, holders, "nodes of the entry"),
-                of_key=True,
-            )
+        if name not in members:
+            text = f'"{name}" is not one of the nodes of the load balancer'
+            help = suggest(name, members, "nodes")
+            collector.report((*path, "priorities", name), "UNKNOWN_NODE", text, help, of_key=True)
     if vrrp.nopreempt and vrrp.preempt_delay:
-        collector.report_mismatch(
-            (*path, "preempt_delay"),
-            "BAD_VALUE",
-            "no preempt_delay with nopreempt",
-            format_exact_duration(vrrp.preempt_delay),
-        )
-    managers = {
-        f"{group}-{k}"
-        for group, spec in scenario.nodes.items()
-        if spec.role == "manager"
-        for k in range(1, spec.count + 1)
-    }
-    workers = [name for name in holders if name in scenario.node_names() and name not in managers]
-    for i, script in enumerate(vrrp.track_script):
+        text = '"preempt_delay" has no effect with "nopreempt"'
+        collector.report((*path, "preempt_delay"), "BAD_VALUE", text, "remove one of them")
+    groups, names = collector.scenario.nodes, set(collector.scenario.node_names())
+    workers = [n for n in members if n in names and groups[n.rpartition("-")[0]].role == "worker"]
+    for index, script in enumerate(vrrp.track_script):
         if script.script == "quorum" and workers:
-            collector.report_mismatch(
-                (*path, "track_script", i, "script"),
-                "BAD_VALUE",
-                "dockerd, or managers alone as the entry's nodes",
-                "quorum",
-                f"docker node ls fails on a worker like {workers[0]}",
-            )
+            text = f'the script "quorum" always fails on a worker such as {workers[0]}'
+            help = "use script: dockerd, or list only managers as the load balancer's nodes"
+            collector.report((*path, "track_script", index, "script"), "BAD_VALUE", text, help)

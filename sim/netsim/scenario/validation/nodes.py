@@ -1,154 +1,103 @@
-"""Machines: hypervisors, hardware threads, entries, and the key-value store of overlays without swarm mode."""
+"""Checks of nodes, hypervisors, the fabric and the external key-value store."""
 
 from __future__ import annotations
 
 import fnmatch
-from typing import TYPE_CHECKING
 
+from netsim.core.formatting import format_count
 from netsim.core.units import format_exact_duration
-from netsim.scenario.problems import PathTuple
+from netsim.scenario.schema.nodes import ClusterStore
+from netsim.scenario.validation.collector import ProblemCollector
 
-if TYPE_CHECKING:
-    from netsim.scenario.validation.collector import ProblemCollector
-
-
-def check_nodes(collector: ProblemCollector) -> None:
-    """All problems of machines, of what they share, and of a key-value store on them."""
-    _nodes(collector)
-    _hostnames(collector)
-    _store(collector)
+MAX_NODES = 20_000
 
 
-def _nodes(collector: ProblemCollector) -> None:
+def check_infrastructure(collector: ProblemCollector) -> None:
+    """Report the problems of the nodes and of the hardware and services that they share."""
     scenario = collector.scenario
-    names = scenario.node_names()
-    managers = any(group.role == "manager" for group in scenario.nodes.values())
-    if scenario.services and not managers:
-        collector.report_mismatch(
-            ("nodes",), "NO_MANAGER", "at least one node with role: manager", "workers only"
-        )
-    if len(names) > 20_000:
-        collector.report_mismatch(("nodes",), "OUT_OF_RANGE", "at most 20000 nodes", len(names))
-    seen: dict[str, str] = {}
-    for hypervisor, spec in scenario.hypervisors.items():
-        if hypervisor in names or hypervisor in ("switch", "fabric", "outside"):
-            collector.report_mismatch(
-                ("hypervisors", hypervisor),
-                "RESERVED_NAME",
-                "a name that no node or part of the fabric has",
-                hypervisor,
-                of_key=True,
-            )
-        for i, name in enumerate(spec.nodes):
-            path = ("hypervisors", hypervisor, "nodes", i)
-            meant = fnmatch.filter(names, name) or [name]
-            if not collector.check_reference(path, meant[0], names, "node"):
-                continue
-            for node in meant:
-                if node in seen:
-                    collector.report_mismatch(
-                        path, "BAD_VALUE", f"a node not yet on {seen[node]}", node
-                    )
-                seen.setdefault(node, hypervisor)
+    if scenario.services and all(group.role != "manager" for group in scenario.nodes.values()):
+        text, help = "services need a swarm manager", "set role: manager on a node group"
+        collector.report(("nodes",), "NO_MANAGER", text, help)
+    if (count := len(scenario.node_names())) > MAX_NODES:
+        collector.report_mismatch(("nodes",), "OUT_OF_RANGE", f"at most {MAX_NODES} nodes", count)
     fabric = scenario.fabric
-    if fabric.rate is not None and (fabric.leaf_spine is not None or fabric.wan is not None):
-        help = "what is between switches has rates of its own: leaf_spine.uplink, wan.rate"
-        collector.report_mismatch(
-            ("fabric", "rate"),
-            "BAD_VALUE",
-            "a rate of the one switch",
-            "one beside several switches",
-            help,
-        )
-    for name, group in scenario.nodes.items():
-        if group.smt is not None and any(node.rpartition("-")[0] == name for node in seen):
-            collector.report_mismatch(
-                ("nodes", name, "smt"),
-                "BAD_VALUE",
-                "no smt of nodes that share a machine's cores",
-                group.smt,
-            )
-        if group.smt is not None and group.cores % 2:
-            collector.report_mismatch(
-                ("nodes", name, "cores"),
-                "BAD_VALUE",
-                "an even number of hardware threads with smt",
-                group.cores,
-            )
+    if fabric.rate is not None and (fabric.leaf_spine or fabric.wan):
+        text = '"rate" applies only to a fabric with a single switch'
+        help = "use leaf_spine.uplink or wan.rate to limit the traffic between switches"
+        collector.report(("fabric", "rate"), "BAD_VALUE", text, help)
+    _check_hypervisors(collector)
+    _check_node_groups(collector)
+    if scenario.cluster_store is not None:
+        _check_cluster_store(collector, scenario.cluster_store)
 
 
-def _hostnames(collector: ProblemCollector) -> None:
-    """No more names than machines, and each once."""
-    known: set[str] = set()
+def _check_hypervisors(collector: ProblemCollector) -> None:
+    names = collector.scenario.node_names()
+    host_by_node: dict[str, str] = {}
+    for name, hypervisor in collector.scenario.hypervisors.items():
+        if name in (*names, "switch", "fabric", "outside"):
+            text, help = f'"{name}" is a reserved name or the name of a node', "choose another name"
+            collector.report(("hypervisors", name), "RESERVED_NAME", text, help, of_key=True)
+        for index, pattern in enumerate(hypervisor.nodes):
+            path, nodes = ("hypervisors", name, "nodes", index), fnmatch.filter(names, pattern)
+            if not nodes:
+                collector.check_reference(path, pattern, names, "node")
+            for node in nodes:
+                if node in host_by_node:
+                    text = f"{node} already runs on the hypervisor {host_by_node[node]}"
+                    collector.report(path, "BAD_VALUE", text, "list each node only once")
+                host_by_node.setdefault(node, name)
+
+
+def _check_node_groups(collector: ProblemCollector) -> None:
+    virtual_groups = {node.rpartition("-")[0] for node in collector.scenario.hypervisor_of()}
+    seen_hostnames = set()
     for name, group in collector.scenario.nodes.items():
-        path: PathTuple = ("nodes", name, "hostnames")
-        if len(group.hostnames) > group.count:
+        path = ("nodes", name)
+        if group.smt is not None and name in virtual_groups:
+            text = '"smt" is not supported for nodes on a hypervisor'
+            collector.report((*path, "smt"), "BAD_VALUE", text, 'remove "smt"')
+        if group.smt is not None and group.cores % 2:
+            help = 'with "smt", "cores" counts hardware threads, two per physical core'
             collector.report_mismatch(
-                path,
-                "BAD_VALUE",
-                f"at most {group.count} names, as many as machines",
-                len(group.hostnames),
+                (*path, "cores"), "BAD_VALUE", "an even number", group.cores, help
             )
-        for i, hostname in enumerate(group.hostnames):
-            if hostname in known:
-                collector.report_mismatch(
-                    (*path, i), "NAME_CLASH", "a name that no other node has", hostname
-                )
-            known.add(hostname)
+        if len(group.hostnames) > group.count:
+            text = f"{len(group.hostnames)} hostnames are given for {format_count(group.count, 'node')}"
+            collector.report(
+                (*path, "hostnames"), "BAD_VALUE", text, 'raise "count" or remove some'
+            )
+        for index, hostname in enumerate(group.hostnames):
+            if hostname in seen_hostnames:
+                text, help = f'another node has the hostname "{hostname}"', "make hostnames unique"
+                collector.report((*path, "hostnames", index), "NAME_CLASH", text, help)
+            seen_hostnames.add(hostname)
 
 
-def _store(collector: ProblemCollector) -> None:
-    """A key-value store excludes swarm mode, as dockerd does: its cluster-store and cluster-advertise are refused by
-    docker swarm init and join."""
-    scenario, spec = collector.scenario, collector.scenario.cluster_store
-    if spec is None:
-        return
-    names = scenario.node_names()
-    why = "dockerd refuses swarm mode beside --cluster-store: write containers, or leave out cluster_store"
+def _check_cluster_store(collector: ProblemCollector, store: ClusterStore) -> None:
+    """Reject swarm features, as `docker swarm init` and `join` do if a cluster store is set."""
+    scenario, names = collector.scenario, collector.scenario.node_names()
+
+    def report_swarm_feature(feature: str, *path: str | int, of_key: bool = True) -> None:
+        text = f'{feature} requires swarm mode, which cannot be used with "cluster_store"'
+        help = 'use only standalone containers, or remove "cluster_store"'
+        collector.report(path, "SWARM_AND_STORE", text, help, of_key=of_key)
+
     for name in scenario.services:
-        collector.report_mismatch(
-            ("services", name),
-            "SWARM_AND_STORE",
-            "no service beside cluster_store",
-            name,
-            why,
-            of_key=True,
-        )
+        report_swarm_feature("a service", "services", name)
     for name, group in scenario.nodes.items():
         if group.role == "manager":
-            collector.report_mismatch(
-                ("nodes", name, "role"),
-                "SWARM_AND_STORE",
-                "no manager beside cluster_store",
-                "manager",
-                why,
-            )
-    for i, pattern in enumerate(spec.nodes):
-        collector.check_reference(
-            ("cluster_store", "nodes", i),
-            (fnmatch.filter(names, pattern) or [pattern])[0],
-            names,
-            "node",
-        )
-    if spec.ttl <= spec.heartbeat:
-        collector.report_mismatch(
-            ("cluster_store", "ttl"),
-            "OUT_OF_RANGE",
-            "more than the heartbeat, which renews it",
-            format_exact_duration(spec.ttl),
-        )
-    for i, operation in enumerate(scenario.operations):
+            report_swarm_feature("a manager", "nodes", name, "role", of_key=False)
+    for index, operation in enumerate(scenario.operations):
         if operation.verb not in ("connect", "disconnect"):
-            path: PathTuple = ("operations", i, operation.verb)
-            collector.report_mismatch(
-                path,
-                "SWARM_AND_STORE",
-                "connect or disconnect beside cluster_store",
-                operation.verb,
-                why,
-                of_key=True,
-            )
+            report_swarm_feature(f'"{operation.verb}"', "operations", index, operation.verb)
+    for index, pattern in enumerate(store.nodes):
+        if not fnmatch.filter(names, pattern):
+            collector.check_reference(("cluster_store", "nodes", index), pattern, names, "node")
+    if store.ttl <= store.heartbeat:
+        expected = f'a time longer than "heartbeat" ({format_exact_duration(store.heartbeat)})'
+        found = format_exact_duration(store.ttl)
+        collector.report_mismatch(("cluster_store", "ttl"), "OUT_OF_RANGE", expected, found)
     if set(names) <= set(scenario.store_nodes()):
-        collector.report_mismatch(
-            ("cluster_store", "nodes"), "BAD_VALUE", "some nodes beside the store", "all nodes"
-        )
+        text, help = "all nodes run the store, so none is left for containers", "add a node group"
+        collector.report(("cluster_store", "nodes"), "BAD_VALUE", text, help)

@@ -1,50 +1,56 @@
-"""A scenario whose broken values are left out, so that names which nothing has are told beside them.
+"""Salvaging of a scenario with invalid values, so that unknown names are reported in the same pass.
 
-What else could be said of such a scenario may follow from what was left out, and is not said.
+Only unknown names are reported for such a scenario. Any other problem could be a consequence of
+the values that were dropped.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
 from typing import Any
 
 from pydantic import ValidationError
 
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.root import Scenario
+from netsim.scenario.validation.schema_errors import locate_error
+from netsim.scenario.yaml_tree import YamlNode
 
-#: What is told all the same.
-NAMES = {"UNKNOWN_NETWORK", "UNKNOWN_NODE", "UNKNOWN_SERVICE", "UNKNOWN_TARGET", "UNKNOWN_WORKLOAD"}
-#: Words that decide which names there are, and who has them: without what they say nothing is known of names.
-DECIDE = {"aliases", "count", "driver", "labels", "mode", "networks", "ports", "replicas"}
-#: What is found in what was hidden by something broken.
-ROUNDS = 3
+UNKNOWN_NAME_CODES = {
+    "UNKNOWN_NETWORK",
+    "UNKNOWN_NODE",
+    "UNKNOWN_SERVICE",
+    "UNKNOWN_TARGET",
+    "UNKNOWN_WORKLOAD",
+}
+#: Keys that determine which names exist. Dropping one would make valid names look unknown.
+_NAMING_KEYS = {"aliases", "count", "driver", "labels", "mode", "networks", "ports", "replicas"}
+#: Dropping one invalid value can reveal another, so validation is repeated.
+MAX_ATTEMPTS = 3
 
 
-def mended(plain: Any, way: Callable[[Mapping[str, Any]], PathTuple]) -> Scenario | None:
-    """The scenario without its broken values, which are taken out of ``plain``; None where names may depend on them.
-    ``way``: where one of pydantic's errors is."""
-    for _ in range(ROUNDS):
+def build_partial_scenario(tree: YamlNode) -> Scenario | None:
+    """Return the scenario without its invalid values, or None if names could depend on them."""
+    data = tree.plain()
+    for _ in range(MAX_ATTEMPTS):
         try:
-            return Scenario.model_validate(plain)
+            return Scenario.model_validate(data)
         except ValidationError as error:
-            for flaw in error.errors(include_url=False):
-                if "[key]" in flaw["loc"] or not _left_out(plain, way(flaw)):
+            for details in error.errors(include_url=False):
+                if "[key]" in details["loc"] or not _try_drop(data, locate_error(tree, details)):
                     return None
     return None
 
 
-def _left_out(plain: Any, path: PathTuple) -> bool:
-    """Take a value out, or the list that it is in: the others of a list keep their places. Whether that leaves all names."""
-    while path and isinstance(path[-1], int):
+def _try_drop(data: Any, path: PathTuple) -> bool:
+    """Remove a value from the data. Return False if that could change which names exist."""
+    while path and isinstance(path[-1], int):  # Drop the whole list, so that no index shifts.
         path = path[:-1]
-    if len(path) < 3 or DECIDE.intersection(path[2:]):
+    if len(path) < 3 or _NAMING_KEYS.intersection(path[2:]):
         return False
-    for part in path[:-1]:
-        try:
-            plain = plain[part]
-        except (KeyError, IndexError, TypeError):
-            return True  # it went with what it was in
-    if isinstance(plain, dict):
-        plain.pop(path[-1], None)
+    try:
+        for part in path[:-1]:
+            data = data[part]
+        del data[path[-1]]
+    except (KeyError, IndexError, TypeError):
+        pass  # The value has already been removed with its parent.
     return True

@@ -1,110 +1,82 @@
-"""What faults and operations are aimed at: nodes and tasks by all the names that they have."""
+"""Checks of the targets of faults and operations, which select nodes or tasks."""
 
 from __future__ import annotations
 
 import re
-from typing import TYPE_CHECKING, Any
 
 from netsim.scenario.problems import PathTuple, suggest
+from netsim.scenario.validation.collector import ProblemCollector
 
-if TYPE_CHECKING:
-    from netsim.scenario.validation.collector import ProblemCollector
-
+#: Matches `random(GROUP)` and captures the group.
 RANDOM_TARGET = re.compile(r"random\((.*)\)")
-_TASK = re.compile(r"(.+)\.([1-9][0-9]{0,6})")
+#: Matches a task name such as `web.3` and captures the service and the slot.
+TASK_NAME = re.compile(r"(.+)\.([1-9][0-9]{0,6})")
 
 
-def check_nodes(collector: ProblemCollector, path: PathTuple, target: Any) -> None:
-    """All nodes on a machine or with a label, or one; a target that is none of these is a problem."""
-    if not _labelled(collector, path, str(target)):
-        check_node(collector, path, target)
-
-
-def check_node(collector: ProblemCollector, path: PathTuple, target: Any) -> None:
-    """A node by its name, the leader, or one by chance: of a group, a role, or where a service runs."""
-    scenario, name = collector.scenario, str(target)
-    if name == "leader" or name in scenario.node_names():
-        return
-    match = RANDOM_TARGET.fullmatch(name)
-    if match:
-        words = [*scenario.nodes, *scenario.services, "worker", "manager"]
-        if match[1] not in words:
-            expected = "a group of nodes or a service in random(...)"
-            collector.report_mismatch(
-                path, "UNKNOWN_TARGET", expected, name, suggest(match[1], words, "names")
+def check_nodes_target(collector: ProblemCollector, path: PathTuple, target: str) -> None:
+    """Check a target that is a hypervisor, a label such as `rack=a`, or a single node."""
+    if "=" in target:
+        labels = {
+            f"{key}={group.label(key, index)}"
+            for group in collector.scenario.nodes.values()
+            for key in group.labels
+            for index in range(group.count)
+        }
+        if target not in labels:
+            help = (
+                suggest(target, sorted(labels), "labels") if labels else "add labels to the nodes"
             )
-    elif not _of_service(collector, path, name):
-        groups = [f"random({group})" for group in (*scenario.nodes, *scenario.services)]
-        help = suggest(name, [*scenario.node_names(), "leader", *groups], "nodes")
-        collector.report_mismatch(
-            path, "UNKNOWN_NODE", "the name of a node, leader, or random(GROUP)", name, help
-        )
+            collector.report(path, "UNKNOWN_TARGET", f'no node has the label "{target}"', help)
+    elif target not in collector.scenario.hypervisors:
+        check_node_target(collector, path, target)
 
 
-def check_task(
+def check_node_target(collector: ProblemCollector, path: PathTuple, target: str) -> None:
+    """Check a target that selects one node: by name, as `leader`, at random, or by a task on it."""
+    scenario = collector.scenario
+    groups, names = [*scenario.nodes, *scenario.services], [*scenario.node_names(), "leader"]
+    if match := RANDOM_TARGET.fullmatch(target):
+        valid = [*groups, "worker", "manager"]
+        if match[1] not in valid:
+            text = f'"{match[1]}" is not a node group, a role or a service'
+            collector.report(path, "UNKNOWN_TARGET", text, suggest(match[1], dict.fromkeys(valid)))
+    elif target not in names and _check_service_or_task(collector, path, target) is None:
+        help = suggest(target, [*names, *(f"random({group})" for group in groups)], "targets")
+        fallback = "use a node name, leader or random(GROUP)"
+        collector.report(path, "UNKNOWN_NODE", f'unknown node "{target}"', help or fallback)
+
+
+def check_task_target(
     collector: ProblemCollector, path: PathTuple, target: str, containers: tuple[str, ...] = ()
 ) -> str | None:
-    """The service of a task, or None for one of ``containers``; one that is not there is a problem."""
+    """Check a target that selects a task or one of the given containers.
+
+    Returns:
+        The name of the task's service, or None if the target is a container or is invalid.
+    """
     services = collector.scenario.services
-    if target in containers:
-        return None
     match = RANDOM_TARGET.fullmatch(target)
-    word = match[1] if match else target
-    if (match and word in services) or (not match and _of_service(collector, path, word)):
-        return word if word in services else word.rpartition(".")[0]
-    tasks = (
-        [f"{name}.1" for name in services]
-        + list(services)
-        + [f"random({name})" for name in services]
-    )
-    expected = (
-        f"a task like web.1, a service, {'a container, ' if containers else ''}or random(SERVICE)"
-    )
-    collector.report_mismatch(
-        path, "UNKNOWN_TASK", expected, target, suggest(target, [*tasks, *containers], "tasks")
-    )
-    return None
+    if match and match[1] in services:
+        return match[1]
+    service = _check_service_or_task(collector, path, target)
+    if service is None and target not in containers:
+        forms = [form.format(name) for form in ("{}.1", "{}", "random({})") for name in services]
+        help = suggest(target, [*forms, *containers], "targets")
+        fallback = "use a task such as web.1, a service, or random(SERVICE)"
+        collector.report(path, "UNKNOWN_TASK", f'unknown task "{target}"', help or fallback)
+    return service
 
 
-def _labelled(collector: ProblemCollector, path: PathTuple, target: str) -> bool:
-    """Whether the target is a machine that nodes share, or a label like ``rack=a``; a label that no node has is a problem."""
-    key, equals, value = target.partition("=")
-    if target in collector.scenario.hypervisors:
-        return True
-    if not equals:
-        return False
-    groups = collector.scenario.nodes.values()
-    labels = {
-        f"{name}={group.label(name, k)}"
-        for group in groups
-        for name in group.labels
-        for k in range(group.count)
-    }
-    if f"{key}={value}" not in labels:
-        help = suggest(target, sorted(labels), "labels") if labels else "no node has labels"
-        collector.report_mismatch(
-            path, "UNKNOWN_TARGET", "a label that some node has", target, help
-        )
-    return True
-
-
-def _of_service(collector: ProblemCollector, path: PathTuple, name: str) -> bool:
-    """Whether it is a service or one of its tasks; a task beyond the replicas is a problem."""
-    services = collector.scenario.services
-    match = _TASK.fullmatch(name)
-    if name in services:
-        return True
-    if match is None or match[1] not in services:
-        return False
-    service = services[match[1]]
-    most = max(
-        [
-            service.replicas,
-            *(o.scale.get(match[1], 0) for o in collector.scenario.operations if o.scale),
-        ]
-    )
-    if not service.is_global and int(match[2]) > most:
-        collector.report_mismatch(
-            path, "UNKNOWN_TASK", f"a task from {match[1]}.1 to {match[1]}.{most}", name
-        )
-    return True
+def _check_service_or_task(collector: ProblemCollector, path: PathTuple, target: str) -> str | None:
+    """Return the service that a target names, if any. Report a slot that can never exist."""
+    scenario = collector.scenario
+    match = TASK_NAME.fullmatch(target)
+    if match is None or match[1] not in scenario.services:
+        return target if target in scenario.services else None
+    name, service = match[1], scenario.services[match[1]]
+    scaled = ((operation.scale or {}).get(name, 0) for operation in scenario.operations)
+    max_replicas = max([service.replicas, *scaled])
+    if not service.is_global and int(match[2]) > max_replicas:
+        expected = f"a task from {name}.1 to {name}.{max_replicas}"
+        collector.report_mismatch(path, "UNKNOWN_TASK", expected, target)
+    return name

@@ -1,200 +1,171 @@
-"""What the language has and no engine can run yet: told, never ignored."""
+"""Valid Docker configurations that netsim cannot simulate. They are rejected, never ignored."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
+from typing import NamedTuple
 
 from netsim.scenario.call_graph import find_port_owner, format_target, iter_calls
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.services import ContainerSpec, ServiceSpec
+from netsim.scenario.schema.services import EndpointSpec
 from netsim.scenario.schema.work import LOCALHOST, TASKS_PREFIX
+from netsim.scenario.validation.collector import ProblemCollector
 
-#: Words of a service that an update under load may not change: the data planes make ports and ways at the start.
-FIXED_WORDS = ("autoscale", "calls", "endpoint_mode", "ipvs", "mode", "ports", "routes")
+#: Service keys that cannot be updated under load, as the data plane reads them only at the start.
+STATIC_SERVICE_KEYS = ("autoscale", "calls", "endpoint_mode", "ipvs", "mode", "ports", "routes")
+_SUPPORTED_CONSTRAINTS = (
+    "node.role",
+    "node.hostname",
+    "node.labels.",
+    "node.platform.",
+    "engine.labels.",
+)
 
-Finding = tuple[PathTuple, str, str | None]
-_KNOWN_KEYS = ("node.role", "node.hostname", "node.labels.", "node.platform.", "engine.labels.")
+
+class UnsupportedFeature(NamedTuple):
+    """A part of a scenario that cannot be simulated.
+
+    Attributes:
+        path: The key path of the offending value.
+        description: A noun phrase that names the feature.
+        help: What to do instead.
+    """
+
+    path: PathTuple
+    description: str
+    help: str
 
 
-def unsupported(scenario: Scenario) -> Iterator[Finding]:
-    """Way, what was found, help."""
+def check_supported(collector: ProblemCollector) -> None:
+    """Report every feature of the scenario that cannot be simulated."""
+    scenario = collector.scenario
+    features: list[UnsupportedFeature] = []
     if scenario.load:
-        yield from _under_load(scenario)
-    yield from _past_the_mesh(scenario)
-    yield from _services(scenario)
+        features += [*_iter_static_key_updates(scenario), *_iter_disconnecting_updates(scenario)]
+        features += beside_changes(scenario) if scenario.changes else ()
+    features += [*_iter_workload_features(scenario), *_iter_endpoint_features(scenario)]
+    for path, description, help in features:
+        collector.report(path, "UNSUPPORTED", f"cannot simulate {description}", help)
+
+
+def _get_port_modes(spec: EndpointSpec | None, port: str) -> set[str]:
+    """Return the modes in which an endpoint publishes a port, or any port if `port` is empty."""
+    ports = spec.ports if spec is not None else ()
+    return {entry.mode for entry in ports if port in ("", str(entry.published))}
+
+
+def _iter_endpoint_features(scenario: Scenario) -> Iterator[UnsupportedFeature]:
+    for name, spec in scenario.parties.items():
+        for index, port in enumerate(spec.ports):
+            if port.protocol == "sctp":
+                path = (*scenario.get_endpoint_path(name), "ports", index, "protocol")
+                yield UnsupportedFeature(path, "SCTP", "use tcp or udp")
     for name, container in scenario.containers.items():
         if container.image.job_duration is not None:
-            yield (
-                ("containers", name, "image", "job_duration"),
-                "a container that ends by itself",
-                "make it a service",
-            )
-        for i, port in enumerate(container.ports):
-            if port.protocol == "sctp":
-                yield (
-                    ("containers", name, "ports", i, "protocol"),
-                    port.protocol,
-                    "tcp and udp can be simulated",
+            path = ("containers", name, "image", "job_duration")
+            yield UnsupportedFeature(path, "a standalone container that exits", "use a service")
+    for name, service in scenario.services.items():
+        for index, constraint in enumerate(service.placement.constraints):
+            if not constraint.startswith(_SUPPORTED_CONSTRAINTS):
+                yield UnsupportedFeature(
+                    ("services", name, "placement", "constraints", index),
+                    f'the constraint "{constraint}"',
+                    "use node.role, node.hostname, node.labels, node.platform or engine.labels",
                 )
-    yield from _datagrams(scenario)
-    for name, load in scenario.load.items():
-        if load.to in scenario.node_names():
-            help = "a node answers nothing by itself: load a container on it, with networks: [host] for its own namespace"
-            yield ("load", name, "to"), "a node as target", help
 
 
-def _under_load(scenario: Scenario) -> Iterator[Finding]:
-    """What the data planes cannot take up of faults and operations."""
-    for i, operation in enumerate(scenario.operations):
-        for changed, words in (operation.update or {}).items():
-            for word in sorted(set(words) & set(FIXED_WORDS)):
-                path: PathTuple = ("operations", i, "update", changed, word)
-                yield path, f"an update of {word} together with load", "leave out load"
-    yield from _cut_off(scenario)
-    if scenario.changes:
-        yield from beside_changes(scenario)
-
-
-def beside_changes(scenario: Scenario) -> Iterator[Finding]:
-    """What the data planes cannot have while a control plane changes anything."""
-    if not scenario.only_rewires:
-        yield from _at_their_nodes(scenario)
-    for name, load in scenario.load.items():
-        asked = format_target(load.to)
-        party, _, port = asked.partition(":")
-        owner = find_port_owner(scenario, asked)
-        service = scenario.services.get(owner or party)
-        hosted = service is not None and any(
-            p.mode == "host" and port in ("", str(p.published)) for p in service.ports
-        )
-        local = party == LOCALHOST and any(
-            "host" in s.networks and p.mode == "host" and port == str(p.published)
-            for s in scenario.services.values()
-            for p in s.ports
-        )
-        if hosted and owner and load.from_ not in ("outside", *scenario.node_names()):
-            found = f"{asked} in mode host, asked by a container beside faults or operations"
-            yield (
-                ("load", name, "to"),
-                found,
-                f"ask {owner} on a network, or publish with mode: ingress",
+def _iter_workload_features(scenario: Scenario) -> Iterator[UnsupportedFeature]:
+    endpoints, nodes = scenario.parties, scenario.node_names()
+    for name, workload in scenario.load.items():
+        path = ("load", name, "to")
+        target, _, port = workload.to.partition(":")
+        modes = _get_port_modes(endpoints.get(target), port)
+        uses_vrrp = workload.from_ == "outside" and scenario.outside.load_balancer.vrrp
+        if uses_vrrp and not (target in scenario.services and "ingress" in modes):
+            text = "traffic through a VRRP address to a port outside the routing mesh"
+            yield UnsupportedFeature(path, text, "publish the port with mode: ingress")
+        if workload.datagram is not None and len(modes) > 1:
+            text = f"datagrams to {workload.to}, which is published in both ingress and host mode"
+            yield UnsupportedFeature(path, text, "publish the port in one mode")
+        if workload.to in nodes:
+            help = (
+                "send to a container on that node; networks: [host] uses the node's network stack"
             )
-        if load.from_ in scenario.node_names() and (hosted or local):
-            found = f"{asked} in mode host, asked by a node beside faults or operations"
-            yield (
-                ("load", name, "to"),
-                found,
-                "ask from outside or localhost, or publish with mode: ingress",
-            )
+            yield UnsupportedFeature(path, "traffic to a node itself", help)
 
 
-def _datagrams(scenario: Scenario) -> Iterator[Finding]:
-    """What streams of datagrams cannot meet yet: two protocols that enter a port by different ways."""
-    for name, load in scenario.load.items():
-        if load.datagram is None:
-            continue
-        party, _, port = load.to.partition(":")
-        services = scenario.parties
-        ports = services[party].ports if party in services else ()
-        modes = {p.mode for p in ports if port in ("", str(p.published))}
-        if len(modes) > 1:
-            yield (
-                ("load", name, "to"),
-                f"datagrams to {load.to}, published in mode ingress and in mode host",
-                "publish it in one mode",
-            )
+def _iter_static_key_updates(scenario: Scenario) -> Iterator[UnsupportedFeature]:
+    for index, operation in enumerate(scenario.operations):
+        for name, update in (operation.update or {}).items():
+            for key in filter(update.__contains__, STATIC_SERVICE_KEYS):
+                yield UnsupportedFeature(
+                    ("operations", index, "update", name, key),
+                    f'an update of "{key}" under load',
+                    f'remove "{key}" from the update, or remove the workloads',
+                )
 
 
-def _at_their_nodes(scenario: Scenario) -> Iterator[Finding]:
-    """Services in the nodes' own namespaces that containers ask at an address of the node: a new task has another one, and no
-    name tells which."""
-    hosted = {name for name, service in scenario.services.items() if service.networks == ("host",)}
-    rooms: tuple[tuple[str, Mapping[str, ServiceSpec | ContainerSpec]], ...] = (
-        ("services", scenario.services),
-        ("containers", scenario.containers),
-    )
-    asking: list[tuple[PathTuple, ServiceSpec | ContainerSpec, str]] = []
-    for room, parties in rooms:
-        for name, party in parties.items():
-            asking += [
-                ((room, name, *way, "to"), party, call.to) for way, call in iter_calls(party)
-            ]
-            asking += [
-                (("load", load, "to"), party, spec.to)
-                for load, spec in scenario.load.items()
-                if spec.from_ == name
-            ]
-    for path, party, target in asking:
-        if (
-            "host" not in party.networks
-            and target.partition(":")[0].removeprefix(TASKS_PREFIX) in hosted
-        ):
-            found = f"{target} on the network host, asked by containers beside faults or operations"
-            yield path, found, "put it on an overlay network"
-
-
-def _past_the_mesh(scenario: Scenario) -> Iterator[Finding]:
-    """A virtual address leads to the mesh; a port of one node, or an address of the underlay, is not asked at its holder."""
-    if scenario.outside.load_balancer.vrrp is None:
-        return
-    for name, load in scenario.load.items():
-        party, _, port = load.to.partition(":")
-        service = scenario.services.get(party)
-        ports = () if service is None else service.ports
-        meshed = any(p.mode == "ingress" and port in ("", str(p.published)) for p in ports)
-        if load.from_ == "outside" and not meshed:
-            yield (
-                ("load", name, "to"),
-                "a virtual address for what is not published in the mesh",
-                "publish with mode: ingress",
-            )
-
-
-def _cut_off(scenario: Scenario) -> Iterator[Finding]:
-    """Updates after which a service shares no network with one that it calls, or that calls it."""
-    parties = scenario.parties
-    now = {name: scenario.services[name].networks for name in scenario.services}
-    now |= {name: scenario.container_networks(name) for name in scenario.containers}
-    calls = [
-        (name, call.to.partition(":")[0])
-        for name, party in parties.items()
-        for _, call in iter_calls(party)
+def _iter_traffic(scenario: Scenario) -> Iterator[tuple[PathTuple, str, str]]:
+    """Yield the path of the target, the source and the target name of every call and workload."""
+    clients = [
+        ((*scenario.get_endpoint_path(name), *path), name, call.to)
+        for name, spec in scenario.parties.items()
+        for path, call in iter_calls(spec)
     ]
-    calls += [(load.from_, load.to.partition(":")[0]) for load in scenario.load.values()]
-    calls = [(a, b.removeprefix(TASKS_PREFIX) if b not in now else b) for a, b in calls]
-    pairs = [(a, b) for a, b in dict.fromkeys(calls) if a in now and b in now]
-    pairs = [(a, b) for a, b in pairs if set(now[a]) & set(now[b])]
-    for _, i, operation in sorted(
-        (o.at, i, o) for i, o in enumerate(scenario.operations) if o.update
-    ):
-        for changed, networks in operation.new_networks():
-            if changed not in scenario.services:
-                continue
-            now[changed] = networks
-            path: PathTuple = ("operations", i, "update", changed, "networks")
-            for source, target in pairs:
-                if changed in (source, target) and not set(now[source]) & set(now[target]):
-                    found = f"{source} calling {target} without a network in common"
-                    yield (
-                        path,
-                        found,
-                        "change both in steps: first add the new network, then take away the old one",
+    clients += [(("load", name), spec.from_, spec.to) for name, spec in scenario.load.items()]
+    for path, source, target in clients:
+        yield (*path, "to"), source, target.partition(":")[0].removeprefix(TASKS_PREFIX)
+
+
+def _iter_disconnecting_updates(scenario: Scenario) -> Iterator[UnsupportedFeature]:
+    """Yield the updates after which a service shares no network with a caller or a callee."""
+    networks = {name: set(service.networks) for name, service in scenario.services.items()}
+    networks |= {name: set(scenario.container_networks(name)) for name in scenario.containers}
+    connected_pairs = dict.fromkeys(
+        (source, target)
+        for _, source, target in _iter_traffic(scenario)
+        if networks.get(source, set()) & networks.get(target, set())
+    )
+    for index, operation in sorted(enumerate(scenario.operations), key=lambda item: item[1].at):
+        for name, new_networks in operation.new_networks():
+            networks[name] = set(new_networks)
+            for source, target in connected_pairs:
+                if name in (source, target) and not networks[source] & networks[target]:
+                    yield UnsupportedFeature(
+                        ("operations", index, "update", name, "networks"),
+                        f"an update that leaves {source} and {target} without a common network",
+                        "first add the new network to both, then remove the old one",
                     )
 
 
-def _services(scenario: Scenario) -> Iterator[Finding]:
-    for name, service in scenario.services.items():
-        path: PathTuple = ("services", name)
-        if service.autoscale is not None and not scenario.load:
-            yield (*path, "autoscale"), "a rule without load to follow", "add load"
-        for i, port in enumerate(service.ports):
-            if port.protocol == "sctp":
-                yield (*path, "ports", i, "protocol"), port.protocol, "tcp and udp can be simulated"
-        for i, constraint in enumerate(service.placement.constraints):
-            if not constraint.startswith(_KNOWN_KEYS):
-                yield (
-                    (*path, "placement", "constraints", i),
-                    constraint,
-                    "node.role, node.hostname, node.labels, node.platform, engine.labels",
-                )
+def beside_changes(scenario: Scenario) -> Iterator[UnsupportedFeature]:
+    """Yield the features that cannot be simulated if tasks or nodes change during the run."""
+    when = "together with faults or operations"
+    endpoints = scenario.parties
+    on_host = {name for name, spec in scenario.services.items() if spec.networks == ("host",)}
+    # Such a service is reached at its node's address. A replacement task may be on another node.
+    for path, source, target in () if scenario.only_rewires else _iter_traffic(scenario):
+        if target in on_host and source in endpoints and "host" not in endpoints[source].networks:
+            text = f"traffic from a container to {target} on the host network {when}"
+            yield UnsupportedFeature(path, text, f"attach {target} to an overlay network")
+    for name, workload in scenario.load.items():
+        path, address = ("load", name, "to"), format_target(workload.to)
+        target, _, port = address.partition(":")
+        owner = find_port_owner(scenario, address)
+        is_host_port = "host" in _get_port_modes(scenario.services.get(owner or target), port)
+        is_local_host_port = (
+            target == LOCALHOST
+            and port
+            and any(
+                "host" in service.networks and "host" in _get_port_modes(service, port)
+                for service in scenario.services.values()
+            )
+        )
+        if workload.from_ in scenario.node_names():
+            if is_host_port or is_local_host_port:
+                text = f"traffic from a node to the host-mode port {address} {when}"
+                yield UnsupportedFeature(path, text, "send from outside, or use mode: ingress")
+        elif is_host_port and owner and workload.from_ != "outside":
+            text = f"traffic from a container to the host-mode port {address} {when}"
+            yield UnsupportedFeature(path, text, f"call {owner} by name, or use mode: ingress")

@@ -10,7 +10,7 @@ from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.software import list_presets
 from netsim.scenario.software_presets import find_preset_for_image
 from tests.helpers import ROOT, S
-from tools.docs_software import page
+from tools.docs_software import render_page as page
 
 TEXT = """
 netsim: 1

@@ -6,8 +6,9 @@ import pytest
 
 from netsim.analysis.loading import loads
 from netsim.scenario import ScenarioError
-from netsim.scenario.instance_types import load_machine_catalog, page
+from netsim.scenario.instance_types import load_machine_catalog
 from tests.helpers import ROOT
+from tools.docs_machines import render_page as page
 
 TEXT = "netsim: 1\nnodes: {m: {role: manager, %s}}\n"
 

@@ -12,7 +12,7 @@ import yaml
 
 from netsim.analysis.loading import loads
 from netsim.scenario import ScenarioError
-from netsim.scenario.validation.partial import NAMES
+from netsim.scenario.validation.partial import UNKNOWN_NAME_CODES as NAMES
 from tests.helpers import ROOT
 
 SHIPPED = sorted((ROOT / "scenarios").glob("*.yaml"))

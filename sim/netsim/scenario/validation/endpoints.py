@@ -1,0 +1,147 @@
+"""Checks of services and containers: names, attachments, links, jobs, autoscaling and ports."""
+
+from __future__ import annotations
+
+from netsim.scenario.problems import PathTuple
+from netsim.scenario.schema.networks import BUILT_IN_NETWORKS
+from netsim.scenario.schema.services import Autoscale, ContainerSpec, EndpointSpec, ServiceSpec
+from netsim.scenario.validation.collector import ProblemCollector
+from netsim.scenario.validation.networks import RESERVED_NETWORKS
+
+
+def check_endpoints(collector: ProblemCollector) -> None:
+    """Report the problems of all services and standalone containers."""
+    scenario = collector.scenario
+    # Workloads and faults refer to nodes, services and containers in one namespace.
+    taken = dict.fromkeys(scenario.node_names(), "already the name of a node")
+    taken |= dict.fromkeys(("outside", "leader"), "a reserved name")
+    for name, service in scenario.services.items():
+        _check_name_and_networks(collector, ("services", name), service, taken.get(name))
+        _check_job(collector, name, service)
+        if service.autoscale is not None:
+            _check_autoscale(collector, name, service, service.autoscale)
+    taken |= dict.fromkeys(scenario.services, "already the name of a service")
+    for name, container in scenario.containers.items():
+        path = ("containers", name)
+        _check_name_and_networks(collector, path, container, taken.get(name))
+        collector.check_reference((*path, "node"), container.node, scenario.node_names(), "node")
+        _check_links(collector, name, container)
+
+
+def _check_name_and_networks(
+    collector: ProblemCollector, path: PathTuple, spec: EndpointSpec, name_clash: str | None
+) -> None:
+    if name_clash:
+        text = f'"{path[-1]}" is {name_clash}'
+        collector.report(path, "NAME_CLASH", text, "choose another name", of_key=True)
+    known = [*collector.scenario.networks, *BUILT_IN_NETWORKS]
+    for index, network in enumerate(spec.networks):
+        network_path = (*path, "networks", index)
+        if network not in RESERVED_NETWORKS:  # The driver checks cover the reserved ones.
+            collector.check_reference(network_path, network, known, "network")
+        if network in spec.networks[:index]:
+            text = f'the network "{network}" is listed twice'
+            collector.report(network_path, "BAD_VALUE", text, "remove the duplicate")
+
+
+def _check_links(collector: ProblemCollector, name: str, container: ContainerSpec) -> None:
+    """Apply Docker's rules for links ("cannot link to" in daemon/container_operations.go)."""
+    containers = collector.scenario.containers
+    order = list(containers)
+    local = [other for other in order if other != name and containers[other].node == container.node]
+    for index, link in enumerate(container.links):
+        path = ("containers", name, "links", index)
+        if link == name:
+            collector.report(path, "BAD_VALUE", "a container cannot link to itself", "remove it")
+        elif link in containers and link not in local:
+            text = f"{link} runs on {containers[link].node}, but links work only within one node"
+            help = f"move it to {container.node}, or use an overlay network"
+            collector.report(path, "OTHER_NODE", text, help)
+        elif collector.check_reference(path, link, local, "container"):
+            linked = containers[link]
+            if name in linked.links and order.index(link) > order.index(name):
+                text = f"{name} and {link} link to each other, so neither can start first"
+                collector.report(path, "LINK_CYCLE", text, "remove one of the links")
+            elif set(container.networks or ["bridge"]).isdisjoint(linked.networks or ["bridge"]):
+                text = f"{name} cannot link to {link} because they have no network in common"
+                collector.report(path, "NO_COMMON_NETWORK", text, "attach both to the same network")
+
+
+def _check_job(collector: ProblemCollector, name: str, service: ServiceSpec) -> None:
+    if service.is_job and service.image.job_duration is None:
+        text, help = "a job needs a duration for its tasks", "add image: {job_duration: 30s}"
+        collector.report(("services", name), "MISSING", text, help)
+    if service.max_concurrent and service.mode != "replicated-job":
+        text = f'"max_concurrent" does not apply to a service in mode {service.mode}'
+        help = "remove it, or set mode: replicated-job"
+        collector.report(("services", name, "max_concurrent"), "BAD_VALUE", text, help)
+
+
+def _check_autoscale(
+    collector: ProblemCollector, name: str, service: ServiceSpec, rule: Autoscale
+) -> None:
+    path = ("services", name, "autoscale")
+    if service.mode != "replicated":
+        text = f"a service in mode {service.mode} cannot be autoscaled"
+        collector.report(path, "BAD_VALUE", text, 'set mode: replicated, or remove "autoscale"')
+    if not collector.scenario.load:
+        text = "autoscaling needs traffic to measure, but there is no workload"
+        help = 'add a workload under "load", or remove "autoscale"'
+        collector.report(path, "UNSUPPORTED", text, help)
+    if rule.min > rule.max:
+        expected = f'at most "max", which is {rule.max}'
+        collector.report_mismatch((*path, "min"), "BAD_VALUE", expected, rule.min)
+    elif not rule.min <= service.replicas <= rule.max:
+        text = f'"replicas" is {service.replicas}, which is outside the range of "autoscale"'
+        help = f'set "replicas" to a value from {rule.min} to {rule.max}'
+        collector.report(("services", name), "BAD_VALUE", text, help)
+    if not rule.target.per_task:
+        collector.report_mismatch((*path, "target"), "BAD_VALUE", "a target greater than zero", 0)
+    if rule.target.workers is not None and "workers" not in service.work.model_fields_set:
+        text = "a target for worker utilization needs the number of workers per task"
+        help = "add work: {workers: 8} to the service, or use a target such as {requests: 50/s}"
+        collector.report((*path, "target", "workers"), "MISSING", text, help)
+    for index, operation in enumerate(collector.scenario.operations):
+        if name in (operation.scale or {}):
+            text = f"{name} is autoscaled, so the autoscaler would undo this operation"
+            help = 'remove the operation or "autoscale"'
+            collector.report(("operations", index, "scale", name), "BAD_VALUE", text, help)
+
+
+def check_published_ports(collector: ProblemCollector) -> None:
+    """Report ports that are published twice, and routing mesh ports of services without a VIP."""
+    scenario = collector.scenario
+
+    def report_clash(path: PathTuple, key: tuple[int, str], owner: str) -> None:
+        text = f"port {key[0]}/{key[1]} is already published by {owner}"
+        collector.report(path, "PORT_CLASH", text, "publish a different port")
+
+    first_service: dict[tuple[int, str], tuple[str, str]] = {}
+    mesh_ports = set()
+    for name, service in scenario.services.items():
+        own_keys = set()
+        for index, port in enumerate(service.ports):
+            path = ("services", name, "ports", index)
+            if port.published is not None:
+                key = (port.published, port.protocol)
+                owner, mode = first_service.setdefault(key, (name, port.mode))
+                # Host-mode services can share a port by running on different nodes
+                # (checkPortConflicts in SwarmKit's manager/controlapi/service.go).
+                if key in own_keys or (owner != name and not mode == port.mode == "host"):
+                    report_clash(path, key, owner)
+                own_keys.add(key)
+            if port.mode == "ingress":
+                mesh_ports.add(port.published)
+            if port.mode == "ingress" and service.endpoint_mode == "dnsrr":
+                text = "the routing mesh needs a VIP, but endpoint_mode dnsrr has none"
+                help = "publish the port with mode: host, or use endpoint_mode: vip"
+                collector.report(path, "DNSRR_INGRESS", text, help)
+    first_container: dict[tuple[str, int, str], str] = {}
+    for name, container in scenario.containers.items():
+        for index, port in enumerate(container.ports):
+            if port.published is not None:
+                path, key = ("containers", name, "ports", index), (port.published, port.protocol)
+                if (owner := first_container.setdefault((container.node, *key), name)) != name:
+                    report_clash(path, key, owner)
+                elif key in first_service and port.published in mesh_ports:
+                    report_clash(path, key, first_service[key][0])

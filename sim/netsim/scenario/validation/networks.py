@@ -1,0 +1,76 @@
+"""Checks of network names and subnets, and of whether two endpoints can reach each other."""
+
+from __future__ import annotations
+
+from ipaddress import IPv4Network, collapse_addresses
+
+from netsim.core.formatting import format_count, format_list
+from netsim.scenario.problems import PathTuple
+from netsim.scenario.schema.networks import BUILT_IN_NETWORKS
+from netsim.scenario.validation.collector import ProblemCollector
+
+RESERVED_NETWORKS = (*BUILT_IN_NETWORKS, "ingress", "docker_gwbridge")
+
+
+def check_networks(collector: ProblemCollector) -> None:
+    """Report reserved names, overlapping subnets, a small address pool and driver problems."""
+    subnets: dict[str, IPv4Network] = {}
+    for name, network in collector.scenario.networks.items():
+        if name in RESERVED_NETWORKS:
+            text = f'Docker creates the network "{name}" itself'
+            help = "choose another name"
+            collector.report(("networks", name), "RESERVED_NAME", text, help, of_key=True)
+        if network.subnet is not None:
+            subnet = IPv4Network(network.subnet)
+            if other := next((n for n, used in subnets.items() if used.overlaps(subnet)), None):
+                text = f"{subnet} overlaps {subnets[other]} of the network {other}"
+                help = 'choose another subnet, or remove "subnet" to have one assigned'
+                collector.report(("networks", name, "subnet"), "SUBNET_OVERLAP", text, help)
+            subnets[name] = subnet
+    _check_address_pool(collector)
+    collector.facts.check()
+
+
+def _check_address_pool(collector: ProblemCollector) -> None:
+    networks, swarm = collector.scenario.networks.values(), collector.scenario.swarm
+    needed = 1 + sum(network.driver == "overlay" and not network.subnet for network in networks)
+    prefix = swarm.default_addr_pool_mask_length
+    pools = collapse_addresses(map(IPv4Network, swarm.default_addr_pool))
+    available = sum(2 ** (prefix - pool.prefixlen) for pool in pools if pool.prefixlen <= prefix)
+    if needed > available:
+        collector.report(
+            ("swarm", "default_addr_pool"),
+            "SUBNET_SMALL",
+            f"the pool has room for {format_count(available, f'/{prefix} subnet')}, but the "
+            f"overlay networks, including ingress, need {needed}",
+            "use a larger pool or raise default_addr_pool_mask_length",
+        )
+
+
+def check_shared_network(
+    collector: ProblemCollector, path: PathTuple, source: str, target: str
+) -> None:
+    """Report a problem at `path` unless one endpoint can resolve and reach another."""
+    scenario = collector.scenario
+    source_networks, target_networks = (
+        scenario.container_networks(name)
+        if name in scenario.containers
+        else scenario.services[name].networks
+        for name in (source, target)
+    )
+    shared = [network for network in source_networks if network in target_networks]
+    if source == target or any(map(collector.facts.named, shared)):
+        return
+    container = scenario.containers.get(source)
+    if shared and not (container and target in container.links):
+        text = f'{source} cannot resolve {target}: the built-in network "{shared[0]}" has no DNS'
+        link = f", or set containers.{source}.links: [{target}]" if container else ""
+        collector.report(path, "NO_NAME", text, f"attach both to a user-defined network{link}")
+    elif not shared and target_networks != ("host",):  # On "host", the node's address works.
+        collector.report(
+            path,
+            "NO_COMMON_NETWORK",
+            f"{source} (on {format_list(source_networks) or 'no network'}) and {target} "
+            f"(on {format_list(target_networks) or 'no network'}) have no network in common",
+            "attach both to the same network",
+        )

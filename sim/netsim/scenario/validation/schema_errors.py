@@ -1,0 +1,72 @@
+"""Translation of Pydantic's validation errors to problems with a position in the file."""
+
+from __future__ import annotations
+
+from pydantic import ValidationError
+from pydantic_core import ErrorDetails
+
+from netsim.scenario.problems import (
+    PathTuple,
+    Problem,
+    describe_mismatch,
+    format_yaml_value,
+    suggest,
+)
+from netsim.scenario.schema.introspection import describe_key, find_model_at
+from netsim.scenario.validation.compose_hints import UNKNOWN_KEY_HINTS
+from netsim.scenario.yaml_tree import YamlNode
+
+_EXPECTED_BY_ERROR_TYPE = {
+    "dict_type": "a mapping",
+    "tuple_type": "a list",
+    "list_type": "a list",
+    "string_type": "a string",
+}
+
+
+def translate_schema_errors(
+    tree: YamlNode, error: ValidationError, update_path: PathTuple = ()
+) -> list[Problem]:
+    """Convert each of Pydantic's errors to a problem.
+
+    Args:
+        tree: The root node of the scenario.
+        error: The exception from validating the scenario or a service update.
+        update_path: The key path of the service update that was validated, if it was one.
+    """
+    return [_translate(tree, details, update_path) for details in error.errors(include_url=False)]
+
+
+def locate_error(tree: YamlNode, error: ErrorDetails, base: PathTuple = ()) -> PathTuple:
+    """Return the key path of an error, without the union branches that Pydantic inserts."""
+    path = base
+    for part in error["loc"]:
+        if tree.find((*path, part)) is not None:
+            path += (part,)
+    return (*path, *error["ctx"]["at"]) if error["type"] == "netsim" else path
+
+
+def _translate(tree: YamlNode, error: ErrorDetails, base: PathTuple) -> Problem:
+    path, of_key = locate_error(tree, error, base), "[key]" in error["loc"]
+    schema_base = ("services", "*") if base else ()
+    if error["type"] == "extra_forbidden":
+        key, model = str(path[-1]), find_model_at((*schema_base, *path[len(base) : -1]))
+        help = None
+        if model is not None:
+            hint = UNKNOWN_KEY_HINTS.get(model.__name__, {}).get(key)
+            help = hint or suggest(key, model.get_fields_by_key(), "keys")
+        text = f'unknown key "{format_yaml_value(key)}"'
+        return tree.create_problem(path, "UNKNOWN_KEY", text, help, of_key=True)
+    if error["type"] == "missing":
+        text = f'the required key "{error["loc"][-1]}" is missing'
+        help = describe_key((*schema_base, *error["loc"]))
+        return tree.create_problem((*base, *error["loc"]), "MISSING", text, help)
+    if error["type"] != "netsim":
+        expected = _EXPECTED_BY_ERROR_TYPE.get(error["type"], "a different type of value")
+        text = describe_mismatch(expected, format_yaml_value(error["input"]))
+        return tree.create_problem(path, "WRONG_TYPE", text, of_key=of_key)
+    context, node = error["ctx"], tree.find(path)
+    value = error["input"] if node is None or of_key else node.plain()
+    found = context["found"] or format_yaml_value(value)
+    text = context["message"] or describe_mismatch(context["expected"], found)
+    return tree.create_problem(path, context["code"], text, context["help"], of_key=of_key)
