@@ -1,0 +1,2 @@
+netsim: 1
+nodes: {m: {role: manager, cpus: 4}}

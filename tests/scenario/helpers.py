@@ -1,0 +1,51 @@
+"""Helpers shared by the tests of the scenario language."""
+
+from __future__ import annotations
+
+import copy
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+import pytest
+
+from netsim.analysis.loading import loads
+from netsim.scenario.overrides import Overrides
+from netsim.scenario.problems import PathTuple, Problem, ScenarioError
+from tests.helpers import ROOT
+
+SHIPPED_SCENARIOS = sorted((ROOT / "scenarios").glob("*.yaml"))
+CORPUS = ROOT / "tests/scenario/errors/corpus"
+
+
+def collect_problems(
+    text: str, overrides: Mapping[str, object] | Overrides | None = None
+) -> list[Problem]:
+    """Load a scenario that must be invalid and return its problems."""
+    with pytest.raises(ScenarioError) as caught:
+        loads(text, overrides=overrides)
+    return caught.value.problems
+
+
+def collect_codes_and_paths(
+    text: str, overrides: Mapping[str, object] | Overrides | None = None
+) -> list[tuple[str, str]]:
+    """Load a scenario that must be invalid and return the code and path of each problem."""
+    return [(problem.code, problem.path) for problem in collect_problems(text, overrides)]
+
+
+def iter_scalars(data: Any, path: PathTuple = ()) -> Iterator[tuple[PathTuple, Any]]:
+    """Yield the path and value of every scalar in nested dicts and lists."""
+    if isinstance(data, dict | list):
+        for key, child in data.items() if isinstance(data, dict) else enumerate(data):
+            yield from iter_scalars(child, (*path, key))
+    else:
+        yield path, data
+
+
+def copy_with_value(data: Any, path: PathTuple, value: Any) -> Any:
+    """Return a deep copy of nested dicts and lists with one value replaced."""
+    result = parent = copy.deepcopy(data)
+    for key in path[:-1]:
+        parent = parent[key]
+    parent[path[-1]] = value
+    return result
