@@ -250,6 +250,8 @@ class _SummaryBuilder:
         }
         if search.outcomes[1.0].status == "fail":
             fields["overload_reason"] = explain_failure(search.outcomes[1.0])
+        elif search.calculated_limit and search.sustained_factor < 1:
+            fields["overload_reason"] = message("overload.after_minutes")
         if fields["load_status"] != "ok" or self.level == "full":
             experiment = CapacityExperiment(steady, search, objectives, user_tester, len(records))
             if current_cause and current_cause.candidate.is_load_generator:

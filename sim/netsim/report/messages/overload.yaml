@@ -10,5 +10,6 @@ saturated: the {{ resource }} is saturated
 backlog: requests of workload "{{ workload }}" pile up ({{ growth | percent(2) }} are not served)
 queue: >-
   queue {{ queue }} keeps growing (its consumers cannot process {{ growth | percent(2) }} of the messages)
+after_minutes: this limit is reached after some minutes, later than these runs end
 no_value: threshold {{ threshold }} has no measured value{% if reason %} ({{ reason }}){% endif %}
 invalid: "the scenario is invalid: {{ problem }}"

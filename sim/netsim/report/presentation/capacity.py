@@ -58,8 +58,9 @@ def describe_bottleneck(result: ResultData) -> KeyFigure | None:
     load = "the assumed load" if summary.is_load_assumed else "the current load"
     if summary.capacity is not None and summary.capacity.cause is not None:
         utilization = summary.capacity.utilization
-        state = "needed" if utilization and utilization > 1 else "utilized"
-        detail = f"{format_percent(utilization, 2)} {state} at {load}" if utilization else ""
+        detail = f"{format_percent(utilization, 2)} utilized at {load}" if utilization else ""
+        if utilization and utilization > 1:
+            detail = f"{load} needs {format_percent(utilization, 2)} of the limit"
         return KeyFigure("Bottleneck", render(summary.capacity.cause.message), detail)
     if busiest.resource is None or not result.workload_metrics:
         return None

@@ -92,6 +92,8 @@ def _describe_node_failure(result: ResultData, failure: NodeFailure) -> EventsVi
     if failure.stranded_services:
         text, tone = "down until the node returns", "bad"
         cause = f"No other node can run {format_list(failure.stranded_services)}."
+    elif failure.outcome == "not_recovered":
+        text = "not all tasks replaced"
     elif failure.outcome is None or (failure.cause and failure.cause.code == "unserved"):
         # The observation is too short to show whether the swarm recovers.
         text, cause = "tasks not replaced yet", ""

@@ -111,7 +111,11 @@ def build_sections(result: ResultData, view: RunView, *, verbose: bool) -> list[
         ),
         TextSection(
             "Capacity",
-            "all nodes up" if has_events else "estimate" if view.assumptions else "",
+            "all nodes up"
+            if has_events and result.summary.capacity
+            else "estimate"
+            if view.assumptions
+            else "",
             list(_list_capacity(view, None if workloads else main)),
         ),
         TextSection(
@@ -251,6 +255,8 @@ def _build_events_section(events: EventsView, limit: int | None) -> TextSection:
     subject = "Node (services)" if events.title == "Node failure" else "Event"
     rows = [(row.event, row.errors_for, row.failed_requests, row.result) for row in events.rows]
     blocks = _cut_table((subject, "Errors for", "Failed requests", "Result"), rows, limit, (1, 2))
+    if all(row.failed_requests == MISSING for row in events.rows):  # There is no load.
+        blocks = _cut_table((subject, "Result"), [row[:2] for row in events.rows], limit)
     blocks += [row.cause for row in events.rows[:limit] if row.cause]
     blocks += events.notes
     if events.flags:
