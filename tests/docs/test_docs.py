@@ -142,6 +142,7 @@ def follow(text: str, folder: Path) -> int:
 
 
 def test_the_site_builds_without_a_warning_and_loads_nothing_from_elsewhere(tmp_path: Path) -> None:
+    pytest.importorskip("mkdocs", reason="needs the docs extra")
     words = [
         sys.executable,
         "-m",
