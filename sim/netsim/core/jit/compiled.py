@@ -15,7 +15,7 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from netsim.core.cache_dir import find_cache_problem, get_cache_dir
+from netsim.core.cache_dir import get_cache_dir
 from netsim.core.jit import types as jit_types
 from netsim.core.jit.code_cache import load_cached_code, store_code
 from netsim.core.jit.expressions import FLOOR_DIVMOD_IR, ExpressionEmitter, register_intrinsic
@@ -31,12 +31,6 @@ from netsim.core.jit.types import FLOAT, INT, UINT, VOID, CompileError, IrValue,
 
 #: The directory of the code cache, or None if there is no private, writable one.
 CODE_CACHE_DIR = get_cache_dir("code")
-
-#: Commands print this once if `CODE_CACHE_DIR` is None.
-NO_CACHE_WARNING = (
-    f"the compiled engine cannot be cached ({find_cache_problem('code')}), so every start compiles "
-    "it again; set NETSIM_CACHE_DIR to a directory that only you can write to"
-)
 
 #: The JIT type of an argument, by its Python class. Named tuple classes are added on first use.
 _TYPE_BY_CLASS: dict[type, JitType] = {
