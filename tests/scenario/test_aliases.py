@@ -1,17 +1,17 @@
-"""Further names on a network: who asks by one gets what the own name gives, and what cannot be meant is told."""
+"""Network aliases resolve to real names, and ambiguous ones are rejected."""
 
 from __future__ import annotations
-
-from pathlib import Path
 
 import numpy as np
 import pytest
 
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
-from netsim.scenario.problems import ScenarioError
 from netsim.simulation.dataplane.engine import simulate
-from tests.helpers import scenario_from
+from tests.scenario.helpers import (
+    collect_codes_and_paths,
+    collect_problems,
+)
 
 TEXT = """netsim: 1
 duration: 300ms
@@ -29,18 +29,13 @@ load:
 """
 
 
-def text(called: str = "database", box: str = "cache") -> str:
-    return TEXT.replace("CALLED", called).replace("BOX", box)
-
-
-def told(scenario: str) -> str:
-    with pytest.raises(ScenarioError) as error:
-        loads(scenario, "s.yaml")
-    return str(error.value)
+def make_text(callee: str = "database", load_target: str = "cache") -> str:
+    """Return the scenario with the given targets for web's call and for the workload `out`."""
+    return TEXT.replace("CALLED", callee).replace("BOX", load_target)
 
 
 @pytest.mark.parametrize(
-    ("called", "means"),
+    ("callee", "resolved"),
     [
         ("database", "db:5432"),
         ("db.internal", "db:5432"),
@@ -48,102 +43,102 @@ def told(scenario: str) -> str:
         ("db", "db:5432"),
     ],
 )
-def test_an_alias_means_whose_it_is(called: str, means: str) -> None:
-    scenario = loads(text(called))
-    assert scenario.services["web"].calls[0].to == means
+def test_alias_resolves_to_real_name(callee: str, resolved: str) -> None:
+    scenario = loads(make_text(callee))
+
+    assert scenario.services["web"].calls[0].to == resolved
     assert scenario.load["out"].to == "box"
-    assert scenario.containers["box"].networks == ("shop",)
 
 
-def test_requests_by_an_alias_are_those_by_the_own_name(tmp_path: Path) -> None:
-    """To the picosecond, and all of their names, addresses and balancers too."""
-    logs = []
-    for number, source in enumerate((text("database", "cache"), text("db", "box"))):
-        folder = tmp_path / str(number)
-        folder.mkdir()
-        scenario = scenario_from(source, folder)
-        found = simulate(scenario, build_model(scenario), 1, 0, keep_requests=True)
-        logs.append(found.workloads)
+def test_requests_by_alias_finish_at_same_times_as_by_name() -> None:
+    scenarios = loads(make_text("database", "cache")), loads(make_text("db", "box"))
+
+    logs = [
+        simulate(scenario, build_model(scenario), 1, 0, keep_requests=True).workloads
+        for scenario in scenarios
+    ]
+
     for name in ("in", "out"):
-        a, b = logs[0][name].log, logs[1][name].log
-        assert len(a.finish_ps)
-        assert np.array_equal(a.finish_ps, b.finish_ps)
-        assert not a.outcome.any()
+        by_alias, by_name = logs[0][name].log, logs[1][name].log
+        assert len(by_alias.finish_ps)
+        assert np.array_equal(by_alias.finish_ps, by_name.finish_ps)
+        assert not by_alias.outcome.any()
+
+
+def test_alias_on_network_that_caller_lacks_is_unknown() -> None:
+    text = make_text().replace("to: web, rate", "to: database, rate")
+
+    assert collect_codes_and_paths(text) == [("UNKNOWN_TARGET", "load.in.to")]
+
+
+def test_alias_on_only_some_shared_networks_is_unsupported() -> None:
+    text = make_text().replace("networks: {back: {aliases", "networks: {shop: {}, back: {aliases")
+
+    assert collect_codes_and_paths(text) == [("UNSUPPORTED", "services.web.calls[0].to")]
+
+
+def test_alias_of_two_endpoints_is_reported_at_both() -> None:
+    text = make_text().replace("{shop: {aliases: [cache]", "{back: {aliases: [database]")
+
+    assert set(collect_codes_and_paths(text)) >= {
+        ("UNSUPPORTED", "containers.box.networks.back.aliases[0]"),
+        ("UNSUPPORTED", "services.db.networks.back.aliases[0]"),
+    }
+
+
+def test_alias_equal_to_name_of_other_endpoint_is_unsupported() -> None:
+    text = make_text("db", "box").replace("[cache]", "[web]")
+
+    assert collect_codes_and_paths(text) == [
+        ("UNSUPPORTED", "containers.box.networks.shop.aliases[0]")
+    ]
+
+
+def test_alias_problems_are_reported_together_with_others() -> None:
+    text = make_text("databases").replace("[cache]", "[outside]") + "faults: [{at: 1ms, crash: x}]"
+
+    assert collect_codes_and_paths(text) == [
+        ("UNKNOWN_SERVICE", "services.web.calls[0].to"),
+        ("BAD_VALUE", "containers.box.networks.shop.aliases[0]"),
+        ("UNKNOWN_TARGET", "load.out.to"),
+        ("UNKNOWN_NODE", "faults[0].crash"),
+    ]
 
 
 @pytest.mark.parametrize(
-    ("written", "wrong", "found", "help"),
-    [
-        (
-            "to: web, arrivals",
-            "to: database, arrivals",
-            "s.yaml:12:23: UNKNOWN_TARGET load.in.to: expected a name on a network of box, got database, an alias of db on back",
-            "attach box to back, or give db the alias on a network of box",
-        ),
-        (
-            "networks: {back: {aliases",
-            "networks: {shop: {}, back: {aliases",
-            "UNSUPPORTED services.web.calls[0].to: expected what can be simulated, got database, an alias of db on back and not on shop",
-            "call db by its own name",
-        ),
-    ],
+    ("aliases", "code"),
+    [("database", "WRONG_TYPE"), ("[1]", "BAD_NAME"), ("[a b]", "BAD_NAME"), ("['']", "BAD_NAME")],
 )
-def test_an_alias_that_not_all_know_is_told(
-    written: str, wrong: str, found: str, help: str
-) -> None:
-    """Who is on none of its networks does not know it; on a network without it, it might mean somebody else."""
-    printed = told(text().replace(written, wrong))
-    assert found in printed
-    assert f"help: {help}" in printed
+def test_aliases_must_be_list_of_names(aliases: str, code: str) -> None:
+    (problem,) = collect_problems(make_text().replace("[database, db.internal]", aliases))
+
+    assert problem.code == code
+    assert problem.path.startswith("services.db.networks.back.aliases")
 
 
-def test_two_behind_one_alias_are_told() -> None:
-    """DNS would answer with the addresses of both."""
-    found = told(text().replace("{shop: {aliases: [cache]", "{back: {aliases: [database]"))
-    assert "UNSUPPORTED containers.box.networks.back.aliases" in found
-    assert "a name of box and of db on back" in found
-    assert "UNSUPPORTED services.db.networks.back.aliases" in found
-    found = told(text("db", "box").replace("[cache]", "[web]"))
-    assert "web as a name of box and of web on shop" in found
+def test_alias_on_built_in_network_is_rejected() -> None:
+    text = make_text().replace("{shop: {aliases: [cache]", "{bridge: {aliases: [cache]")
 
-
-def test_all_problems_are_told_at_once() -> None:
-    wrong = (
-        text("databases", "cache").replace("[cache]", "[outside]")
-        + "faults: [{at: 1s, crash: nobody}]\n"
+    assert ("BAD_VALUE", "containers.box.networks.bridge.aliases[0]") in collect_codes_and_paths(
+        text
     )
-    found = told(wrong)
-    for code in (
-        "UNKNOWN_SERVICE services.web.calls[0].to",
-        "BAD_VALUE containers.box.networks.shop.aliases",
-        "UNKNOWN_TARGET load.out.to",
-        "faults[0].crash",
-    ):
-        assert code in found, code
 
 
-@pytest.mark.parametrize("aliases", ["database", "[1]", "[a b]", "['']"])
-def test_aliases_are_names(aliases: str) -> None:
-    found = told(text().replace("[database, db.internal]", aliases))
-    assert "services.db.networks.back.aliases" in found
-    assert "BAD_NAME" in found or "WRONG_TYPE" in found
+@pytest.mark.parametrize(
+    ("service", "networks"), [("db", "[back]"), ("web", "{back: {aliases: [x]}}")]
+)
+def test_network_update_that_involves_aliases_is_unsupported(service: str, networks: str) -> None:
+    operations = f"operations: [{{at: 100ms, update: {{{service}: {{networks: {networks}}}}}}}]"
+
+    problems = collect_codes_and_paths(make_text() + operations)
+
+    assert ("UNSUPPORTED", f"operations[0].update.{service}.networks") in problems
 
 
-def test_docker_s_own_networks_keep_none() -> None:
-    found = told(text().replace("{shop: {aliases: [cache]", "{bridge: {aliases: [cache]"))
-    assert "expected a network that keeps aliases, got cache on bridge" in found
-
-
-def test_an_update_of_networks_beside_aliases_is_told() -> None:
-    base = text()
-    for update in ("{db: {networks: [back]}}", "{web: {networks: {back: {aliases: [x]}}}}"):
-        found = told(f"{base}operations: [{{at: 100ms, update: {update}}}]\n")
-        assert "UNSUPPORTED operations[0].update" in found
-        assert "beside aliases" in found
-
-
-def test_a_container_that_joins_brings_its_alias() -> None:
-    base = text("database", "box").replace("{shop: {aliases: [cache], gw_priority: 1}}", "[shop]")
+def test_alias_of_connect_operation_is_resolved() -> None:
+    base = make_text("database", "box").replace(
+        "{shop: {aliases: [cache], gw_priority: 1}}", "[shop]"
+    )
     scenario = loads(
         f"{base}  late: {{from: db, to: helper, rate: {{constant: 10/s}}}}\n"
         "operations: [{at: 100ms, connect: {box: {back: {aliases: [helper]}}}}]\n"

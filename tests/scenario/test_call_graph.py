@@ -1,4 +1,4 @@
-"""Who is meant by a target and how often who is asked, against arithmetic."""
+"""Targets resolve to endpoints, and request counts follow the calls."""
 
 from __future__ import annotations
 
@@ -17,18 +17,18 @@ services:
     replicas: 2
     networks: [shop]
     ports: [{published: 80, target: 80}]
-    calls: [{to: api, count: 2, request_size: 1KiB, response_size: 1KiB}, {to: db, request_size: 1KiB, response_size: 1KiB}]
+    calls: [{to: api, count: 2}, {to: db}]
   api:
     networks: [shop]
-    calls: [{to: tasks.db, count: 3, request_size: 1KiB, response_size: 1KiB}]
+    calls: [{to: tasks.db, count: 3}]
   db: {networks: [shop]}
 load:
-  users: {from: outside, to: "web:80", rate: 1/s, request_size: 1KiB, response_size: 1KiB}
+  users: {from: outside, to: "web:80", rate: 1/s}
 """
 
 
 @pytest.mark.parametrize(
-    ("target", "party"),
+    ("target", "endpoint"),
     [
         ("web", "web"),
         ("web:80", "web"),
@@ -38,13 +38,19 @@ load:
         ("node-1", "node-1"),
     ],
 )
-def test_party(target: str, party: str) -> None:
-    assert resolve_endpoint(loads(TEXT), target) == party
+def test_target_resolves_to_endpoint(target: str, endpoint: str) -> None:
+    assert resolve_endpoint(loads(TEXT), target) == endpoint
 
 
-def test_asked() -> None:
-    scenario = loads(TEXT)
-    assert count_requests_by_endpoint(scenario, "web:80") == {"web": 1, "api": 2, "db": 1 + 2 * 3}
-    assert list(count_requests_by_endpoint(scenario, "web:80")) == ["web", "api", "db"]
-    assert count_requests_by_endpoint(scenario, "tasks.db") == {"db": 1}
-    assert count_requests_by_endpoint(scenario, "outside") == {}
+@pytest.mark.parametrize(
+    ("target", "counts"),
+    [
+        ("web:80", [("web", 1), ("api", 2), ("db", 1 + 2 * 3)]),
+        ("tasks.db", [("db", 1)]),
+        ("outside", []),
+    ],
+)
+def test_request_counts_multiply_along_calls_with_callers_first(
+    target: str, counts: list[tuple[str, int]]
+) -> None:
+    assert list(count_requests_by_endpoint(loads(TEXT), target).items()) == counts

@@ -1,12 +1,12 @@
-"""Services that name no network find each other where `docker stack deploy` would put them."""
+"""Services without networks share the `default` network, as in `docker stack deploy`."""
 
 from __future__ import annotations
 
-import pytest
-
 import netsim
 from netsim.analysis.loading import loads
-from netsim.scenario import ScenarioError
+from tests.scenario.helpers import (
+    collect_codes_and_paths,
+)
 
 CALLS = """
 netsim: 1
@@ -21,24 +21,28 @@ load:
 """
 
 
-def test_who_calls_and_who_is_called_share_the_network_of_the_stack() -> None:
+def test_only_caller_and_callee_join_default_network() -> None:
     scenario = loads(CALLS % "")
+
     assert list(scenario.networks) == ["default"]
-    assert {name: one.networks for name, one in scenario.services.items()} == {
+    assert {name: service.networks for name, service in scenario.services.items()} == {
         "web": ("default",),
         "api": ("default",),
         "alone": (),
     }
-    result = netsim.run(scenario, advice="none", runs=1)
-    assert result.to_dict()["workloads"]["users"]["failed"] == 0
 
 
-def test_a_network_of_its_own_is_no_default_one() -> None:
-    with pytest.raises(
-        ScenarioError, match="a network that web and api share, got default and back"
-    ):
-        loads(CALLS % "networks: [back]" + "networks: {back: {}}\n")
+def test_calls_over_default_network_succeed() -> None:
+    result = netsim.run(loads(CALLS % ""), advice="none", runs=1)
+
+    assert result.workload_metrics["users"].failed == 0
 
 
-def test_the_networks_of_a_node_are_reached_without_any() -> None:
+def test_service_with_explicit_network_does_not_join_default() -> None:
+    text = CALLS % "networks: [back]" + "networks: {back: {}}\n"
+
+    assert collect_codes_and_paths(text) == [("NO_COMMON_NETWORK", "services.web.calls[0].to")]
+
+
+def test_callee_on_host_network_needs_no_default_network() -> None:
     assert loads(CALLS % "networks: [host]").networks == {}

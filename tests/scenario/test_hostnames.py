@@ -1,11 +1,11 @@
-"""Real names of machines: who orders something of a node by its hostname gets what its own name gives."""
+"""A hostname can be used wherever a scenario names a node."""
 
 from __future__ import annotations
 
-import pytest
-
 from netsim.analysis.loading import loads
-from netsim.scenario.problems import ScenarioError
+from tests.scenario.helpers import (
+    collect_codes_and_paths,
+)
 
 TEXT = """netsim: 1
 nodes:
@@ -25,24 +25,26 @@ operations: [{at: 1s, drain: web}]
 """
 
 
-def test_a_hostname_means_its_node() -> None:
-    """Own names come first: m-1 is the first one, whatever another machine is called."""
-    found = loads(TEXT)
-    assert [one.crash or one.kill_task or one.cut for one in found.faults[:3]] == [
-        "m-1",
-        "web",
-        "m-1",
-    ]
-    assert found.faults[3].partition == (("m-1", "w-2"), ("m-2",))
-    assert found.operations[0].drain == "w-1"
-    assert found.containers["box"].node == "m-2"
-    assert found.hypervisors["host"].nodes == ("m-1", "w-*")
-    assert found.outside.load_balancer.nodes == (
-        "m-1",
-        "m-2",
-    )
+def test_hostnames_resolve_to_node_names() -> None:
+    scenario = loads(TEXT)
+
+    assert scenario.faults[0].crash == "m-1"
+    assert scenario.faults[3].partition == (("m-1", "w-2"), ("m-2",))
+    assert scenario.operations[0].drain == "w-1"
+    assert scenario.containers["box"].node == "m-2"
+    assert scenario.hypervisors["host"].nodes == ("m-1", "w-*")
+    assert scenario.outside.load_balancer.nodes == ("m-1", "m-2")
 
 
-def test_a_name_that_nobody_has_is_told() -> None:
-    with pytest.raises(ScenarioError, match="UNKNOWN_NODE.*got cow"):
-        loads(TEXT.replace("crash: ant", "crash: cow"))
+def test_node_name_takes_precedence_over_equal_hostname() -> None:
+    assert loads(TEXT).faults[2].link_down == "m-1"
+
+
+def test_task_target_is_not_read_as_hostname() -> None:
+    assert loads(TEXT).faults[1].kill_task == "web"
+
+
+def test_unknown_hostname_is_rejected() -> None:
+    text = TEXT.replace("crash: ant", "crash: cow")
+
+    assert collect_codes_and_paths(text) == [("UNKNOWN_NODE", "faults[0].crash")]

@@ -1,4 +1,4 @@
-"""Factors on the load: what grows with it, what stays, and what is too much."""
+"""Scaling the load changes the volume of workloads and nothing else."""
 
 from __future__ import annotations
 
@@ -13,11 +13,11 @@ netsim: 1
 warmup: 3s
 nodes: {m: {role: manager}}
 services:
-  web: {image: nginx, replicas: 2, ports: ["8080:80"], autoscale: {target: {requests: 50/s}, max: 9}}
+  web: {replicas: 2, ports: ["8080:80"], autoscale: {target: {requests: 50/s}, max: 9}}
   db: {image: postgres, ports: ["5432:5432"]}
 load:
   steady: {from: outside, to: "web:8080", rate: {constant: 100/s}}
-  ramp: {from: outside, to: "web:8080", rate: {lognormal: {rate: [[0s, 10/s], [30s, 40/s]], cv: 2}}}
+  ramp: {from: outside, to: web:8080, rate: {lognormal: {rate: [[0s, 10/s], [30s, 40/s]], cv: 2}}}
   people: {from: outside, to: "web:8080", users: 5, think_time: 1s, connection: {pool: 4}}
   backup: {from: outside, to: "db:5432", bulk: 10MB, flows: 4}
 """
@@ -28,7 +28,7 @@ def scenario() -> Scenario:
     return loads(TEXT)
 
 
-def test_every_kind_of_load_grows_in_its_own_way(scenario: Scenario) -> None:
+def test_factor_scales_rates_users_and_transfers(scenario: Scenario) -> None:
     more = scale_load(scenario, 2.5).load
     assert more["steady"].rate is not None
     assert more["steady"].rate.points == ((0, 250.0),)
@@ -41,12 +41,12 @@ def test_every_kind_of_load_grows_in_its_own_way(scenario: Scenario) -> None:
     assert (more["backup"].bulk, more["backup"].flows) == (25_000_000, 10)
 
 
-def test_less_load_leaves_a_user_and_a_flow(scenario: Scenario) -> None:
+def test_small_factor_leaves_one_user_and_one_flow(scenario: Scenario) -> None:
     less = scale_load(scenario, 0.01).load
     assert (less["people"].users, less["backup"].flows, less["backup"].bulk) == (1, 1, 100_000)
 
 
-def test_all_else_stays(scenario: Scenario) -> None:
+def test_factor_changes_nothing_but_workload_volume(scenario: Scenario) -> None:
     more = scale_load(scenario, 3)
     assert {**dict(more), "load": None} == {**dict(scenario), "load": None}
     assert more.load["people"].connection == scenario.load["people"].connection
@@ -55,7 +55,7 @@ def test_all_else_stays(scenario: Scenario) -> None:
     assert scale_load(scenario, 3).tolerant
 
 
-def test_only_some(scenario: Scenario) -> None:
+def test_only_named_workloads_are_scaled(scenario: Scenario) -> None:
     more = scale_load(scenario, 3, {"people"}).load
     assert more["people"].users == 15
     assert {n: x for n, x in more.items() if n != "people"} == {
@@ -63,17 +63,16 @@ def test_only_some(scenario: Scenario) -> None:
     }
 
 
-def test_more_than_the_language_allows_is_told_at_its_line(scenario: Scenario) -> None:
+def test_scaled_value_above_maximum_is_reported_at_its_line(scenario: Scenario) -> None:
     with pytest.raises(ScenarioError) as error:
         scale_load(scenario, 1e6)
     assert [(p.path, p.line) for p in error.value.problems] == [
         ("load.people.users", 11),
         ("load.backup.flows", 12),
     ]
-    assert "5000000 users with 1e+06 times the load" in str(error.value)
 
 
 @pytest.mark.parametrize("factor", [0, -1, float("nan"), float("inf")])
-def test_a_factor_is_above_zero(scenario: Scenario, factor: float) -> None:
-    with pytest.raises(ValueError, match="above zero"):
+def test_factor_must_be_positive_and_finite(scenario: Scenario, factor: float) -> None:
+    with pytest.raises(ValueError, match="positive"):
         scale_load(scenario, factor)

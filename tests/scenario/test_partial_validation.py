@@ -1,64 +1,48 @@
-"""What is told beside a broken value: names that nothing has, and none that the broken value would have given."""
+"""Unknown names are reported together with invalid values, but never because of them."""
 
 from __future__ import annotations
 
-import copy
 import random
-from collections.abc import Iterator
-from typing import Any
 
 import pytest
 import yaml
 
 from netsim.analysis.loading import loads
 from netsim.scenario import ScenarioError
-from netsim.scenario.validation.partial import UNKNOWN_NAME_CODES as NAMES
-from tests.helpers import ROOT
-
-SHIPPED = sorted((ROOT / "scenarios").glob("*.yaml"))
-
-
-def scalars(value: Any, path: tuple[Any, ...] = ()) -> Iterator[tuple[Any, ...]]:
-    if isinstance(value, dict):
-        for key, below in value.items():
-            yield from scalars(below, (*path, key))
-    elif isinstance(value, list):
-        for number, below in enumerate(value):
-            yield from scalars(below, (*path, number))
-    else:
-        yield path
+from netsim.scenario.validation.partial import UNKNOWN_NAME_CODES
+from tests.scenario.helpers import (
+    SHIPPED_SCENARIOS,
+    collect_codes_and_paths,
+    copy_with_value,
+    iter_scalars,
+)
 
 
-def test_one_broken_value_makes_no_name_unknown() -> None:
-    """Every name of the shipped scenarios is known, so whatever value of theirs is broken, no name may be told to be unknown."""
-    rng, told = random.Random(1), 0
-    for file in SHIPPED:
-        plain = yaml.safe_load(file.read_text(encoding="utf-8"))
-        for path in rng.sample(sorted(scalars(plain), key=str), 5):
-            broken = copy.deepcopy(plain)
-            inside = broken
-            for part in path[:-1]:
-                inside = inside[part]
-            inside[path[-1]] = {"broken": [1]}
+def test_one_invalid_value_does_not_make_valid_names_unknown() -> None:
+    rng, rejected_count = random.Random(1), 0
+    for file in SHIPPED_SCENARIOS:
+        data = yaml.safe_load(file.read_text(encoding="utf-8"))
+        for path in rng.sample(sorted(dict(iter_scalars(data)), key=str), 5):
             try:
-                loads(yaml.safe_dump(broken), str(file))
+                loads(yaml.safe_dump(copy_with_value(data, path, {"broken": [1]})), str(file))
             except ScenarioError as error:
-                told += 1
-                assert not {p.code for p in error.problems} & NAMES or len(error.problems) == 1, (
-                    file,
-                    path,
-                )
-    assert told > 4 * len(SHIPPED)
+                rejected_count += 1
+                codes = [problem.code for problem in error.problems]
+                assert len(codes) == 1 or UNKNOWN_NAME_CODES.isdisjoint(codes), (file, path)
+    assert rejected_count > 4 * len(SHIPPED_SCENARIOS)
 
 
-@pytest.mark.parametrize("broken", ["cpu: fast", "cpus: 1", "workers: -1"])
-def test_an_unknown_name_is_told_beside_a_broken_value(broken: str) -> None:
+@pytest.mark.parametrize("invalid_work", ["cpu: fast", "cpus: 1", "workers: -1"])
+def test_unknown_name_is_reported_together_with_invalid_value(invalid_work: str) -> None:
     text = f"""netsim: 1
 nodes: {{m: {{role: manager}}}}
-networks: {{net: {{}}}}
-services: {{web: {{networks: [net], work: {{{broken}}}, calls: [{{to: dbb}}]}}, db: {{networks: [net]}}}}
+services: {{web: {{work: {{{invalid_work}}}, calls: [{{to: dbb}}]}}, db: {{}}}}
 """
-    with pytest.raises(ScenarioError) as caught:
-        loads(text)
-    assert [p.code for p in caught.value.problems][1:] == ["UNKNOWN_SERVICE"]
-    assert len(caught.value.problems) == 2
+
+    assert collect_codes_and_paths(text)[1:] == [("UNKNOWN_SERVICE", "services.web.calls[0].to")]
+
+
+def test_invalid_top_level_value_stops_name_checks() -> None:
+    text = "netsim: 1\nnodes: {m: {}}\nseed: -1\nthresholds: ['nodes.x.cpu < 50%']\n"
+
+    assert collect_codes_and_paths(text) == [("OUT_OF_RANGE", "seed")]

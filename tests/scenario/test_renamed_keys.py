@@ -26,7 +26,7 @@ def new_text() -> str:
     return text.replace("WAIT", "wait: false")
 
 
-def meaning_of(scenario: Scenario) -> list[object]:
+def extract_meaning(scenario: Scenario) -> list[object]:
     """Return the values of a scenario, with thresholds parsed and without their text."""
     parsed = [parse_threshold(text, scenario.load, []) for text in scenario.thresholds]
     values = [value for key, value in scenario if key != "thresholds"]
@@ -34,7 +34,7 @@ def meaning_of(scenario: Scenario) -> list[object]:
 
 
 def test_old_spellings_mean_the_same_as_new_ones(new_text: str) -> None:
-    assert meaning_of(loads(OLD_TEXT)) == meaning_of(loads(new_text))
+    assert extract_meaning(loads(OLD_TEXT)) == extract_meaning(loads(new_text))
 
 
 def test_every_old_spelling_gives_one_warning() -> None:

@@ -1,16 +1,17 @@
-"""Habits of known programs: taken on by name or image, behind everything that the scenario says itself."""
+"""Software presets are selected by name or image and fill in only omitted keys."""
 
 from __future__ import annotations
 
 import pytest
 
 from netsim.analysis.loading import loads
+from netsim.core.time_units import PS_PER_S
 from netsim.scenario import Scenario
-from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.software import list_presets
 from netsim.scenario.software_presets import find_preset_for_image
-from tests.helpers import ROOT, S
-from tools.docs_software import render_page as page
+from tests.scenario.helpers import (
+    collect_problems,
+)
 
 TEXT = """
 netsim: 1
@@ -22,25 +23,27 @@ services:
 """
 
 
-def with_words(proxy: str = "mode: replicated", web: str = "mode: replicated") -> Scenario:
+def load_with(proxy: str = "mode: replicated", web: str = "mode: replicated") -> Scenario:
+    """Load the scenario with additional keys in its two services."""
     return loads(TEXT.replace("PROXY", proxy).replace("WEB", web))
 
 
-def test_by_name_and_by_image() -> None:
-    for words in (
-        "software: nginx",
-        "image: 'registry.example.org:5000/library/nginx:1.27-alpine'",
-    ):
-        proxy = with_words(words).services["proxy"]
-        [call] = proxy.calls
-        assert (call.connection.kind, call.timeout, proxy.work.backlog) == ("new", 60 * S, 511)
-        assert (
-            proxy.image.shutdown_time == 10 * 0.3 * S
-        )  # it finishes requests, which take 300 ms in the mean
+@pytest.mark.parametrize(
+    "keys", ["software: nginx", "image: 'registry.example.org:5000/library/nginx:1.27-alpine'"]
+)
+def test_preset_is_selected_by_name_or_image(keys: str) -> None:
+    proxy = load_with(keys).services["proxy"]
+
+    (call,) = proxy.calls
+    assert (call.connection.kind, call.timeout, proxy.work.backlog) == ("new", 60 * PS_PER_S, 511)
+
+
+def test_graceful_shutdown_takes_ten_times_mean_request_time() -> None:
+    assert load_with("software: nginx").services["proxy"].image.shutdown_time == 3 * PS_PER_S
 
 
 @pytest.mark.parametrize(
-    ("image", "program"),
+    ("image", "preset"),
     [
         ("mysql:8.4", "mariadb"),
         ("percona/percona-server:8.0", "mariadb"),
@@ -57,50 +60,62 @@ def test_by_name_and_by_image() -> None:
         ("mysql@sha256:0123", "mariadb"),
     ],
 )
-def test_images_as_they_are_called(image: str, program: str | None) -> None:
-    assert find_preset_for_image(image) == program
+def test_image_reference_selects_preset(image: str, preset: str | None) -> None:
+    assert find_preset_for_image(image) == preset
 
 
-def test_what_is_said_counts() -> None:
-    scenario = with_words(
+@pytest.mark.parametrize("name", list_presets())
+def test_every_preset_supplies_values(name: str) -> None:
+    scenario = load_with(f"software: {name}", "endpoint_mode: dnsrr")
+
+    assert [(preset.endpoint, preset.is_explicit) for preset in scenario.habits] == [
+        ("proxy", True)
+    ]
+
+
+def test_explicit_keys_override_preset() -> None:
+    services = load_with(
         "software: nginx, work: {backlog: 9}", "software: gunicorn, image: {shutdown_time: 1s}"
-    )
-    assert scenario.services["proxy"].work.backlog == 9
-    assert scenario.services["web"].work.workers == 1
-    assert scenario.services["web"].image.shutdown_time == S
-    assert {one.party: one.said for one in scenario.habits} == {"proxy": True, "web": True}
+    ).services
+
+    assert services["proxy"].work.backlog == 9
+    assert services["web"].work.workers == 1
+    assert services["web"].image.shutdown_time == PS_PER_S
 
 
-def test_nothing_is_taken_on_without_a_known_name() -> None:
-    for words in (
-        "software: unknown, image: nginx",
-        "image: my-nginx-of-sorts",
-        "mode: replicated",
-    ):
-        assert not with_words(words).habits
+@pytest.mark.parametrize(
+    "keys", ["software: unknown, image: nginx", "image: my-nginx-fork", "mode: replicated"]
+)
+def test_no_preset_applies_without_known_name(keys: str) -> None:
+    assert load_with(keys).habits == ()
 
 
-def test_traefik_asks_tasks_that_managers_tell() -> None:
-    [call] = with_words("image: 'traefik:v3.7'").services["proxy"].calls
-    assert (call.to, call.discovery, call.connect_timeout) == ("tasks.web", 15 * S, 30 * S)
-    assert call.timeout is None  # an answer may take as long as it likes
+def test_traefik_discovers_tasks_and_has_no_response_timeout() -> None:
+    (call,) = load_with("image: 'traefik:v3.7'").services["proxy"].calls
+
+    assert (call.to, call.discovery) == ("tasks.web", 15 * PS_PER_S)
+    assert (call.connect_timeout, call.timeout) == (30 * PS_PER_S, None)
 
 
-def test_lists_of_addresses_are_for_names_that_have_several() -> None:
-    for web, to in (("mode: replicated", "web"), ("endpoint_mode: dnsrr", "tasks.web")):
-        [call] = with_words("software: nginx", web).services["proxy"].calls
-        assert call.to == to
-        assert (call.discovery is not None) == (call.passive_check is not None) == (to != "web")
-    for image, takes in (("node:20", "nearest"), ("node:20-alpine", "any")):
-        [call] = with_words(f"image: '{image}'", "endpoint_mode: dnsrr").services["proxy"].calls
-        assert call.dns.address_selection == takes
+@pytest.mark.parametrize(("mode", "target"), [("vip", "web"), ("dnsrr", "tasks.web")])
+def test_backend_list_settings_apply_only_without_vip(mode: str, target: str) -> None:
+    (call,) = load_with("software: nginx", f"endpoint_mode: {mode}").services["proxy"].calls
+
+    assert call.to == target
+    assert (call.discovery is None) == (mode == "vip")
+    assert (call.passive_check is None) == (mode == "vip")
 
 
-def test_the_page_is_that_of_the_data() -> None:
-    assert len(list_presets()) >= 20
-    assert (ROOT / "docs" / "software.md").read_text(encoding="utf-8") == page()
+@pytest.mark.parametrize(
+    ("image", "selection"), [("node:20", "nearest"), ("node:20-alpine", "any")]
+)
+def test_only_glibc_images_prefer_nearest_address(image: str, selection: str) -> None:
+    (call,) = load_with(f"image: '{image}'", "endpoint_mode: dnsrr").services["proxy"].calls
+
+    assert call.dns.address_selection == selection
 
 
-def test_an_unknown_program() -> None:
-    with pytest.raises(ScenarioError, match="did you mean nginx"):
-        with_words("software: ngnix")
+def test_unknown_preset_suggests_closest() -> None:
+    (problem,) = collect_problems(TEXT.replace("PROXY", "software: ngnix").replace(", WEB", ""))
+
+    assert "nginx" in str(problem.help)

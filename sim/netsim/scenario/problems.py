@@ -11,6 +11,14 @@ from netsim.scenario.sanitize import sanitize_strings
 
 MAX_SHOWN_CHARS = 60
 MAX_LISTED_NAMES = 12
+#: Names that other tools use, and the key to suggest for each.
+_SYNONYMS = {
+    "cpus": "cores",
+    "instance_type": "machine",
+    "concurrency": "workers",
+    "vus": "users",
+    "rps": "rate",
+}
 
 #: The mapping keys and list indices that lead from the top of a file to a value.
 PathTuple = tuple[str | int, ...]
@@ -108,6 +116,8 @@ def find_closest_name(name: object, valid_names: Iterable[str]) -> str | None:
     valid = list(valid_names)
     if not isinstance(name, str) or len(name) > 200:
         return None
+    if (synonym := _SYNONYMS.get(name)) in valid:
+        return synonym
     if close := difflib.get_close_matches(name, valid, n=1):
         return close[0]
     folded = {other.lower().replace("-", "_"): other for other in valid}

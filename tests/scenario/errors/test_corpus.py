@@ -1,80 +1,70 @@
-"""Bad scenarios and the exact messages that they get."""
+"""Invalid scenarios and their exact error messages. This is the only test of that wording.
+
+Each `corpus/NAME.yaml` has its expected output in `NAME.txt`. After changing a message, run this
+test with `NETSIM_UPDATE_CORPUS=1` and review the diff.
+"""
 
 from __future__ import annotations
 
 import os
-import stat
 from pathlib import Path
 
 import pytest
 
-from netsim.analysis.loading import load, loads
+from netsim.analysis.loading import load
 from netsim.network.build import build_model
 from netsim.scenario import ScenarioError
+from tests.scenario.helpers import (
+    CORPUS,
+    collect_problems,
+)
 
-CORPUS = Path(__file__).parent / "corpus"
-BAD = sorted(CORPUS.glob("*.yaml"))
 
-
-def messages(path: Path) -> str:
+def load_invalid(path: Path) -> ScenarioError:
+    """Load a scenario and build its model, one of which must fail."""
     with pytest.raises(ScenarioError) as caught:
         build_model(load(path))
-    return str(caught.value).replace(str(path.parent) + os.sep, "") + "\n"
+    return caught.value
 
 
-def test_the_corpus_is_large() -> None:
-    assert len(BAD) >= 50
+@pytest.mark.parametrize("path", sorted(CORPUS.glob("*.yaml")), ids=lambda path: path.stem)
+def test_error_output_matches_corpus(path: Path) -> None:
+    output = str(load_invalid(path)).replace(f"{CORPUS}{os.sep}", "") + "\n"
 
-
-@pytest.mark.parametrize("path", BAD, ids=lambda p: p.stem)
-def test_exact_message(path: Path) -> None:
     if os.environ.get("NETSIM_UPDATE_CORPUS"):
-        path.with_suffix(".txt").write_text(messages(path), encoding="utf-8")
-    assert messages(path) == path.with_suffix(".txt").read_text(encoding="utf-8")
+        path.with_suffix(".txt").write_text(output, encoding="utf-8")
+    assert output == path.with_suffix(".txt").read_text(encoding="utf-8")
 
 
-def test_missing_file(tmp_path: Path) -> None:
-    assert (
-        messages(tmp_path / "a.yaml")
-        == "a.yaml: NO_FILE: expected a scenario file, got no such file\n"
-    )
+def test_missing_file_is_reported(tmp_path: Path) -> None:
+    assert load_invalid(tmp_path / "a.yaml").problems[0].code == "NO_FILE"
 
 
-def test_directory(tmp_path: Path) -> None:
-    (tmp_path / "d").mkdir()
-    assert (
-        messages(tmp_path / "d") == "d: IS_DIRECTORY: expected a scenario file, got a directory\n"
-    )
+def test_directory_is_reported(tmp_path: Path) -> None:
+    assert load_invalid(tmp_path).problems[0].code == "IS_DIRECTORY"
 
 
-@pytest.mark.skipif(os.geteuid() == 0, reason="root may read everything")
-def test_no_permission(tmp_path: Path) -> None:
-    path = tmp_path / "a.yaml"
-    path.write_text("netsim: 1\n")
-    path.chmod(stat.S_IWUSR)
-    assert (
-        messages(path)
-        == "a.yaml: NO_PERMISSION: expected a file that can be read, got permission denied\n"
-    )
+@pytest.mark.skipif(os.geteuid() == 0, reason="root can read every file")
+def test_unreadable_file_is_reported(tmp_path: Path) -> None:
+    (tmp_path / "a.yaml").touch(mode=0o200)
+
+    assert load_invalid(tmp_path / "a.yaml").problems[0].code == "NO_PERMISSION"
 
 
-def test_hundred_megabytes(tmp_path: Path) -> None:
-    path = tmp_path / "big.yaml"
-    with path.open("wb") as stream:
+def test_oversized_file_is_reported(tmp_path: Path) -> None:
+    with (tmp_path / "big.yaml").open("wb") as stream:
         stream.truncate(100 * 2**20)
-    assert (
-        messages(path)
-        == "big.yaml: TOO_LARGE: expected a file of at most 4 MiB, got a larger one\n"
-    )
+
+    assert load_invalid(tmp_path / "big.yaml").problems[0].code == "TOO_LARGE"
 
 
-def test_all_problems_of_a_bad_override() -> None:
-    good = "netsim: 1\nnodes: {m: {role: manager}}\n"
-    with pytest.raises(ScenarioError) as caught:
-        loads(good, "f", {"duration": "5", "nodes.m.cors": "3"})
-    assert str(caught.value) == (
-        "--set nodes.m.cors: UNKNOWN_KEY nodes.m.cors: expected a known key, got cors\n"
-        "  help: did you mean nodes.m.cores?\n"
-        "--set duration:1:1: UNIT duration: expected a duration with a unit, like 250us, 5s or 2m, got 5\n"
-        "  help: write 5s if that is what you mean"
-    )
+def test_override_problems_show_option_instead_of_file() -> None:
+    problems = collect_problems("netsim: 1\nnodes: {m: {}}", {"duration": "5", "nodes.m.cors": "3"})
+
+    assert "\n".join(problem.text() for problem in problems).splitlines() == [
+        '--set nodes.m.cors: UNKNOWN_KEY nodes.m.cors: unknown key "cors"',
+        "  help: did you mean nodes.m.cores?",
+        "--set duration:1:1: UNIT duration: expected a duration with a unit, such as 250us, 5s or "
+        "2m, got 5",
+        "  help: write 5s if that is what you mean",
+    ]

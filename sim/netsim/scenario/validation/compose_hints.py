@@ -8,9 +8,6 @@ _ALIASES = "write networks: {NETWORK: {aliases: [NAME]}}"
 
 #: The help line for an unknown key, by the name of the model in which it was found.
 UNKNOWN_KEY_HINTS: dict[str, dict[str, str]] = {
-    "NodeGroup": {"cpus": "did you mean cores?", "instance_type": "did you mean machine?"},
-    "WorkSpec": {"concurrency": "did you mean workers?"},
-    "WorkloadSpec": {"vus": "did you mean users?", "rps": "write rate: 100/s"},
     "NetworkSpec": {
         "enable_ipv6": _IPV4_ONLY,
         "driver_opts": "write options: {...}",

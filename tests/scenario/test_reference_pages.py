@@ -1,0 +1,40 @@
+"""The generated reference pages are current and complete, and their examples load."""
+
+from __future__ import annotations
+
+import re
+
+import pytest
+
+from netsim.analysis.loading import loads
+from netsim.network.build import build_model
+from netsim.scenario import json_schema
+from tests.helpers import ROOT
+from tools import docs_machines, docs_scenario, docs_software
+
+GENERATORS = {"scenario": docs_scenario, "software": docs_software, "machines": docs_machines}
+EXAMPLES = [
+    example
+    for generator in GENERATORS.values()
+    for example in re.findall(r"(?s)```yaml\n(netsim: 1.*?)```", generator.render_page())
+]
+
+
+@pytest.mark.parametrize("name", GENERATORS)
+def test_page_matches_its_generator(name: str) -> None:
+    page = (ROOT / "docs" / f"{name}.md").read_text(encoding="utf-8")
+
+    assert page == GENERATORS[name].render_page()
+
+
+@pytest.mark.parametrize("example", EXAMPLES, ids=range(len(EXAMPLES)))
+def test_example_builds_without_warnings(example: str) -> None:
+    scenario = loads(example)
+
+    build_model(scenario)
+
+    assert scenario.warnings == ()
+
+
+def test_every_model_has_table() -> None:
+    assert set(json_schema.build_schema()["definitions"]) <= set(docs_scenario.HEADING_BY_MODEL)
