@@ -15,8 +15,8 @@ duration: 6s
 warmup: 1s
 runs: 2
 nodes:
-  manager: {role: manager, cpus: 2, price: 0.05/h}
-  worker: {count: 3, cpus: 1, price: 0.1/h}
+  manager: {role: manager, cores: 2, price: 0.05/h}
+  worker: {count: 3, cores: 1, price: 0.1/h}
 networks: {shop: {driver: overlay}}
 services:
   web:
