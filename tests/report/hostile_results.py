@@ -54,6 +54,7 @@ def make_hostile(result: ResultData, folder: Path) -> ResultData:
     """Save a result in `folder`, inject the payload into its files and load it again."""
     save_result(result, folder)
     reserved = {*_list_schema_words(build_json_schema()), *_RESERVED_WORDS}
+    reserved.update(result.setup.docker.releases.values())
     document = json.loads((folder / RESULT_FILE).read_text(encoding="utf-8"))
     (folder / RESULT_FILE).write_text(json.dumps(_inject_payload(document, reserved)))
     for name in (RESOURCES_FILE, TIMESERIES_FILE):

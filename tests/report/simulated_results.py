@@ -44,7 +44,7 @@ _SCENARIOS = {
     "no_responses": (_CLUSTER.replace("cpu: 1ms", "wait: 1h") + _LOAD, "quick"),
     "bulk": (_CLUSTER + "load: {backup: {from: web, to: db, bulk: 2MiB}}\n", "none"),
     "udp": (
-        _CLUSTER + "load: {metrics: {from: web, to: db, protocol: udp, rate: {poisson: 99/s}}}\n",
+        _CLUSTER + "load: {metrics: {from: web, to: db, datagram: 300B, rate: {poisson: 99/s}}}\n",
         "none",
     ),
     "large": (

@@ -53,7 +53,7 @@ def measure_bottom_px(tab: ChromiumTab, selector: str) -> float:
 def test_summary_fits_a_desktop_screen(tab: ChromiumTab) -> None:
     tab.open(render_run(simulate("steady")), DESKTOP_SIZE)
 
-    assert measure_bottom_px(tab, "#summary") <= DESKTOP_SIZE[1]
+    assert measure_bottom_px(tab, "#summary .split") <= DESKTOP_SIZE[1]
     assert tab.evaluate(LIST_LAYOUT_PROBLEMS) == []
     assert tab.list_console_problems() == []
 

@@ -151,7 +151,7 @@ def test_service_row_shows_workers_only_if_they_are_limited() -> None:
 
     assert services["web"].workers is not None
     assert services["db"].workers is None
-    assert services["db"].nodes == ["manager"]
+    assert services["db"].nodes == {"manager-1"}
 
 
 def test_nodes_are_listed_busiest_first_with_their_group_and_tasks() -> None:

@@ -15,6 +15,7 @@ from netsim.report.html import charts
 from netsim.report.html.network_layers import LAYER_COLORS, sum_by_component, sum_by_layer
 from netsim.report.html.tiles import find_threshold, rank_workloads
 from netsim.report.html.utilization import list_busiest_resources
+from netsim.report.presentation.capacity import count_capacity_digits
 from netsim.report.text.run_sections import MILESTONES
 from netsim.results.result import ResultData
 from netsim.results.schema.summary import Summary
@@ -67,7 +68,7 @@ def build_load_curve(result: ResultData) -> Figure:
     p50_s, p99_s = [point.p50_s for point in points], [point.p99_s for point in points]
     figure = charts.create_figure(
         260,
-        xaxis=charts.build_axis("/s", "Load (req/s)", loads_rps),
+        xaxis=charts.build_axis("/s", "Load (req/s)"),
         yaxis=charts.build_axis("s", values=[*p50_s, *p99_s]),
         showlegend=False,
         hovermode="x unified",
@@ -89,23 +90,29 @@ def build_load_curve(result: ResultData) -> Figure:
     if threshold := find_threshold(result, f"{summary.workload}.latency.p99"):
         label = f"p99 threshold: {format_duration(threshold.limit)}"
         charts.add_threshold_line(figure, threshold.limit, label)
-    _mark_current_and_max_load(figure, summary)
+    _mark_current_and_max_load(figure, summary, max(loads_rps))
     return figure
 
 
-def _mark_current_and_max_load(figure: Figure, summary: Summary) -> None:
+def _mark_current_and_max_load(figure: Figure, summary: Summary, highest_rps: float) -> None:
     markers = []
     if summary.load_rps:
         label = "Assumed" if summary.is_load_assumed else "Current"
-        markers.append((summary.load_rps, label, charts.GRAY))
+        markers.append((summary.load_rps, f"{label}\n{format_rps(summary.load_rps)}", charts.GRAY))
     if summary.capacity and (maximum := summary.capacity.rps).value:
-        markers.append((maximum.value, "Max", charts.ORANGE))
+        label = f"Max\n{format_rps(maximum.value, count_capacity_digits(summary))}"
+        markers.append((maximum.value, label, charts.ORANGE))
         if maximum.low and maximum.high:
             charts.shade_interval(figure, maximum.low, maximum.high, charts.ORANGE)
-    # The labels point away from each other, so that they cannot overlap.
-    anchors = ("right", "left") if len(markers) == 2 else ("center",)
+    positions_rps = [load_rps for load_rps, _, _ in markers] or [0.0]
+    end_rps = max(1.03 * highest_rps, 1.3 * max(positions_rps))
+    figure.update_xaxes(range=[0, end_rps])
+    # Labels of close lines point outward, so that they cannot overlap. Those of distant lines point
+    # inward, so that the edge of the plot does not clip them.
+    is_close = 0 < max(positions_rps) - min(positions_rps) < 0.45 * end_rps
+    anchors = ("right", "left") if is_close else ("left", "right")
     for (load_rps, label, color), anchor in zip(sorted(markers), anchors, strict=False):
-        charts.add_marker_line(figure, load_rps, f"{label}\n{format_rps(load_rps)}", color, anchor)
+        charts.add_marker_line(figure, load_rps, label, color, anchor)
 
 
 def build_request_rates(result: ResultData) -> Figure:
@@ -126,7 +133,9 @@ def build_node_failure_rates(result: ResultData) -> Figure:
         _add_request_rates(figure, rates)
         charts.add_marker_line(figure, failure.at_s, f"{failure.node} crashes", anchor="left")
         if failure.replaced_s:
-            charts.add_marker_line(figure, failure.at_s + failure.replaced_s, "Tasks replaced")
+            charts.add_marker_line(
+                figure, failure.at_s + failure.replaced_s, "Tasks replaced", anchor="right"
+            )
     return figure
 
 
@@ -134,8 +143,8 @@ def _add_request_rates(figure: Figure, rates: list[tuple[float, float, float]]) 
     """Add stacked areas for rows of (time, successful req/s, failed req/s)."""
     successful = _sum_by_time((t_s, completed_per_s) for t_s, completed_per_s, _ in rates)
     failed = _sum_by_time((t_s, failed_per_s) for t_s, _, failed_per_s in rates)
-    _add_area(figure, "Successful", successful, charts.GREEN)
     _add_area(figure, "Failed", failed, charts.RED)
+    _add_area(figure, "Successful", successful, charts.GREEN)
     return figure
 
 
@@ -210,7 +219,8 @@ def _create_time_figure(
     events = result.failovers[:MAX_EVENT_MARKERS]
     for number, event in enumerate(events, 1):
         label = event.fault if len(events) == 1 else f"#{number}"
-        charts.add_marker_line(figure, event.at_s, label)
+        anchor = "left" if event.at_s < result.setup.duration_s / 2 else "right"
+        charts.add_marker_line(figure, event.at_s, label, anchor=anchor)
     return figure
 
 

@@ -69,6 +69,8 @@ def _build_figures(result: ResultData) -> Iterator[tuple[str, Figure]]:
 
 def has_changes_over_time(result: ResultData) -> bool:
     """Return whether charts over time would show more than a steady state."""
+    if all(workload.speed_bps for workload in result.workload_metrics.values()):
+        return False  # Request rates say nothing about bulk transfers.
     is_overloaded = result.summary.load_status == "overloaded"
     has_errors = any(workload.failed for workload in result.workload_metrics.values())
     if result.failovers or result.services or is_overloaded or has_errors:

@@ -13,8 +13,10 @@ from netsim.core.formatting import (
     format_number,
     format_percent,
     format_quantity,
+    format_rps,
 )
 from netsim.report.presentation.recommendations import HOURS_PER_MONTH
+from netsim.report.presentation.verdict import NOTABLE_ERROR_RATE
 from netsim.report.presentation.view import EventsView, RunView
 from netsim.results.result import ResultData
 from netsim.results.schema.thresholds import ThresholdResult
@@ -52,9 +54,12 @@ def list_run_tiles(result: ResultData, view: RunView) -> Iterator[StatTile]:
     summary = result.summary
     if view.max_load and summary.capacity:
         tone = "" if summary.is_load_assumed else _MAX_LOAD_TONES.get(summary.load_status, "")
-        yield StatTile(*view.max_load, tone)
+        label, value, detail = view.max_load
+        yield StatTile(
+            label, value, detail.strip("()") if summary.is_load_assumed else detail, tone
+        )
     elif view.max_load and view.current_load:
-        detail = f"Max load {view.max_load.value} {view.max_load.detail}"
+        detail = f"max load {view.max_load.value}"
         yield StatTile(view.current_load.label, view.current_load.value, detail)
     if main_workload := next(iter(rank_workloads(result)), None):
         yield from _list_workload_tiles(result, main_workload)
@@ -68,11 +73,13 @@ def list_run_tiles(result: ResultData, view: RunView) -> Iterator[StatTile]:
 def _list_workload_tiles(result: ResultData, name: str) -> Iterator[StatTile]:
     workload = result.workload_metrics[name]
 
-    def build_tile(label: str, metric: str, value: str, detail: str) -> StatTile:
+    def build_tile(label: str, metric: str, value: str, detail: str, tone: str = "") -> StatTile:
         label += f" ({name})" if len(result.workload_metrics) > 1 else ""
+        if result.summary.is_load_assumed:
+            label += f" at {format_rps(result.summary.load_rps)}"
         threshold = find_threshold(result, f"{name}.{metric}")
         if threshold is None:
-            return StatTile(label, value, detail)
+            return StatTile(label, value, detail, tone)
         limit = format_quantity(threshold.limit, threshold.unit)
         return StatTile(label, value, f"threshold {limit}", threshold.status)
 
@@ -89,15 +96,19 @@ def _list_workload_tiles(result: ResultData, name: str) -> Iterator[StatTile]:
         yield build_tile("p99 latency", "latency.p99", format_duration(p99_s), median)
     if workload.failed or result.price_per_h is None:
         detail = "including faults and operations" if result.failovers else "with all nodes up"
-        yield build_tile("Error rate", "errors", format_percent(workload.error_rate.value), detail)
+        error_rate = workload.error_rate.value
+        tone = "warning" if error_rate and error_rate >= NOTABLE_ERROR_RATE else ""
+        yield build_tile("Error rate", "errors", format_percent(error_rate), detail, tone)
 
 
 def _build_event_tile(result: ResultData, events: EventsView) -> StatTile:
     worst = events.rows[0]
     if not result.workload_metrics:
         return StatTile(worst.event, worst.result, tone=worst.tone)
-    label = f"Errors after {worst.event if result.failovers else 'a node failure'}"
+    label = worst.event if result.failovers else "If a node fails"
     if worst.failed_requests == "0":
-        return StatTile(label, "none", worst.result, worst.tone)
-    detail = f"failed requests: {worst.failed_requests}"
-    return StatTile(label, worst.errors_for, detail, "bad" if worst.tone == "bad" else "warning")
+        return StatTile(label, "no errors", worst.result, worst.tone)
+    is_bad = worst.tone == "bad"
+    value = worst.result if is_bad else f"{worst.errors_for} of errors"
+    detail = f"{worst.failed_requests} failed request{'' if worst.failed_requests == '1' else 's'}"
+    return StatTile(label, value, detail, "bad" if is_bad else "warning")

@@ -21,12 +21,12 @@ MIN_UTILIZATION = 0.01
 class ServiceRow(NamedTuple):
     """A service, the nodes that run its tasks, and the worker pool of its busiest task.
 
-    `nodes` is empty if no request reaches the service. `workers` is None in that case, and if the
+    `nodes` is empty if the scenario has no load. `workers` is None in that case, and if the
     number of concurrent requests is unlimited.
     """
 
     setup: ServiceSetup
-    nodes: list[str]
+    nodes: set[str]
     workers: ResourceMetrics | None
 
 
@@ -58,9 +58,7 @@ def list_services(result: ResultData) -> dict[str, ServiceRow]:
         node_by_pool = pools[service.name]
         is_limited = node_by_pool and service.workers < UNLIMITED_WORKERS
         busiest = result.all_resources[next(iter(node_by_pool))] if is_limited else None
-        rows[service.name] = ServiceRow(
-            service, list(dict.fromkeys(node_by_pool.values())), busiest
-        )
+        rows[service.name] = ServiceRow(service, set(node_by_pool.values()), busiest)
     return rows
 
 
