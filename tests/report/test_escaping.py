@@ -11,7 +11,7 @@ import pytest
 from markdown_it import MarkdownIt
 
 from netsim.analysis.compare.diff import compare_results
-from netsim.analysis.compare.result import ComparisonData
+from netsim.analysis.compare.result import ComparisonData, InputChange
 from netsim.report.ci.annotations import render_github_annotations, render_sarif
 from netsim.report.ci.junit import render_junit
 from netsim.report.html.compare_page import render_comparison
@@ -39,7 +39,16 @@ def results(tmp_path_factory: pytest.TempPathFactory) -> dict[str, ResultData]:
 
 @pytest.fixture(scope="module")
 def comparison(results: dict[str, ResultData]) -> ComparisonData:
-    return compare_results(results["steady"], results["fault"])
+    harmless = compare_results(simulate("steady"), simulate("fault"))
+    text = results["steady"].name
+    changes = {
+        "a": text,
+        "b": text,
+        "inputs": (InputChange(path=text, a=text, b=None),),
+        "differences": [each.model_copy(update={"metric": text}) for each in harmless.differences],
+        "results": tuple(results.values()),
+    }
+    return harmless.model_copy(update=changes)
 
 
 def find_formulas(rows: Iterable[list[str]]) -> list[str]:

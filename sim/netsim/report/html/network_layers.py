@@ -64,7 +64,7 @@ LAYER_COLORS = dict(_LAYERS.values())
 
 
 def find_layer(stage: str) -> NetworkLayer:
-    """Return the layer of a stage. A stage that a plug-in defines is a layer of its own."""
+    """Return the layer of a stage. A stage that a plug-in defines forms a separate layer."""
     return _LAYERS.get(stage.partition(".")[0], NetworkLayer(_OTHER_COMPONENTS.get(stage, stage)))
 
 

@@ -24,7 +24,7 @@ from netsim.results.schema.workloads import WorkloadMetrics
 if TYPE_CHECKING:
     from plotly.graph_objects import Figure
 
-#: More series than this cannot be told apart in one chart.
+#: More series than this are hard to distinguish in one chart.
 MAX_SERIES = 4
 MAX_EVENT_MARKERS = 12
 
@@ -169,7 +169,7 @@ def _add_area(figure: Figure, name: str, rate_by_time: Mapping[float, float], co
 
 def build_error_rates(result: ResultData) -> Figure:
     """Plot the failed requests per second of all workloads over time, by error."""
-    rates_by_error = defaultdict(list)
+    rates_by_error: dict[str, list[tuple[float, float]]] = defaultdict(list)
     for workload in result.workload_metrics.values():
         slice_s = workload.errors_over_time.slice_s
         for error, counts in workload.errors_over_time.counts.items():

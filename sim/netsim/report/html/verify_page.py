@@ -30,5 +30,7 @@ def render_verification(verification: VerificationData) -> str:
 
 def _estimate_error(row: VerifiedMetric) -> Estimate:
     """Return the relative error of a prediction, with its confidence interval if it has one."""
-    bounds = row.model_95 if row.model_95 and row.measured else ()
-    return Estimate(row.error, *(bound / row.measured - 1 for bound in bounds))
+    if row.model_95 is None or not row.measured:
+        return Estimate(row.error)
+    low, high = (bound / row.measured - 1 for bound in row.model_95)
+    return Estimate(row.error, low, high)
