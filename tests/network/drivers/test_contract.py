@@ -1,4 +1,4 @@
-"""Every built-in driver keeps the contract that the package ships, and the contract can be broken."""
+"""Tests that the built-in drivers pass `DriverContract`, and that faulty drivers fail it."""
 
 from __future__ import annotations
 
@@ -105,13 +105,13 @@ class TestGatewayBridge(DriverContract):
     attachable = False
 
 
-def test_every_built_in_driver_is_held_to_it() -> None:
-    held = {type(case.driver) for case in DriverContract.__subclasses__()}
-    assert {type(driver) for driver in all_drivers()} <= held
+def test_every_built_in_driver_has_a_contract_test() -> None:
+    tested = {type(case.driver) for case in DriverContract.__subclasses__()}
+    assert {type(driver) for driver in all_drivers()} <= tested
 
 
 class Careless(Driver):
-    """A driver that keeps nothing of it."""
+    """A driver that violates most rules of the contract."""
 
     name = "careless"
     scope = "swarm"
@@ -127,39 +127,39 @@ class Careless(Driver):
     def underlay_mtu(self, network: NetworkSpec, nic_mtu: int) -> int:
         return nic_mtu + 9
 
-    def isolation_reason(self, network: NetworkSpec, same_node: bool) -> str | None:
+    def isolation_reason(self, network: NetworkSpec, *, same_node: bool) -> str | None:
         return None if same_node else "No."
 
     def transmit_stages(self, network: NetworkSpec) -> Stages:
         self.calls += 1
         return ("vxlan.encap", *("veth",) * self.calls, "teleport")
 
-    def egress_stages(self, network: NetworkSpec, new: bool) -> Stages:
-        return ("conntrack.new", "ipvs.new") if new else ("conntrack.new",)
+    def egress_stages(self, network: NetworkSpec, *, is_new: bool) -> Stages:
+        return ("conntrack.new", "ipvs.new") if is_new else ("conntrack.new",)
 
     def egress_reply_stages(self, network: NetworkSpec) -> Stages:
         return ("conntrack.new",)
 
-    def vip_stages(self, network: NetworkSpec, new: bool) -> Stages:
+    def vip_stages(self, network: NetworkSpec, *, is_new: bool) -> Stages:
         return ("ipvs.new",)
 
 
-BROKEN = [
-    "test_its_stages_have_a_cost",
-    "test_what_is_put_on_is_taken_off",
-    "test_a_full_packet_is_as_large_as_its_stages_make_it",
-    "test_only_state_tells_new_from_known_connections",
-    "test_answers_make_no_entries",
-    "test_one_balancer_chooses",
-    "test_a_default_route_is_given_or_asked_for",
-    "test_it_answers_the_same_twice",
-    "test_reasons_can_be_read",
-    "test_it_says_what_fits_together",
+RULES_THAT_CARELESS_VIOLATES = [
+    "test_stages_are_known_and_not_reserved",
+    "test_receiver_removes_added_headers",
+    "test_underlay_mtu_matches_added_headers",
+    "test_first_packet_differs_only_in_creating_entries",
+    "test_replies_create_no_entries",
+    "test_vip_path_selects_one_backend",
+    "test_default_route_has_one_source",
+    "test_driver_is_stateless",
+    "test_isolation_reasons_are_phrases",
+    "test_properties_are_consistent",
 ]
 
 
-@pytest.mark.parametrize("rule", BROKEN)
-def test_a_careless_driver_breaks_it(rule: str) -> None:
+@pytest.mark.parametrize("rule", RULES_THAT_CARELESS_VIOLATES)
+def test_contract_detects_each_violation(rule: str) -> None:
     case: Any = DriverContract()
     case.driver = Careless()
     with pytest.raises(AssertionError):
@@ -167,7 +167,7 @@ def test_a_careless_driver_breaks_it(rule: str) -> None:
 
 
 class Forgetful(OverlayDriver):
-    """A tunnel of its own that takes what it is asked for by its own mind: the MTU, and what comes back."""
+    """An overlay that ignores the configured MTU and does not undo SNAT for replies."""
 
     name = "forgetful"
 
@@ -182,12 +182,12 @@ class Forgetful(OverlayDriver):
 
 
 class Selfish(BridgeDriver):
-    """A bridge that is stretched over the nodes, each of which gives out the same addresses, and whose ports lead nowhere."""
+    """A bridge that spans nodes with duplicate addresses, and whose ports have no reply path."""
 
     name = "selfish"
     scope = "swarm"
 
-    def isolation_reason(self, network: NetworkSpec, same_node: bool) -> str | None:
+    def isolation_reason(self, network: NetworkSpec, *, same_node: bool) -> str | None:
         return None
 
     def transmit_stages(self, network: NetworkSpec) -> Stages:
@@ -201,7 +201,7 @@ class Selfish(BridgeDriver):
 
 
 class Vague(MacvlanDriver):
-    """A driver on an interface that says no without a place, and tags nothing."""
+    """A macvlan that reports problems without a key or message, and adds no VLAN tag."""
 
     name = "vague"
 
@@ -219,8 +219,8 @@ class Vague(MacvlanDriver):
         return ("macvlan",)
 
 
-def broken(driver: Driver, networks: tuple[dict[str, Any], ...]) -> set[str]:
-    """The rules that it does not keep."""
+def failed_rules(driver: Driver, networks: tuple[dict[str, Any], ...]) -> set[str]:
+    """Return the names of the contract tests that a driver fails."""
     case: Any = DriverContract()
     case.driver, case.networks, case.refused = driver, networks, ({},) if driver.has_parent else ()
     case.attachable = driver.scope == "node" or "attachable" in driver.scenario_keys
@@ -233,17 +233,17 @@ def broken(driver: Driver, networks: tuple[dict[str, Any], ...]) -> set[str]:
     return found
 
 
-def test_drivers_that_look_right_are_caught_by_the_rules_that_they_break() -> None:
-    assert broken(Forgetful(), ({"attachable": True},)) == {
-        "test_the_mtu_that_is_asked_for_is_given",
-        "test_what_is_rewritten_is_rewritten_back",
+def test_contract_detects_subtle_violations() -> None:
+    assert failed_rules(Forgetful(), ({"attachable": True},)) == {
+        "test_configured_mtu_is_used",
+        "test_replies_undo_nat",
     }
-    assert broken(Selfish(), ({},)) >= {
-        "test_it_says_what_fits_together",
-        "test_its_stages_have_a_cost",
-        "test_what_is_rewritten_is_rewritten_back",
+    assert failed_rules(Selfish(), ({},)) >= {
+        "test_properties_are_consistent",
+        "test_stages_are_known_and_not_reserved",
+        "test_replies_undo_nat",
     }
-    assert broken(Vague(), ({"parent": "eth0.50"},)) == {
-        "test_it_refuses_with_a_place_and_a_reason",
-        "test_it_says_what_fits_together",
+    assert failed_rules(Vague(), ({"parent": "eth0.50"},)) == {
+        "test_invalid_networks_are_rejected_with_key_and_message",
+        "test_properties_are_consistent",
     }

@@ -1,8 +1,4 @@
-"""Docker's order of a container's networks: for names, and for the default route.
-
-What is expected was seen on Docker 20.10.24 in swarm mode: a container on bridges ``zz``, ``aa`` and attachable overlays ``ov``,
-``ow`` that it shares with another one, joined and left one by one, asked for the other's name and its default route.
-"""
+"""Tests of Docker's order of a container's networks, for DNS and for the default route."""
 
 from __future__ import annotations
 
@@ -12,8 +8,9 @@ from netsim.network.drivers.gateway import dns_search_order, gateway_network
 from netsim.scenario.schema.networks import NetworkSpec
 
 BRIDGE, OVERLAY = NetworkSpec(driver="bridge"), NetworkSpec(driver="overlay", attachable=True)
-SEEN = [
-    # On these networks: where the name is found, and by which network the outside is reached.
+#: Observed on Docker 20.10.24 in swarm mode, with the bridges aa and zz and the overlays ov and ow.
+#: Each row has a container's networks, the one that resolves a name, and that of its default route.
+OBSERVED = [
     ("zz", "zz", "zz"),
     ("zz ow", "ow", "zz"),
     ("zz ow aa", "ow", "aa"),
@@ -25,27 +22,24 @@ SEEN = [
 ]
 
 
-def described(names: str) -> list[tuple[str, NetworkSpec, int]]:
+def attachments(names: str) -> list[tuple[str, NetworkSpec, int]]:
     return [(name, OVERLAY if name.startswith("o") else BRIDGE, 0) for name in names.split()]
 
 
-@pytest.mark.parametrize(("on", "name", "route"), SEEN)
-def test_names_and_the_default_route_are_where_docker_has_them(
-    on: str, name: str, route: str
+@pytest.mark.parametrize(("networks", "dns_network", "route_network"), OBSERVED)
+def test_dns_and_default_route_match_docker(
+    networks: str, dns_network: str, route_network: str
 ) -> None:
-    assert dns_search_order(described(on), True)[0] == name
-    assert gateway_network(described(on)) == route
+    assert dns_search_order(attachments(networks), is_swarm_mode=True)[0] == dns_network
+    assert gateway_network(attachments(networks)) == route_network
 
 
-def test_priority_comes_before_the_name_and_internal_networks_last() -> None:
-    found = [
-        ("aa", BRIDGE, 0),
-        ("bb", BRIDGE, 1),
-        ("cc", NetworkSpec(driver="bridge", internal=True), 0),
-    ]
-    assert dns_search_order(found, True) == ["bb", "aa", "cc"]
+def test_dns_order_puts_high_priority_first_and_internal_networks_last() -> None:
+    internal = NetworkSpec(driver="bridge", internal=True)
+    networks = [("aa", BRIDGE, 0), ("bb", BRIDGE, 1), ("cc", internal, 0)]
+
+    assert dns_search_order(networks, is_swarm_mode=True) == ["bb", "aa", "cc"]
 
 
-def test_without_swarm_mode_overlays_do_not_come_first() -> None:
-    """``ResolveName`` orders endpoints by the kind of their network on nodes of a swarm only; what has a gateway comes first."""
-    assert dns_search_order(described("ov aa"), False) == ["aa", "ov"]
+def test_dns_order_prefers_a_gateway_to_an_overlay_without_swarm_mode() -> None:
+    assert dns_search_order(attachments("ov aa"), is_swarm_mode=False) == ["aa", "ov"]

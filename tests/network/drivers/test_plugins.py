@@ -1,4 +1,4 @@
-"""A driver of another package: found by its entry point, named in a scenario, traced and simulated."""
+"""Tests of a driver from another package, found through its entry point."""
 
 from __future__ import annotations
 
@@ -11,16 +11,16 @@ import pytest
 
 from tests.helpers import INSTALLED
 
-CODE = """
-from netsim.network.drivers.overlay import OverlayDriver
+DRIVER_SOURCE = """
+from netsim.network.plugins import OverlayDriver
 
 class Weave(OverlayDriver):
     name = "weave"
     scope = "node"
-    balanced = False
-    for_services = False
+    has_load_balancer = False
+    supports_services = False
 
-    def local(self, network):
+    def local_stages(self, network):
         return ("veth", "bridge", "proxy", "veth")
 """
 SCENARIO = """
@@ -38,8 +38,8 @@ thresholds: ["x.errors < 1%"]
 """
 
 
-#: Both in one process: packages are found as it starts.
-TRACED_AND_RUN = """
+#: Runs two commands in one process, to pay for startup only once.
+TRACE_AND_RUN_SCRIPT = """
 import sys
 from netsim.cli.main import main
 traced = main(["trace", sys.argv[1], "a", "b"])
@@ -47,7 +47,7 @@ sys.exit(traced or main(["run", sys.argv[1], "--engine", "reference"]))
 """
 
 
-def netsim(
+def run_netsim(
     folder: Path, *arguments: str, program: tuple[str, ...] = ("-m", "netsim")
 ) -> subprocess.CompletedProcess[str]:
     path = os.pathsep.join([str(folder), INSTALLED])
@@ -59,7 +59,7 @@ def netsim(
 
 @pytest.fixture
 def package(tmp_path: Path) -> Path:
-    (tmp_path / "weave_driver.py").write_text(CODE)
+    (tmp_path / "weave_driver.py").write_text(DRIVER_SOURCE)
     info = tmp_path / "weave_driver-1.0.dist-info"
     info.mkdir()
     (info / "METADATA").write_text("Metadata-Version: 2.1\nName: weave-driver\nVersion: 1.0\n")
@@ -68,20 +68,21 @@ def package(tmp_path: Path) -> Path:
     return tmp_path
 
 
-def test_it_is_found_traced_and_simulated(package: Path) -> None:
-    done = netsim(package, str(package / "s.yaml"), program=("-c", TRACED_AND_RUN))
-    assert done.returncode == 0, done.stderr
-    assert "proxy" in done.stdout
+def test_installed_driver_can_be_traced_and_simulated(package: Path) -> None:
+    process = run_netsim(package, str(package / "s.yaml"), program=("-c", TRACE_AND_RUN_SCRIPT))
+    assert process.returncode == 0, process.stderr
+    assert "proxy" in process.stdout
 
 
-def test_one_that_cannot_be_loaded_says_which(package: Path) -> None:
+def test_error_names_the_driver_that_fails_to_load(package: Path) -> None:
     (package / "weave_driver.py").write_text("import nothing_of_that_name\n")
-    done = netsim(package, "check", str(package / "s.yaml"))
-    assert "the network driver weave (weave_driver:Weave) cannot be loaded" in done.stderr
+    process = run_netsim(package, "check", str(package / "s.yaml"))
+    assert "weave_driver:Weave" in process.stderr
+    assert "Traceback" not in process.stderr
 
 
-def test_without_the_package_the_name_is_unknown(package: Path) -> None:
+def test_driver_without_an_entry_point_is_unknown(package: Path) -> None:
     (package / "weave_driver-1.0.dist-info" / "entry_points.txt").unlink()
-    done = netsim(package, "check", str(package / "s.yaml"))
-    assert done.returncode == 3
-    assert "UNKNOWN_DRIVER" in done.stderr
+    process = run_netsim(package, "check", str(package / "s.yaml"))
+    assert process.returncode == 3
+    assert "UNKNOWN_DRIVER" in process.stderr

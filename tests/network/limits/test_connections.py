@@ -1,67 +1,127 @@
-"""Connections that a database takes, by hand: PostgreSQL's 100, MariaDB's 151, or what is written."""
-
-from __future__ import annotations
+"""Tests of the connection tables, which hold the connection rate times a timeout."""
 
 import pytest
 
 import netsim
 from netsim.analysis.loading import loads
-from netsim.network.build import build_model
-from netsim.network.limits import Limit, check_limits
+from netsim.network.limits.connections import connection_demands
+from tests.network.limits.helpers import find_limit, find_limits, model_of, usage
 
-TEXT = """netsim: 1
-nodes: {{m: {{role: manager, count: 3}}}}
-networks: {{net: {{}}}}
+SCENARIO = """nodes:
+  m: {role: manager, count: 3}
+  w: {count: 2}
+outside: {clients: 10, load_balancer: {nodes: [m-1, m-2]}}
+networks: {shop: {attachable: true}}
 services:
-  web: {{replicas: {web}, networks: [net], calls: [{{to: db{pool}}}]}}
-  jobs: {{replicas: 2, networks: [net], calls: [{{to: tasks.db, count: 2{pool}}}]}}
-  db: {{networks: [net], {db}}}
+  web:
+    replicas: 4
+    networks: [shop]
+    ports: ["8080:80"]
+    calls: [{to: api, count: 2, connection: new}]
+  api: {replicas: 5, networks: [shop], calls: [{to: db, connection: {pool: 8, requests: 10}}]}
+  db: {networks: [shop], ports: [{published: 5432, target: 5432, mode: host}]}
+containers:
+  box: {node: w-1, networks: [shop]}
+load:
+  users:
+    from: outside
+    to: "web:8080"
+    rate: {poisson: [[0s, 100/s], [10s, 400/s]]}
+    connection: new
+  pooled: {from: outside, to: "web:8080", users: 60, think_time: 30s, connection: {pool: 60}}
+  slow: {from: outside, to: "web:8080", rate: {poisson: 1/m}, connection: {pool: 16}}
+  direct: {from: outside, to: "db:5432", rate: {poisson: 1/m}, connection: {pool: 40}}
+  inner: {from: box, to: api, rate: {constant: 50/s}, connection: new}
 """
+#: The peak request rate of web, from the workloads users, pooled and slow.
+WEB_RPS = 400 + 60 / 30 + 1 / 60
 
 
-def found(web: int, pool: str, db: str) -> list[Limit]:
-    written = loads(TEXT.format(web=web, pool=f", connection: {pool}" if pool else "", db=db))
-    return [
-        one for one in check_limits(build_model(written, audit=True)) if one.id == "connections"
-    ]
+def test_connection_rates_follow_the_call_graph() -> None:
+    demands = connection_demands(model_of(SCENARIO))
+
+    assert {demand.key_path[1]: demand.new_per_s for demand in demands} == pytest.approx(
+        {
+            "users": 400,
+            "pooled": 0,
+            "slow": 0,
+            "direct": 0,
+            "inner": 50,
+            "web": 2 * WEB_RPS,
+            "api": (2 * WEB_RPS + 50) / 10,
+        }
+    )
+
+
+def test_conntrack_holds_open_connections_and_those_closed_within_two_minutes() -> None:
+    limit = find_limit(SCENARIO, "conntrack")
+
+    assert usage(limit) == ((400 * 120 + 60 + 16) / 2, 262_144, "ok")
+    assert limit.key_path == ("load", "users")
+
+
+def test_snat_ports_are_divided_among_entry_nodes_and_tasks() -> None:
+    limit = find_limit(SCENARIO, "snat-ports", "m-1 -> web")
+
+    assert usage(limit) == (400 * 120 / 2 / 4, 64_512, "ok")
 
 
 @pytest.mark.parametrize(
-    ("web", "pool", "db", "wanted"),
+    ("rate", "status"), [(400, "ok"), (430, "ok"), (431, "near"), (537, "near"), (538, "risk")]
+)
+def test_one_task_runs_out_of_snat_ports_above_537_connections_per_second(
+    rate: int, status: str
+) -> None:
+    text = SCENARIO.replace("[m-1, m-2]", "[m-1]").replace("replicas: 4", "replicas: 1")
+
+    limit = find_limit(text.replace("400/s", f"{rate}/s"), "snat-ports")
+
+    assert usage(limit) == (rate * 120, 64_512, status)
+    assert (limit.fix is None) == (status == "ok")
+
+
+@pytest.mark.parametrize(
+    ("where", "used"),
     [
-        (3, "{pool: 15}", "image: postgres:16", (75, 100, "ok")),
-        (5, "{pool: 15}", "image: postgres:16", (105, 100, "risk")),
-        (5, "{pool: 15}", "image: mysql:8", (105, 151, "ok")),
-        (5, "{pool: 15}", "work: {connections: 300}, image: postgres:16", (105, 300, "ok")),
-        (
-            9,
-            "",
-            "image: bitnami/postgresql",
-            (110, 100, "risk"),
-        ),  # drivers keep 10 if nobody says it
+        ("outside -> web:8080", 400 * 60 / 10),
+        ("box -> api", 50 * 60),
+        ("web -> api", round(2 * WEB_RPS * 60 / 4)),
     ],
 )
-def test_kept_connections_are_counted(
-    web: int, pool: str, db: str, wanted: tuple[int, int, str]
-) -> None:
-    (limit,) = found(web, pool, db)
-    assert (limit.used, limit.most, limit.status) == wanted
-    assert not limit.refused
-    assert ("nobody says it" in limit.detail) == (not pool)
-    if not pool:
-        assert "beyond 9 for each" in (limit.help or "")
+def test_client_ports_stay_in_use_for_a_minute(where: str, used: float) -> None:
+    assert usage(find_limit(SCENARIO, "client-ports", where)) == (used, 28_232, "ok")
 
 
-def test_programs_without_such_a_limit_have_none() -> None:
-    assert not found(99, "", "image: myapp:1")
-    assert not found(99, "", "image: postgres:16, software: unknown")
+def test_connections_idle_longer_than_the_ipvs_timeout_are_a_risk() -> None:
+    limits = find_limits(SCENARIO, "ipvs-idle")
+
+    # The host-mode port of db bypasses IPVS, and the other workloads use new connections.
+    assert {limit.path: usage(limit) for limit in limits} == {
+        "load.pooled": (30, 900, "ok"),
+        "load.slow": (960, 900, "risk"),
+    }
 
 
-def test_requests_that_are_refused_for_it_say_so() -> None:
-    text = TEXT.format(
-        web=5, pool=", connection: {pool: 30}", db="image: postgres:16, work: {io_wait: 5ms}"
-    )
-    load = "duration: 2s\nload: {users: {from: outside, to: 'web:80', rate: {constant: 1000/s}}}\n"
-    text = text.replace("replicas: 5,", "replicas: 5, ports: ['80:80'],", 1) + load
-    reason = netsim.run(loads(text), runs=1).summary.overload_reason
-    assert (reason.params["used"], reason.params["maximum"]) == (210, 100)
+def test_client_idle_timeout_bounds_the_idle_time() -> None:
+    limits = find_limits(SCENARIO.replace("pool: 16", "pool: 16, idle: 10m"), "ipvs-idle")
+
+    assert max(limit.used for limit in limits) == 600
+
+
+@pytest.mark.parametrize(("pool", "reached"), [(2, 1), (6, 3), (7, 4), (16, 4)])
+def test_predicted_round_robin_coverage_matches_the_simulation(pool: int, reached: int) -> None:
+    """Each of the two entry nodes gets half of the connections and starts at the same task."""
+    text = """duration: 2s
+warmup: 1s
+runs: 1
+nodes: {m: {role: manager, count: 2}}
+networks: {shop: {}}
+services: {web: {replicas: 4, networks: [shop], ports: ["8080:80"]}}
+load: {pooled: {from: outside, to: "web:8080", rate: 100/s, connection: {pool: %d}}}
+"""
+
+    limits = find_limits(text % pool, "balance.first-tasks")
+    resources = netsim.run(loads("netsim: 1\n" + text % pool)).all_resources
+
+    assert list(map(usage, limits)) == ([(4, reached, "risk")] if reached < 4 else [])
+    assert sum(resources[f"web.{k}/workers"].utilization.value > 0 for k in range(1, 5)) == reached

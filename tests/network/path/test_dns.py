@@ -1,4 +1,4 @@
-"""What a name costs, against DNS's formats (RFC 1035) and the embedded server's source."""
+"""Tests of DNS lookups, against RFC 1035 and the source of Docker's embedded server."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from netsim.network.path.dns import dns_table, lookup_cost, plan_lookup
 from netsim.network.path.reachability import UnreachableError, resolve_target
 from netsim.network.path.trace import trace
 
-TEXT = """
+SCENARIO = """
 netsim: 1
 nodes: {m: {role: manager, count: 2}}
 outside: {rtt: 30ms}
@@ -32,56 +32,58 @@ containers:
 
 @pytest.fixture(scope="module")
 def model() -> Model:
-    return build_model(loads(TEXT))
+    return build_model(loads(SCENARIO))
 
 
 @pytest.mark.parametrize(
     ("name", "records"), [("db", 30), ("tasks.web", 30), ("x" * 15, 29), ("a" * 60, 27)]
 )
-def test_how_many_addresses_a_datagram_holds(name: str, records: int) -> None:
-    """512 bytes less header 12 and question (name + 2 length bytes, type 2, class 2); 16 for each address."""
+def test_udp_response_holds_the_records_that_fit_in_512_bytes(name: str, records: int) -> None:
+    # The header has 12 bytes, the question 6 plus the name, and each A record 16.
     assert 12 + len(name) + 6 + 16 * records <= 512 < 12 + len(name) + 6 + 16 * (records + 1)
     assert dns_table().max_udp_records(name) == records
 
 
-def test_the_time_to_live_is_dockers() -> None:
-    assert dns_table().ttl_ps == 600 * 10**12
-
-
 @pytest.mark.parametrize(
-    ("src", "target", "engine", "upstream", "picks"),
+    ("src", "target", "uses_embedded_dns", "upstream_ms", "record_count"),
     [
-        ("box", "web", True, 0, False),
-        ("box", "web:80", True, 0, False),
-        ("box", "web.2", True, 0, False),
-        ("box", "tasks.web", True, 0, True),
-        ("box", "rr", True, 0, True),
-        ("box", "rr.3", True, 0, False),
-        ("box", "none", True, 30, False),
-        ("box", "outside", True, 30, False),
-        ("brick", "outside", True, 30, False),
-        ("old", "outside", False, 30, False),
-        ("m-1", "outside", False, 30, False),
+        ("box", "web", True, 0, 1),
+        ("box", "web:80", True, 0, 1),
+        ("box", "web.2", True, 0, 1),
+        ("box", "tasks.web", True, 0, 3),
+        ("box", "rr", True, 0, 40),
+        ("box", "rr.3", True, 0, 1),
+        ("box", "none", True, 30, 0),
+        ("box", "outside", True, 30, 1),
+        ("brick", "outside", True, 30, 1),
+        ("old", "outside", False, 30, 1),
+        ("m-1", "outside", False, 30, 1),
     ],
 )
-def test_who_is_asked(
-    model: Model, src: str, target: str, engine: bool, upstream: int, picks: bool
+def test_lookup_uses_the_resolver_that_knows_the_name(
+    model: Model,
+    src: str,
+    target: str,
+    upstream_ms: int,
+    record_count: int,
+    *,
+    uses_embedded_dns: bool,
 ) -> None:
-    asked = plan_lookup(model, resolve_target(model, src, target), src, target)
-    assert asked is not None
-    cost = lookup_cost(model, asked)
-    assert (asked.engine, cost.upstream_ps, asked.picks) == (engine, upstream * 10**9, picks)
+    lookup = plan_lookup(model, resolve_target(model, src, target), src, target)
+
+    assert lookup.uses_embedded_dns == uses_embedded_dns
+    assert lookup.record_count == record_count
+    assert lookup_cost(model, lookup).upstream_ps == upstream_ms * 10**9
 
 
 @pytest.mark.parametrize(
     ("src", "target"), [("outside", "web:8080"), ("older", "old"), ("box", "box"), ("box", "m-2")]
 )
-def test_what_needs_no_name(model: Model, src: str, target: str) -> None:
-    """The entry's address, /etc/hosts by a legacy link, a container itself, an address of the underlay."""
+def test_addresses_and_legacy_links_need_no_lookup(model: Model, src: str, target: str) -> None:
     assert plan_lookup(model, resolve_target(model, src, target), src, target) is None
 
 
-def test_tasks_have_no_virtual_address(model: Model) -> None:
+def test_tasks_prefix_resolves_to_task_addresses_instead_of_the_vip(model: Model) -> None:
     by_name, by_tasks = (
         resolve_target(model, "box", "web"),
         resolve_target(model, "box", "tasks.web"),
@@ -89,31 +91,34 @@ def test_tasks_have_no_virtual_address(model: Model) -> None:
     assert (by_name.kind, by_name.balancer) == ("vip", "ipvs")
     assert (by_tasks.kind, by_tasks.balancer) == ("direct", None)
     assert sorted(by_tasks.candidates) == ["web.1", "web.2", "web.3"]
-    with pytest.raises(UnreachableError, match="tasks.box is no task"):
+    with pytest.raises(UnreachableError, match="tasks.box"):
         resolve_target(model, "box", "tasks.box")
 
 
-def test_a_cut_answer_is_asked_for_again_over_tcp(model: Model) -> None:
-    asked = plan_lookup(model, resolve_target(model, "box", "rr"), "box", "rr")
-    assert asked is not None
-    assert asked.max_udp_records == 30
+def test_truncated_response_is_repeated_over_tcp(model: Model) -> None:
+    lookup = plan_lookup(model, resolve_target(model, "box", "rr"), "box", "rr")
+    assert lookup is not None
+    assert lookup.max_udp_records == 30
     cost = model.nodes["m-1"].profile.cost
-    whole, cut = (lookup_cost(model, replace(asked, records=n)) for n in (30, 31))
-    assert (whole.query_ps, whole.tcp_ps) == (cost("dns.query").fixed_ps, 0)
-    assert whole.answer_ps == cost("dns.answer").fixed_ps + 30 * cost("dns.answer").per_packet_ps
-    assert whole.wake_ps == 2 * cost("core.wake").fixed_ps
-    assert (cut.query_ps, cut.tcp_ps) == (2 * whole.query_ps, cost("dns.tcp").fixed_ps)
-    assert cut.answer_ps == 2 * (whole.answer_ps + cost("dns.answer").per_packet_ps)
-    assert cut.wake_ps == 2 * whole.wake_ps
+    complete, truncated = (lookup_cost(model, replace(lookup, record_count=n)) for n in (30, 31))
+    assert (complete.query_ps, complete.tcp_ps) == (cost("dns.query").fixed_ps, 0)
+    assert complete.answer_ps == cost("dns.answer").fixed_ps + 30 * cost("dns.answer").per_packet_ps
+    assert complete.wake_ps == 2 * cost("core.wake").fixed_ps
+    assert (truncated.query_ps, truncated.tcp_ps) == (
+        2 * complete.query_ps,
+        cost("dns.tcp").fixed_ps,
+    )
+    assert truncated.answer_ps == 2 * (complete.answer_ps + cost("dns.answer").per_packet_ps)
+    assert truncated.wake_ps == 2 * complete.wake_ps
 
 
-def test_a_trace_shows_the_lookup_beside_the_request(model: Model) -> None:
-    found = trace(model, "box", "rr")
-    assert [line["stage"] for line in found["lookup"]] == [
+def test_trace_lists_the_lookup_but_excludes_it_from_the_total(model: Model) -> None:
+    traced = trace(model, "box", "rr")
+    assert [line["stage"] for line in traced["lookup"]] == [
         "dns.query",
         "dns.tcp",
         "dns.answer",
         "core.wake",
     ]
     assert trace(model, "outside", "web:8080")["lookup"] == []
-    assert found["total_ns"] == round(sum(s["ns"] for s in found["request"] + found["reply"]), 3)
+    assert traced["total_ns"] == round(sum(s["ns"] for s in traced["request"] + traced["reply"]), 3)

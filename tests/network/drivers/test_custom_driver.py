@@ -1,4 +1,4 @@
-"""The data plane on the paths of a driver of one's own."""
+"""Tests that the data plane can simulate the paths of a third-party driver."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from netsim.testing import installed
 
 
 class Sleeve(OverlayDriver):
-    """A tunnel through a process of its own, which has to wake up on both sides, as weave's sleeve mode."""
+    """A tunnel through a user-space process on each node, like Weave's sleeve mode."""
 
     name = "sleeve"
 
@@ -38,7 +38,7 @@ load: {x: {from: a, to: b, rate: {poisson: 400/s}, response_size: 20KiB}}
 """
 
 
-def test_a_process_of_a_driver_wakes_up_without_using_a_core() -> None:
+def test_wakeup_stage_of_a_driver_is_a_delay_without_cpu_time() -> None:
     with installed(Sleeve()):
         scenario = loads(SLEEVE)
         model = build_model(scenario)
