@@ -35,7 +35,7 @@ fixed + per packet x wire packets + per byte x payload bytes
 - Stages before the NIC run in the sender's thread.
 - Stages after the NIC run in softirq on the CPU of the receive queue, with priority over threads.
 - `tcp.recv` and `udp.recv` run in the receiver's thread.
-- `nic.tx` and `switch` are links. They take the packet size divided by the link rate, plus queueing.
+- `nic.tx` and `switch` are links. They take the packet size over the link rate, plus queueing.
 - `wire`, `irq.moderation` and `core.wake` are delays that use no resource.
 """
 
@@ -46,7 +46,7 @@ Queues are first in, first out unless the table says otherwise.
 
 | Resource | What waits | Capacity |
 |---|---|---|
-| `NODE/cpuK` | Softirq work, which preempts threads; threads share 3 ms slices (EEVDF) | Unlimited |
+| `NODE/cpuK` | Softirq work first; then threads, which share 3 ms slices (EEVDF) | Unlimited |
 | `NODE/NIC.rxK` | Packets in a receive queue | The ring size, then drops |
 | `NODE/backlogK` | Skbs that RPS has steered to this CPU | `netdev_max_backlog`, then drops |
 | `NODE/NIC.tx` | Skbs to transmit | TCP Small Queues; ring and qdisc size, then drops |
@@ -128,15 +128,15 @@ SIMPLIFICATIONS = """\
   burst credit always has a single queue.
 - TSO and GRO work on up to 45 packets at a time. The per-packet cost includes GRO's misses.
 - The kernel segments packets in software (`gso.segment`) if the NIC lacks `tso` or `tx-checksum`,
-  or lacks `udp-tunnel-tso` for VXLAN and Geneve. The `gso` setting has no effect, because TCP always
+  or lacks `udp-tunnel-tso` for VXLAN and Geneve. The `gso` setting has no effect, as TCP always
   uses GSO since Linux 4.17.
 - With `lro`, receiving costs the `lro` stage instead of `nic.rx`, and the reader pays no per-packet
   cost. The kernel turns LRO off on a host that forwards packets.
-- Without `gro` or `rx-checksum`, each packet passes IP, netfilter and TCP separately. Bulk transfers
+- Without `gro` or `rx-checksum`, each packet passes IP, netfilter and TCP alone. Bulk transfers
   then move two packets at a time, and a reader pays for a new system call only if it had gone to
   sleep. Requests still move as complete skbs. VXLAN and Geneve devices merge packets regardless of
   the NIC.
-- With `rfs`, a bulk transfer is received on the CPU of its thread. Otherwise, on a node with several
+- With `rfs`, a bulk transfer is received on its thread's CPU. Otherwise, on a node with several
   CPUs, packets are received and read on different CPUs, which adds the profile's `cross` cost.
 - `rps` is off by default, as in Linux. It spreads skbs over all CPUs by flow hash after GRO. The
   first CPU pays for `rps`, and the second for `rps.backlog` and all later stages. A backlog holds
@@ -230,8 +230,8 @@ SIMPLIFICATIONS = """\
   another one, as with a proxy. The flow stays there when the first one returns.
 - Each task has one receive buffer, which counts `skb->truesize`. A datagram frees its space as soon
   as a worker takes it, whereas Linux frees space a quarter of the buffer at a time.
-- A sender never blocks on its send buffer (`net.core.wmem_default`). Datagrams that exceed the NIC's
-  queue are dropped, where a real sender would be slowed down.
+- A sender never blocks on its send buffer (`net.core.wmem_default`). Datagrams that overfill the
+  NIC's queue are dropped, where a real sender would be slowed down.
 """
 
 #: The data files of protocol constants, by section title.

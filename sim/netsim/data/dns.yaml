@@ -1,11 +1,11 @@
-# The embedded DNS server of containers, 127.0.0.11, and what its clients do with an answer.
-# confidence: high (read in the source or a standard), medium (measured elsewhere), low (an estimate).
+# Constants of Docker's embedded DNS server (127.0.0.11) and of the glibc resolver that queries it.
+# Confidence is high if the value is from source code or a standard.
 ttl_s: {value: 600, unit: s, source: "respTTL in moby daemon/libnetwork/resolver.go", confidence: high}
-retry_s: {value: 5, unit: s, source: "RES_TIMEOUT in glibc's resolv/resolv.h: how long an answer is waited for", confidence: high}
-tries: {value: 2, unit: queries, source: "RES_DFLRETRY in glibc's resolv/resolv.h", confidence: high}
-udp_bytes: {value: 512, unit: B, source: "RFC 1035, 4.2.1; dns.MinMsgSize, since glibc's resolver asks without EDNS0 unless told to", confidence: high}
+retry_s: {value: 5, unit: s, source: "Time that a client waits for a response: RES_TIMEOUT in glibc's resolv/resolv.h", confidence: high}
+tries: {value: 2, unit: queries, source: "Attempts before a client gives up: RES_DFLRETRY in glibc's resolv/resolv.h", confidence: high}
+udp_bytes: {value: 512, unit: B, source: "Largest UDP response without EDNS0, which glibc does not use by default: RFC 1035, 4.2.1; dns.MinMsgSize", confidence: high}
 header_bytes: {value: 12, unit: B, source: "RFC 1035, 4.1.1", confidence: high}
-question_bytes: {value: 6, unit: B, source: "RFC 1035, 4.1.2: type and class, and the name's first length and last zero", confidence: high}
-record_bytes: {value: 16, unit: B, source: "RFC 1035, 4.1.3 and 4.1.4: an A record whose name is a pointer; resp.Truncate in resolver.go compresses", confidence: high}
-forwarded: {value: 1024, unit: queries, source: "maxConcurrent in moby daemon/libnetwork/resolver.go: queries for names outside in flight for one container", confidence: high}
-patience_s: {value: 4, unit: s, source: "extIOTimeout in moby daemon/libnetwork/resolver.go: how long a query waits for its turn until it is refused; engines before 23.0 dropped it at once", confidence: high}
+question_bytes: {value: 6, unit: B, source: "Type, class, and the name's first length byte and terminator: RFC 1035, 4.1.2", confidence: high}
+record_bytes: {value: 16, unit: B, source: "An A record with a compressed name: RFC 1035, 4.1.3 and 4.1.4; resp.Truncate in resolver.go", confidence: high}
+max_forwarded_queries: {value: 1024, unit: queries, source: "Concurrent external queries per container: maxConcurrent in moby daemon/libnetwork/resolver.go", confidence: high}
+forward_timeout_s: {value: 4, unit: s, source: "Time that an excess query waits before it is refused (before Engine 23.0 it was dropped at once): extIOTimeout in moby daemon/libnetwork/resolver.go", confidence: high}

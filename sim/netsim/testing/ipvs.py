@@ -147,7 +147,8 @@ def replay(trace: Trace) -> ReplayResult:
                 state for state, choice in zip(states, chosen, strict=True) if choice == expected
             ]
         elif not first_difference:
-            first_difference = f"operation {step} {op}: the kernel chose {seen}, netsim {chosen[0] or REFUSED_RESULT}"
+            actual = chosen[0] or REFUSED_RESULT
+            first_difference = f"operation {step} {op}: the kernel chose {seen}, netsim {actual}"
         for state in states:
             # Continue with the kernel's choice. UDP always counts as inactive (ip_vs_bind_dest).
             if isinstance(seen, int) and state.service.has_backend(seen):

@@ -31,24 +31,26 @@ PACKET_OFFSET, SERVICE_OFFSET, SCHEDULER_DATA_OFFSET = (
 
 
 @entry_point
-def _dispatch_operation(memory: Any, operation: Any, dest_id: Any, a: Any, b: Any, c: Any) -> Any:
+def _dispatch_operation(
+    memory: Any, operation: Any, dest_id: Any, weight_or_active: Any, upper: Any, lower: Any
+) -> Any:
     tables = get_data_pointer(memory)
     if operation == _SCHEDULE:
         return dispatch.schedule(tables, SERVICE_OFFSET, PACKET_OFFSET)
     if operation == _START:
         dispatch.notify_scheduler(tables, SERVICE_OFFSET, -1, STARTED)
     elif operation == _ADD:
-        service.add_destination(tables, SERVICE_OFFSET, dest_id, a, b, c)
+        service.add_destination(tables, SERVICE_OFFSET, dest_id, weight_or_active, upper, lower)
     elif operation == _CHANGE:
-        service.update_destination(tables, SERVICE_OFFSET, dest_id, a, b, c)
+        service.update_destination(tables, SERVICE_OFFSET, dest_id, weight_or_active, upper, lower)
     elif operation == _REMOVE:
         service.remove_destination(tables, SERVICE_OFFSET, dest_id)
     elif operation == _BIND:
-        service.bind_connection(dest_at(tables, dest_id), a)
+        service.bind_connection(dest_at(tables, dest_id), weight_or_active)
     elif operation == _TURN:
-        service.set_connection_active(dest_at(tables, dest_id), a)
+        service.set_connection_active(dest_at(tables, dest_id), weight_or_active)
     elif operation == _UNBIND:
-        service.unbind_connection(dest_at(tables, dest_id), a)
+        service.unbind_connection(dest_at(tables, dest_id), weight_or_active)
     return -1
 
 
@@ -77,13 +79,24 @@ class VirtualService:
     def copy(self) -> VirtualService:
         """Return an independent service with the same state."""
         twin = object.__new__(VirtualService)
-        twin.__dict__ = {**self.__dict__, "memory": self.memory.copy(), "_ids": dict(self._offsets)}
+        twin.__dict__ = {
+            **self.__dict__,
+            "memory": self.memory.copy(),
+            "_offsets": dict(self._offsets),
+        }
         return twin
 
     def _run_operation(
-        self, operation: int, dest_id: int = -1, a: int = 0, b: int = 0, c: int = 0
+        self,
+        operation: int,
+        dest_id: int = -1,
+        weight_or_active: int = 0,
+        upper: int = 0,
+        lower: int = 0,
     ) -> int:
-        return int(_dispatch_operation(self.memory, operation, dest_id, a, b, c))
+        return int(
+            _dispatch_operation(self.memory, operation, dest_id, weight_or_active, upper, lower)
+        )
 
     def add(
         self,

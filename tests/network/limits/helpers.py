@@ -31,7 +31,7 @@ def model_of(text: str) -> Model:
 
 
 def find_limits(text: str, limit_id: str) -> list[Limit]:
-    """Return a scenario's limits of one kind, after checking that their messages can be rendered."""
+    """Return a scenario's limits of one kind, and check that their messages can be rendered."""
     limits = [limit for limit in check_limits(model_of(text)) if limit.id == limit_id]
     for limit in limits:
         assert render(limit.title) != limit_id, "the catalog has no title"

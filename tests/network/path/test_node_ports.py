@@ -99,9 +99,10 @@ def test_requests_use_only_the_nodes_on_their_path(src: str, tmp_path: Path) -> 
     text = f"{SCENARIO}load: {{x: {{{load}, to: 'vm-3:8080'}}, y: {{{load}, to: 'vm-2:81'}}}}\n"
     record = run(scenario_from(text, tmp_path))
     for name in ("x", "y"):
-        assert record.workloads[name].fates.sum() == record.workloads[name].fates[:, 0].sum() == 9
-    assert record.stations["vm-3/eth0.tx"].served > 0
-    assert (record.stations["vm-1/eth0.tx"].served > 0) == (src != "outside")
+        outcomes = record.workloads[name].outcome_counts
+        assert outcomes.sum() == outcomes[:, 0].sum() == 9
+    assert record.resources["vm-3/eth0.tx"].served > 0
+    assert (record.resources["vm-1/eth0.tx"].served > 0) == (src != "outside")
 
 
 def scenario_with_moving_task(src: str) -> str:

@@ -48,7 +48,7 @@ class SubinterfaceDriver(Driver):
                 ("parent",),
                 "BAD_VALUE",
                 f'invalid parent interface "{format_yaml_value(network.parent)}"',
-                f"use a name such as eth0, or eth0.50 for VLAN 50 (VLAN IDs are 1 to {MAX_VLAN_ID})",
+                f"use a name such as eth0, or eth0.50 for VLAN 50 (IDs are 1 to {MAX_VLAN_ID})",
             )
 
     @override

@@ -28,7 +28,7 @@ def check_dns_lookups(model: Model) -> Iterator[Limit]:
 
     The limit is maxConcurrent in moby's daemon/libnetwork/resolver.go.
     """
-    maximum, rtt_s = dns_table().forwarded, model.outside.rtt / PS_PER_S
+    maximum, rtt_s = dns_table().max_forwarded_queries, model.outside.rtt / PS_PER_S
     for demand in connection_demands(model):
         tasks = model.tasks_of(demand.source)
         if demand.destination != OUTSIDE or not tasks or demand.new_per_s == 0:

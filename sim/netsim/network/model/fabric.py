@@ -177,7 +177,8 @@ def check_fabric_labels(scenario: Scenario, problems: ModelProblems) -> None:
                 problems.report(
                     ("nodes", group, "labels"),
                     "BAD_VALUE",
-                    f'{leaf_spine.label} "{rack}" is in both {wan.label} "{sites[rack]}" and "{site}"',
+                    f'{leaf_spine.label} "{rack}" is in both {wan.label} "{sites[rack]}" and '
+                    f'"{site}"',
                     f"use different {leaf_spine.label} names in each {wan.label}",
                 )
                 return

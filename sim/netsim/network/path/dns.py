@@ -34,8 +34,8 @@ class DnsTable(NamedTuple):
     header_bytes: int
     question_bytes: int
     record_bytes: int
-    forwarded: int
-    patience_ps: int
+    max_forwarded_queries: int
+    forward_timeout_ps: int
 
     def max_udp_records(self, name: str) -> int:
         """Return the number of A records for a name that fit in one UDP response."""
@@ -72,8 +72,8 @@ class DnsLookup:
     node: str
     uses_embedded_dns: bool
     upstream_ps: int
-    max_udp_records: int
-    record_count: int
+    max_udp_records: int = 1
+    record_count: int = 1
     unknown_name_ps: int = 0
 
 
@@ -122,19 +122,27 @@ def plan_lookup(
         return None
     if reachability.kind in ("nat", "routed") and name != OUTSIDE:
         return None  # A host-network process is called by its node's address.
-    upstream = model.outside.rtt if name == OUTSIDE else 0
+    upstream_ps = model.outside.rtt if name == OUTSIDE else 0
     if src not in model.tasks:
-        return DnsLookup(src, False, upstream, 1, 1) if upstream else None
-    source = model.tasks[src]
-    has_dns = any(model.networks[network].driver.has_dns for network in source.networks)
+        return (
+            DnsLookup(src, uses_embedded_dns=False, upstream_ps=upstream_ps)
+            if upstream_ps
+            else None
+        )
+    source, max_records = model.tasks[src], dns_table().max_udp_records(name)
     if name == OUTSIDE:
-        return DnsLookup(source.node.name, has_dns, upstream, dns_table().max_udp_records(name), 1)
+        has_dns = any(model.networks[network].driver.has_dns for network in source.networks)
+        return DnsLookup(source.node.name, has_dns, upstream_ps, max_records)
     if not model.networks[reachability.network].driver.has_dns:
         return None
-    over_udp, count = dns_table().max_udp_records(name), len(reachability.candidates)
-    records = count if reachability.balancer is None else min(1, count)  # A VIP is a single record.
+    count = len(reachability.candidates)
     return DnsLookup(
-        source.node.name, True, upstream, over_udp, records, _unknown_name_delay_ps(model, source)
+        source.node.name,
+        uses_embedded_dns=True,
+        upstream_ps=upstream_ps,
+        max_udp_records=max_records,
+        record_count=count if reachability.balancer is None else min(1, count),  # One for a VIP.
+        unknown_name_ps=_unknown_name_delay_ps(model, source),
     )
 
 

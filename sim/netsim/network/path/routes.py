@@ -57,7 +57,7 @@ def request_path(
     driver, network, kind = plan.driver, plan.spec, reachability.kind
     mtu_bytes = _path_mtu_bytes(model, reachability, client, server, entry, udp=udp)
     builder = PathBuilder(model, mtu_bytes, plan, udp=udp, is_new=is_new)
-    # These take a container to a port of another node or of its own. Nodes need no such stages.
+    # These take a container to a port of a remote or local node. Nodes need no such stages.
     to_remote_port = egress.driver.egress_stages(egress.spec, is_new=is_new)
     to_local_port = egress.driver.to_host_stages(egress.spec, is_new=is_new)
     if kind == "ingress":
@@ -263,7 +263,7 @@ def _path_mtu_bytes(
     """Return the largest IP packet that the sender uses.
 
     Both ends announce an MSS, and the smaller one applies (RFC 9293, 3.7.1). The sender also learns
-    the MTU of its own NIC if the packet is routed there (RFC 1191), or if a tunnel reports it.
+    its local NIC's MTU if the packet is routed there (RFC 1191), or if a tunnel reports it.
     """
     plan, kind = model.networks[reachability.network], reachability.kind
     driver, network = plan.driver, plan.spec

@@ -425,7 +425,7 @@ class Builder:
                 absent=none.upstream_ps,
                 over=over,
                 race=one.race_ppb,
-                max_forwarded=dns_table().forwarded if asked.uses_embedded_dns else 0,
-                patience=dns_table().patience_ps,
+                max_forwarded=dns_table().max_forwarded_queries if asked.uses_embedded_dns else 0,
+                patience=dns_table().forward_timeout_ps,
             )
         return self.lookup_cache[key]
