@@ -580,7 +580,7 @@ def _list_uneven_cases() -> list[BottleneckCase]:
             ),
         ),
         declare_case(
-            "old-node-beside-new-ones",
+            "old-node-among-new-ones",
             "cpu",
             "old",
             120 / 4 * 20e-3 / 2,

@@ -5,9 +5,13 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property
-from typing import Any, Literal, NamedTuple
+from typing import Literal, NamedTuple
 
-from netsim.analysis.advice.assumption_ranges import list_assumed_inputs, vary_assumptions
+from netsim.analysis.advice.assumption_ranges import (
+    RpsByAssumption,
+    list_assumed_inputs,
+    vary_assumptions,
+)
 from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate
 from netsim.analysis.advice.capacity import CapacitySearch, LoadTester, find_capacity
 from netsim.analysis.advice.change import ScenarioChange
@@ -39,11 +43,13 @@ from netsim.analysis.advice.sustainability import (
 )
 from netsim.analysis.advice.trial import Trial
 from netsim.analysis.advice.trial_runner import TrialRunner, is_cheap_to_repeat
+from netsim.core.cause import Cause
 from netsim.core.messages import Message, message
 from netsim.network.model.entities import Model
 from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.summary import (
     Capacity,
+    CapacityRange,
     CurvePoint,
     LoadStatus,
     Performance,
@@ -118,19 +124,28 @@ def summarize(
 class _SteadyStateFindings:
     """The findings about a scenario's load while all nodes are up.
 
+    Most attributes become the `Summary` fields of the same name.
+
     Attributes:
         scenario: The scenario, without the workloads that fail at any load.
-        workload: Its main workload.
-        summary_fields: The fields of the `Summary` that are already known.
         search: The capacity search, if there was one.
         changes: The changes that helped, each with the load in req/s that its search refers to.
+        assumption_effects: The effect of the most influential assumed inputs.
     """
 
     scenario: Scenario
     workload: str | None
-    summary_fields: dict[str, Any]
+    load_status: LoadStatus = "unknown"
+    overload_reason: Message | None = None
+    load_rps: float | None = None
+    failing_workloads: tuple[str, ...] = ()
+    capacity: Capacity | None = None
+    range_per_s: CapacityRange | None = None
+    notes: tuple[Message, ...] = ()
+    causes: tuple[Cause, ...] = ()
     search: CapacitySearch | None = None
     changes: list[tuple[SimulatedChange, float]] = field(default_factory=list)
+    assumption_effects: RpsByAssumption = field(default_factory=dict)
 
 
 class _SummaryBuilder:
@@ -142,38 +157,45 @@ class _SummaryBuilder:
     def build(self) -> Summary:
         run, runner = self.run, self.runner
         findings = self._analyze_steady_state(run.scenario)
-        fields = findings.summary_fields
-        recommendations: list[Recommendation] = []
-        if self.level != "none" and not runner.is_over_budget:
-            if run.records[0].failovers:
-                events = find_harmful_events(run.scenario, run.records)
-                fields["causes"] = (*fields.get("causes", ()), *events)
-                experiment = FaultExperiment(
-                    run.scenario, run.records, findings.workload, self._simulate
-                )
-                for cause, index in events.items():
-                    if remedy := experiment.find_remedy(cause, index, self.effort.max_remedies):
-                        recommendations.append(remedy)
-            elif findings.search is not None:
-                engine, cache = f"{runner.engine}-swarm", SameSwarm()
-                fields["node_failure"] = simulate_node_failure(
-                    run.model,
-                    run.records[0],
-                    lambda variant: runner.simulate(variant, engine, 0, cache),
-                )
-        recommendations += [
-            self._recommend(change, load_rps, findings.workload)
-            for change, load_rps in findings.changes
+        has_budget = self.level != "none" and not runner.is_over_budget
+        has_events = bool(run.records[0].failovers)
+        events = find_harmful_events(run.scenario, run.records) if has_budget else {}
+        experiment = FaultExperiment(run.scenario, run.records, findings.workload, self._simulate)
+        remedies = [
+            experiment.find_remedy(cause, index, self.effort.max_remedies)
+            for cause, index in events.items()
         ]
-        fields["curve"] = tuple(self._build_curve(findings))
-        fields.setdefault("assumptions", list_assumed_inputs(run.scenario, {}))
-        nodes = run.model.nodes.items()
+        node_failure = None
+        if has_budget and not has_events and findings.search is not None:
+            engine, cache = f"{runner.engine}-swarm", SameSwarm()
+            node_failure = simulate_node_failure(
+                run.model,
+                run.records[0],
+                lambda variant: runner.simulate(variant, engine, 0, cache),
+            )
+        changes = [self._recommend(*each, findings.workload) for each in findings.changes]
+        curve = tuple(self._build_curve(findings))
         return Summary(
-            **fields,
+            load_status=findings.load_status,
+            overload_reason=findings.overload_reason,
             workload=findings.workload,
+            load_rps=findings.load_rps,
+            load_workloads=tuple(list_counted_workloads(findings.scenario)),
             is_load_assumed=any(each.path[0] == "load" for each in run.scenario.assumptions),
-            recommendations=tuple(recommendations),
-            hostnames={name: n.hostname for name, n in nodes if n.hostname and n.hostname != name},
+            failing_workloads=findings.failing_workloads,
+            capacity=findings.capacity,
+            notes=findings.notes,
+            causes=(*findings.causes, *events),
+            recommendations=(*filter(None, remedies), *changes),
+            curve=curve,
+            node_failure=node_failure,
+            range_per_s=findings.range_per_s,
+            assumptions=tuple(list_assumed_inputs(run.scenario, findings.assumption_effects)),
+            hostnames={
+                name: node.hostname
+                for name, node in run.model.nodes.items()
+                if node.hostname and node.hostname != name
+            },
             trials=runner.runs,
         )
 
@@ -189,20 +211,16 @@ class _SummaryBuilder:
         run, records = self.run, self.run.records
         workload = _choose_main_workload(scenario, records[0])
         if workload is None:
-            return _SteadyStateFindings(scenario, None, {"load_status": "idle"})
-        fields: dict[str, Any] = {
-            "load_rps": compute_load_rps(scenario, records),
-            "load_workloads": list_counted_workloads(scenario),
-        }
-        findings = _SteadyStateFindings(scenario, workload, fields)
+            return _SteadyStateFindings(scenario, None, "idle")
+        findings = _SteadyStateFindings(scenario, workload)
+        findings.load_rps = compute_load_rps(scenario, records)
         if scenario is run.scenario and _has_only_users_without_think_time(scenario):
             saturated = Trial(scenario, run.model, records[:1]).find_saturated(
                 CLOSED_LOOP_SATURATION
             )
             resource = saturated.description if saturated else None
             note = message("summary.no_think_time", workload=workload, resource=resource)
-            fields |= {"load_status": "ok", "notes": [note]}
-            return findings
+            return replace(findings, load_status="ok", notes=(note,))
         objectives, steady = select_load_objectives(scenario), to_steady_state(scenario)
         current = None
         if self._is_steady(scenario):
@@ -215,17 +233,16 @@ class _SummaryBuilder:
             return self._analyze_capacity(findings, findings.search)
         if current is not None and self.level == "none":
             outcome = evaluate_trial(current, objectives)
-            fields["load_status"] = "failing" if outcome.status == "fail" else "ok"
-            fields["overload_reason"] = (
-                explain_failure(outcome) if outcome.status == "fail" else None
-            )
+            if outcome.status != "fail":
+                return replace(findings, load_status="ok")
+            findings.load_status, findings.overload_reason = "failing", explain_failure(outcome)
         return findings
 
     def _analyze_capacity(
         self, findings: _SteadyStateFindings, search: CapacitySearch
     ) -> _SteadyStateFindings:
         """Find the bottleneck, the helpful changes and the effect of the assumed inputs."""
-        scenario, fields, records = findings.scenario, findings.summary_fields, self.run.records
+        scenario, records = findings.scenario, self.run.records
         objectives, steady = select_load_objectives(scenario), to_steady_state(scenario)
         user_objectives = select_load_objectives(scenario, user_facing=True)
         user_tester = LoadTester(self.runner, user_objectives, search.length)
@@ -239,20 +256,20 @@ class _SummaryBuilder:
                 user_tester, steady, 1.0, current, self.effort.max_candidates
             )
 
-        load_rps = fields["load_rps"]
+        load_rps = compute_load_rps(scenario, records)
         if scenario.assumptions:  # The ranges of assumed inputs refer to the measured rate.
-            load_rps = sum(measure_rps(records[0], name) for name in fields["load_workloads"])
-        fields |= {
-            "load_status": _classify_load(search, bottleneck),
-            "capacity": self._describe_capacity(scenario, search, bottleneck, load_rps),
-            "causes": [current_cause.candidate.to_cause()] if current_cause else [],
-            "notes": list(_list_capacity_conditions(scenario)),
-        }
+            load_rps = sum(
+                measure_rps(records[0], name) for name in list_counted_workloads(scenario)
+            )
+        findings.load_status = _classify_load(search, bottleneck)
+        findings.capacity = self._describe_capacity(scenario, search, bottleneck, load_rps)
+        findings.causes = (current_cause.candidate.to_cause(),) if current_cause else ()
+        findings.notes = tuple(_list_capacity_conditions(scenario))
         if search.outcomes[1.0].status == "fail":
-            fields["overload_reason"] = explain_failure(search.outcomes[1.0])
+            findings.overload_reason = explain_failure(search.outcomes[1.0])
         elif search.calculated_limit and search.sustained_factor < 1:
-            fields["overload_reason"] = message("overload.after_minutes")
-        if fields["load_status"] != "ok" or self.level == "full":
+            findings.overload_reason = message("overload.after_minutes")
+        if findings.load_status != "ok" or self.level == "full":
             experiment = CapacityExperiment(steady, search, objectives, user_tester, len(records))
             if current_cause and current_cause.candidate.is_load_generator:
                 # More client connections are no fix while the bottleneck is in the swarm.
@@ -270,10 +287,9 @@ class _SummaryBuilder:
             return findings
         self._fill_curve(scenario, search, CURVE_FRACTIONS, min(search.outcomes))
         tester = LoadTester(self.runner, objectives, search.length)
-        fields["range_per_s"], effects = vary_assumptions(
+        findings.range_per_s, findings.assumption_effects = vary_assumptions(
             tester, steady, search.factor.value, load_rps
         )
-        fields["assumptions"] = list_assumed_inputs(scenario, effects)
         return findings
 
     def _analyze_other_workloads(
@@ -284,14 +300,14 @@ class _SummaryBuilder:
         if not failing or _choose_main_workload(scenario, self.run.records[0]) is None:
             return findings
         others = self._analyze_steady_state(scenario)
-        old, new = findings.summary_fields, others.summary_fields
-        new |= {
-            "load_status": old["load_status"],
-            "overload_reason": old.get("overload_reason"),
-            "failing_workloads": [*failing, *new.get("failing_workloads", ())],
-            "causes": [*old["causes"], *new.get("causes", ())],
-        }
-        return replace(others, changes=findings.changes + others.changes)
+        return replace(
+            others,
+            load_status=findings.load_status,
+            overload_reason=findings.overload_reason,
+            failing_workloads=(*failing, *others.failing_workloads),
+            causes=findings.causes + others.causes,
+            changes=findings.changes + others.changes,
+        )
 
     def _get_baseline(self, scenario: Scenario, search: CapacitySearch) -> Trial | None:
         """Return the best measurement of the current load: the original runs, if they apply."""

@@ -15,7 +15,7 @@ from netsim.scenario.assumptions import Assumption
 from netsim.scenario.problems import ScenarioError, format_key_path
 from netsim.scenario.schema.root import Scenario
 
-# An input matters if the worst value leaves less than this fraction of the maximum load.
+# An input matters if its worst value cuts the maximum load to less than this fraction.
 MIN_REMAINING_CAPACITY = 0.8
 MAX_INFLUENTIAL_INPUTS = 3
 MAX_TRIALS_PER_ESTIMATE = 4

@@ -127,7 +127,7 @@ class FaultExperiment:
             return None
         failed = new.failed_requests or 0.0
         if failed >= MAX_REMAINING_FAILURES * (old.failed_requests or 0.0) > 0:
-            # The tasks are back, but callers may still hang on the dead ones.
+            # The tasks are back, but calls to the dead ones may still be blocked.
             for timeouts in add_call_timeouts(after.scenario):
                 both = after._run_variant(timeouts.apply_to(after.scenario))
                 limit = MAX_REMAINING_FAILURES_WITH_TIMEOUTS * failed

@@ -26,7 +26,7 @@ OBSERVED_S = 25
 # The crash is skipped if it would take more events than both of these limits allow.
 MAX_EVENTS_RELATIVE_TO_RUN = 3.0
 MAX_EVENTS = 1e6
-# If a larger fraction of the requests fails, callers probably hang on dead tasks.
+# If a larger fraction of the requests fails, callers are probably blocked by dead tasks.
 HANGING_CALLERS_ERROR_RATE = 0.2
 
 

@@ -44,7 +44,7 @@ serve_after_sigterm: let {{ service }} keep serving for {{ period_s | duration }
 poll_faster: let {{ caller }} refresh its task list every second
 
 # Notes on recommendations: complete sentences.
-callers_hang: Without a timeout, they hang on dead tasks.
+callers_hang: Without a timeout, calls to a dead task never return.
 must_be_idempotent: Requests must be safe to repeat.
 move_data_first: Move its data to shared storage first, or it starts empty on another node.
 traefik_refresh: In Traefik, set providers.swarm.refreshSeconds=1.

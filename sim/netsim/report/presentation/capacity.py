@@ -86,7 +86,7 @@ def list_capacity_notes(result: ResultData) -> Iterator[str]:
     if summary.failing_workloads:
         names = format_list(f'"{name}"' for name in summary.failing_workloads)
         yield f"These figures leave out {names}, whose requests fail at any load."
-    elif summary.load_workloads and len(result.workload_metrics) > 1:
+    elif summary.load_rps and len(result.workload_metrics) > 1:
         names = format_list((f'"{name}"' for name in summary.load_workloads), limit=4)
         yield f"These loads count the requests of {names}. All request rates scale together."
     yield from map(render, summary.notes)
