@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import math
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from netsim.core.formatting import format_list, format_number, format_percent, format_rps
 from netsim.network.model.resource_labels import resource_label
@@ -21,6 +22,10 @@ def count_capacity_digits(summary: Summary) -> int:
     return 2 if summary.assumptions else 3
 
 
+def _quote_all(names: Sequence[str]) -> str:
+    return format_list((f'"{name}"' for name in names), limit=4)
+
+
 def describe_max_load(result: ResultData) -> KeyFigure | None:
     """Return the maximum load with its headroom and uncertainty, or None without requests."""
     summary, command = result.summary, result.manifest.command
@@ -35,8 +40,13 @@ def describe_max_load(result: ResultData) -> KeyFigure | None:
         return KeyFigure("Max load", value, "the search ended without reaching the limit")
     if factor == 0:
         return KeyFigure("Max load", value, "even the lowest load fails")
-    if summary.is_load_assumed:
+    if summary.failing_workloads:
+        headroom = f"without {_quote_all(summary.failing_workloads)} "
+    elif summary.is_load_assumed:
         headroom = ""
+    elif not math.isclose(rps.value or 0.0, factor * summary.load_rps, rel_tol=0.1):
+        # The request rate of closed-loop users is not proportional to their number.
+        headroom = f"with {format_number(factor, 2)}x the current users "
     elif factor < 1:
         headroom = f"the current load is {format_percent(1 / factor - 1, 2)} higher "
     elif factor < 2:
@@ -82,12 +92,16 @@ def list_capacity_notes(result: ResultData) -> Iterator[str]:
         for cause in summary.causes:
             is_resource = cause.message.code.startswith(("bottleneck.", "resource."))
             if is_resource and (cause.code, cause.where) != bottleneck:
-                yield f"The current load is also limited by the {render(cause.message)}."
+                lead = (
+                    "Requests fail because of"
+                    if summary.failing_workloads
+                    else "The current load is also limited by"
+                )
+                yield f"{lead} the {render(cause.message)}."
     if summary.failing_workloads:
-        names = format_list(f'"{name}"' for name in summary.failing_workloads)
-        yield f"These figures leave out {names}, whose requests fail at any load."
+        yield f"With {_quote_all(summary.failing_workloads)}, requests fail at any load."
     elif summary.load_rps and len(result.workload_metrics) > 1:
-        names = format_list((f'"{name}"' for name in summary.load_workloads), limit=4)
+        names = _quote_all(summary.load_workloads)
         yield f"These loads count the requests of {names}. All request rates scale together."
     yield from map(render, summary.notes)
 

@@ -104,6 +104,8 @@ def _describe_node_failure(result: ResultData, failure: NodeFailure) -> EventsVi
         )
         crash = f"faults=[{{at: {failure.at_s:g}s, crash: {node}}}]"
         flags = f"--set duration={RECOVERY_DURATION_S}s --set {shlex.quote(crash)}"
+    if round(failure.failed_requests) and not failure.errors_for_s:
+        notes.insert(0, "Failed requests include those that never get a response or an error.")
     has_local_data = {
         finding.detail.params.get("service")
         for finding in result.findings

@@ -105,4 +105,7 @@ def _describe_node_risk(result: ResultData) -> str | None:
         return f"Losing {failure.node} takes down {services}."
     if failure.errors_for_s and round(failure.failed_requests):
         return f"Losing {failure.node} causes {describe_node_outage(failure)} of errors."
+    if round(failure.failed_requests):
+        failed = format_count(failure.failed_requests, "failed request")
+        return f"Losing {failure.node} causes {failed}."
     return None
