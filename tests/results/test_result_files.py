@@ -43,6 +43,20 @@ def test_result_satisfies_the_generated_schema(runs: int, errors: int) -> None:
     jsonschema.validate(document, build_json_schema())
 
 
+def test_every_field_of_the_result_models_is_described_in_the_schema() -> None:
+    schema = build_json_schema()
+    models = {"Result": schema, **schema["$defs"]}
+
+    undescribed = [
+        f"{name}.{key}"
+        for name, model in models.items()
+        for key, field in model.get("properties", {}).items()
+        if "description" not in field and not name.endswith("Estimate")
+    ]
+
+    assert undescribed == []
+
+
 def test_result_has_the_documented_keys() -> None:
     document = make_result().to_dict()
 

@@ -200,6 +200,3 @@ def _describe_by_group(value_by_group: Mapping[str, str]) -> Message:
         return message("docker_release.on_all_groups", value=next(iter(groups_by_value)))
     values = [(value, tuple(groups)) for value, groups in groups_by_value.items()]
     return message("docker_release.by_group", values=values)
-
-
-mended_later = None  # REMOVED

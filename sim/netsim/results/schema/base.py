@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+import ast
+import inspect
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from typing import Self
+from itertools import pairwise
+from typing import Any, Self
 
-from pydantic import AfterValidator, BaseModel, ConfigDict
+from pydantic import AfterValidator, BaseModel, ConfigDict, GetJsonSchemaHandler
+from pydantic_core import CoreSchema
 
 from netsim.core.stats.intervals import Estimate, RoundedFloat, estimate_mean
 
@@ -24,8 +28,33 @@ class ResultModel(BaseModel):
         frozen=True,
         defer_build=True,  # Building all validators on import would slow down every command.
         populate_by_name=True,
-        use_attribute_docstrings=True,
     )
+
+    @classmethod
+    def __get_pydantic_json_schema__(
+        cls, core_schema: CoreSchema, handler: GetJsonSchemaHandler, /
+    ) -> dict[str, Any]:
+        """Add the docstrings of the fields to the JSON Schema.
+
+        Pydantic's `use_attribute_docstrings` does the same, but parses the source on every import.
+        """
+        schema = handler(core_schema)
+        properties = handler.resolve_ref_schema(schema)["properties"]
+        for model in cls.__mro__[: cls.__mro__.index(ResultModel)]:
+            for name, description in _read_field_docstrings(model):
+                key = cls.model_fields[name].serialization_alias or name
+                if key in properties:  # Excluded fields are not in the schema.
+                    properties[key]["description"] = description
+        return schema
+
+
+def _read_field_docstrings(model: type) -> Iterator[tuple[str, str]]:
+    """Yield the name and the docstring of each documented field in the source of a class."""
+    (definition,) = ast.parse(inspect.getsource(model)).body
+    for field, following in pairwise(ast.iter_child_nodes(definition)):
+        match field, following:
+            case ast.AnnAssign(ast.Name(name)), ast.Expr(ast.Constant(str(docstring))):
+                yield name, " ".join(docstring.split())
 
 
 @dataclass(frozen=True, slots=True)
