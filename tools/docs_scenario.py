@@ -113,7 +113,7 @@ containers:
         {
             "ServiceSpec": "Service",
             "Image": "Image",
-            "PortSpec": "Port",
+            "PublishedPortSpec": "Port",
             "Placement": "Placement",
             "Resources": "Resources",
             "ResourceAmounts": "Resource amounts",

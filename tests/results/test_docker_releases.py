@@ -43,7 +43,9 @@ def describe(text: str, release: str) -> DockerSetup:
 
 def list_changed_features(text: str, before: str, after: str) -> list[str]:
     """Return the scenario feature behind each reported difference between two releases."""
-    feature_by_subject = {item.what: item.matters for item in load_engine_behaviors().values()}
+    feature_by_subject = {
+        item.subject: item.relevant_to for item in load_engine_behaviors().values()
+    }
     differences = list_release_differences(describe(text, before), describe(text, after))
     return [feature_by_subject[difference.params["subject"]] for difference in differences]
 

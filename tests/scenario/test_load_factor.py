@@ -50,9 +50,9 @@ def test_factor_changes_nothing_but_workload_volume(scenario: Scenario) -> None:
     more = scale_load(scenario, 3)
     assert {**dict(more), "load": None} == {**dict(scenario), "load": None}
     assert more.load["people"].connection == scenario.load["people"].connection
-    assert more.line_of(("load", "ramp")) == scenario.line_of(("load", "ramp")) != (0, 0)
-    scenario.tolerate()
-    assert scale_load(scenario, 3).tolerant
+    assert more.get_position(("load", "ramp")) == scenario.get_position(("load", "ramp")) != (0, 0)
+    scenario.ignore_limits()
+    assert scale_load(scenario, 3).ignores_limits
 
 
 def test_only_named_workloads_are_scaled(scenario: Scenario) -> None:

@@ -56,7 +56,7 @@ def test_warning_has_the_line_of_the_old_key() -> None:
 def test_old_spellings_work_in_override_paths_and_values(new_text: str) -> None:
     scenario = loads(new_text, overrides={"outside.entry.check": "{every: 9s}"})
 
-    assert scenario.written()["outside"]["load_balancer"]["healthcheck"] == {"interval": "9s"}
+    assert scenario.to_input_data()["outside"]["load_balancer"]["healthcheck"] == {"interval": "9s"}
     assert {warning.params["old"] for warning in scenario.warnings} == {"entry", "check", "every"}
 
 

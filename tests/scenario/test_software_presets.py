@@ -68,7 +68,7 @@ def test_image_reference_selects_preset(image: str, preset: str | None) -> None:
 def test_every_preset_supplies_values(name: str) -> None:
     scenario = load_with(f"software: {name}", "endpoint_mode: dnsrr")
 
-    assert [(preset.endpoint, preset.is_explicit) for preset in scenario.habits] == [
+    assert [(preset.endpoint, preset.is_explicit) for preset in scenario.applied_presets] == [
         ("proxy", True)
     ]
 
@@ -87,7 +87,7 @@ def test_explicit_keys_override_preset() -> None:
     "keys", ["software: unknown, image: nginx", "image: my-nginx-fork", "mode: replicated"]
 )
 def test_no_preset_applies_without_known_name(keys: str) -> None:
-    assert load_with(keys).habits == ()
+    assert load_with(keys).applied_presets == ()
 
 
 def test_traefik_discovers_tasks_and_has_no_response_timeout() -> None:

@@ -97,7 +97,7 @@ def test_fix_in_the_comment_of_a_refused_scenario_works(name: str) -> None:
 
 def test_mtu_black_hole_drops_large_requests_and_passes_small_ones() -> None:
     scenario = load_shipped("mtu-blackhole")
-    scenario.tolerate()
+    scenario.ignore_limits()
 
     result = netsim.run(scenario)
 

@@ -51,7 +51,7 @@ def main(
     """Look for inputs that netsim answers with a traceback, a hang or an impossible number. Exit code 1 if there are some."""
     kinds: dict[str, list[tuple[Path, Any]]] = {}
     for file in files:
-        tree = parse_yaml(file.read_text("utf-8"), str(file), []).plain()
+        tree = parse_yaml(file.read_text("utf-8"), str(file), []).to_python()
         kinds.setdefault(kind_of(tree), []).append((file, tree))
     precompile_engine(everything=True)
     KINDS["scenario"](

@@ -106,7 +106,7 @@ def _set_up(text: str, folder: Path) -> tuple[Scenario, Model]:
 
     parsed = loads(text, source=str(folder / "fuzzed.yaml"))
     if any(limit.status == "exceeded" for limit in check_limits(build_model(parsed, audit=True))):
-        parsed.tolerate()
+        parsed.ignore_limits()
     return parsed, build_model(parsed)
 
 

@@ -45,5 +45,5 @@ def find_blocking_limit(scenario: Scenario) -> Message | None:
     Raises:
         ScenarioError: The model cannot be built.
     """
-    limits = () if scenario.tolerant else check_limits(build_model(scenario, audit=True))
+    limits = () if scenario.ignores_limits else check_limits(build_model(scenario, audit=True))
     return next((limit.detail for limit in limits if limit.blocks_simulation), None)

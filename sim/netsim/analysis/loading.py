@@ -91,7 +91,7 @@ def _include_stack(
     tree: YamlNode, text: str, source: str, problems: list[Problem]
 ) -> IncludedStack | None:
     """Merge stack files into the tree. Return None if there are neither these nor assumptions."""
-    if tree.child("stack") is None and "# assumed " not in text and "# guess " not in text:
+    if tree.get_child("stack") is None and "# assumed " not in text and "# guess " not in text:
         return None
     from netsim.importers.stack.include import include_stack
 

@@ -163,7 +163,7 @@ def run(
         runs=rule.planned_runs if interrupted else len(records),
         engine=engine_used if engine == "auto" and scenario.load else engine,
         advice=level,
-        ignore_limits=scenario.tolerant,
+        ignore_limits=scenario.ignores_limits,
     )
     manifest = result.manifest.model_copy(
         update={

@@ -191,7 +191,7 @@ def _build_model_within_limits(file: Path, scenario: Scenario, *, ignore_limits:
         # The cause may be an exceeded limit, which has its own message and exit code.
         model, is_complete = build_model(scenario, audit=True), False
     if ignore_limits:
-        scenario.tolerate()
+        scenario.ignore_limits()
         if names := model.tasks_without_address:
             tasks = format_count(len(names), "task")
             print_warning(f"no IP address is left for {tasks}: {format_list(names, limit=3)}")

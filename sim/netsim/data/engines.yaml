@@ -3,103 +3,103 @@
 releases: ["20.10", "23.0", "24.0", "25.0", "26.0", "26.1", "27.0", "27.1", "27.2", "27.3", "27.4", "27.5", "28.0", "28.1", "28.2", "28.3",
   "28.4", "28.5", "29.0", "29.1", "29.2", "29.3", "29.4", "29.5", "29.6", "29.7", next]
 # The release series that were measured, with the exact version of each.
-run: {"20.10": 20.10.24, "28.5": 28.5.2, "29.7": 29.7.2, next: 29.7.2 with 6cf8465115}
-# The behaviors, the most important first. `what` and a step's `text` together form a sentence.
-#   matters  Selects the check in results/docker_releases.py that decides if a scenario is affected.
-#   hurts    The value with which requests fail that another version would serve.
-#   steps    Each applies from the version `since` until the next step. `how` is measured, read (in
-#            the source code) or reported. `confidence` is as in swarm.yaml.
-facts:
+measured: {"20.10": 20.10.24, "28.5": 28.5.2, "29.7": 29.7.2, next: 29.7.2 with 6cf8465115}
+# The behaviors, the most important first. `subject` and a step's `text` together form a sentence.
+#   relevant_to    Selects the relevance check in results/docker_releases.py.
+#   harmful_value  The value with which requests fail that another version would serve.
+#   steps          Each applies from the version `since` until the next step. `evidence` is measured,
+#                  read (in the source code) or reported. `confidence` is as in swarm.yaml.
+behaviors:
   remembers_failed:
-    what: the DNS records of tasks on a node that was briefly unreachable
-    matters: unreachable nodes
-    hurts: false
+    subject: the DNS records of tasks on a node that was briefly unreachable
+    relevant_to: unreachable nodes
+    harmful_value: false
     steps:
-      - {since: "20.10", value: false, text: "are missing on some other nodes for up to a minute", how: measured, confidence: high,
+      - {since: "20.10", value: false, text: "are missing on some other nodes for up to a minute", evidence: measured, confidence: high,
          source: "five nodes, with a link down for 8 and 10 s and a switch down for 40 s; networkdb/nodemgmt.go deletes the node's table entries and networks"}
-      - {since: next, value: true, text: "are restored on all nodes within two seconds", how: measured, confidence: high, source: "same experiment; 6cf8465115"}
+      - {since: next, value: true, text: "are restored on all nodes within two seconds", evidence: measured, confidence: high, source: "same experiment; 6cf8465115"}
   cuts_at_stop:
-    what: routing mesh connections to a stopping task
-    matters: stops behind the mesh
-    hurts: true
+    subject: routing mesh connections to a stopping task
+    relevant_to: stops behind the mesh
+    harmful_value: true
     steps:
-      - {since: "20.10", value: false, text: "stay open until its process exits", how: read, confidence: medium, source: "libnetwork/agent.go only disables the endpoint"}
-      - {since: 25.0.13, value: true, text: "are dropped immediately, regardless of its grace period", how: read, confidence: medium, source: "commit message of 9ec65542a0"}
-      - {since: 25.0.15, value: false, text: "stay open until its process exits", how: read, confidence: medium, source: "9ec65542a0"}
-      - {since: 29.0.0, value: true, text: "are dropped immediately, regardless of its grace period", how: read, confidence: medium, source: "commit message of 9ec65542a0"}
-      - {since: 29.1.5, value: false, text: "stay open until its process exits", how: read, confidence: medium, source: "9ec65542a0"}
+      - {since: "20.10", value: false, text: "stay open until its process exits", evidence: read, confidence: medium, source: "libnetwork/agent.go only disables the endpoint"}
+      - {since: 25.0.13, value: true, text: "are dropped immediately, regardless of its grace period", evidence: read, confidence: medium, source: "commit message of 9ec65542a0"}
+      - {since: 25.0.15, value: false, text: "stay open until its process exits", evidence: read, confidence: medium, source: "9ec65542a0"}
+      - {since: 29.0.0, value: true, text: "are dropped immediately, regardless of its grace period", evidence: read, confidence: medium, source: "commit message of 9ec65542a0"}
+      - {since: 29.1.5, value: false, text: "stay open until its process exits", evidence: read, confidence: medium, source: "9ec65542a0"}
   oldest_api:
-    what: Docker API clients (Traefik, Portainer, cAdvisor)
-    matters: tools that ask dockerd
+    subject: Docker API clients (Traefik, Portainer, cAdvisor)
+    relevant_to: tools that ask dockerd
     steps:
-      - {since: "20.10", value: "1.12", text: "can use API version 1.12 or newer", how: measured, confidence: high, source: "api/common.go MinVersion"}
-      - {since: "25.0", value: "1.24", text: "must use API version 1.24 or newer", how: measured, confidence: high, source: "api/common.go MinSupportedAPIVersion"}
-      - {since: "29.0", value: "1.44", text: "must use API version 1.44 or newer", how: read, confidence: high, source: "daemon/config/config.go defaultMinAPIVersion"}
-      - {since: "29.3", value: "1.40", text: "must use API version 1.40 or newer", how: measured, confidence: high, source: "1.39 is rejected by 29.7.2; daemon/config/config.go"}
+      - {since: "20.10", value: "1.12", text: "can use API version 1.12 or newer", evidence: measured, confidence: high, source: "api/common.go MinVersion"}
+      - {since: "25.0", value: "1.24", text: "must use API version 1.24 or newer", evidence: measured, confidence: high, source: "api/common.go MinSupportedAPIVersion"}
+      - {since: "29.0", value: "1.44", text: "must use API version 1.44 or newer", evidence: read, confidence: high, source: "daemon/config/config.go defaultMinAPIVersion"}
+      - {since: "29.3", value: "1.40", text: "must use API version 1.40 or newer", evidence: measured, confidence: high, source: "1.39 is rejected by 29.7.2; daemon/config/config.go"}
   start_interval:
-    what: a new task with a health check and a start_period
-    matters: health checks with a start period
+    subject: a new task with a health check and a start_period
+    relevant_to: health checks with a start period
     steps:
-      - {since: "20.10", value: false, text: "becomes healthy after one full interval at the earliest", how: measured, confidence: high, source: "21 s with an interval of 20 s; --health-start-interval is rejected"}
-      - {since: "25.0", value: true, text: "can become healthy after its start_interval, 5 s by default", how: measured, confidence: high, source: "6.6 and 7.1 s with an interval of 20 s; API 1.44"}
+      - {since: "20.10", value: false, text: "becomes healthy after one full interval at the earliest", evidence: measured, confidence: high, source: "21 s with an interval of 20 s; --health-start-interval is rejected"}
+      - {since: "25.0", value: true, text: "can become healthy after its start_interval, 5 s by default", evidence: measured, confidence: high, source: "6.6 and 7.1 s with an interval of 20 s; API 1.44"}
   open_files:
-    what: a process in a container
+    subject: a process in a container
     unit: count
-    matters: connections
+    relevant_to: connections
     steps:
-      - {since: "20.10", value: 1048576, text: "can open 1,048,576 files", how: read, confidence: medium, source: "LimitNOFILE of docker.service, infinity in containerd.service 1.x"}
-      - {since: "29.0", value: 1024, text: "can open 1,024 files, or up to 524,288 if it raises its soft limit", how: measured, confidence: medium,
+      - {since: "20.10", value: 1048576, text: "can open 1,048,576 files", evidence: read, confidence: medium, source: "LimitNOFILE of docker.service, infinity in containerd.service 1.x"}
+      - {since: "29.0", value: 1024, text: "can open 1,024 files, or up to 524,288 if it raises its soft limit", evidence: measured, confidence: medium,
          source: "systemd's defaults apply because docker.service sets no limit since 25.0 (c8930105bc) and containerd.service none since 2.0; the limit is higher with an older containerd"}
   unknown_name:
-    what: a DNS query for an unknown name, if no external resolver responds,
-    matters: names without an answer
+    subject: a DNS query for an unknown name, if no external resolver responds,
+    relevant_to: names without an answer
     steps:
-      - {since: "20.10", value: silence, text: "gets no response, so clients wait 5 s and retry", how: measured, confidence: high, source: "queried for 7 s on an internal network and with an unreachable resolver"}
-      - {since: "24.0", value: SERVFAIL, text: "gets SERVFAIL, immediately on internal networks", how: measured, confidence: high, source: "28.5.2 and 29.7.2; e6258e6590, and 790c3039d0 of 26.0 for internal networks"}
-  waits_for_nobody:
-    what: a node that joins or rejoins the swarm
-    matters: nodes that join
+      - {since: "20.10", value: silence, text: "gets no response, so clients wait 5 s and retry", evidence: measured, confidence: high, source: "queried for 7 s on an internal network and with an unreachable resolver"}
+      - {since: "24.0", value: SERVFAIL, text: "gets SERVFAIL, immediately on internal networks", evidence: measured, confidence: high, source: "28.5.2 and 29.7.2; e6258e6590, and 790c3039d0 of 26.0 for internal networks"}
+  slow_initial_sync:
+    subject: a node that joins or rejoins the swarm
+    relevant_to: nodes that join
     steps:
-      - {since: "20.10", value: true, text: "can lack the DNS records of remote tasks for 30 s", how: read, confidence: medium,
+      - {since: "20.10", value: true, text: "can lack the DNS records of remote tasks for 30 s", evidence: read, confidence: medium,
          source: "commit message of 07c6062e1f: if two bulk syncs with one node overlap, the first waits 30 s for a response that went to the second"}
-      - {since: "29.6", value: false, text: "has the DNS records of remote tasks immediately", how: read, confidence: medium, source: "07c6062e1f"}
+      - {since: "29.6", value: false, text: "has the DNS records of remote tasks immediately", evidence: read, confidence: medium, source: "07c6062e1f"}
   service_work_s:
-    what: programming a service's VIP on a node
-    matters: overlays of many services
+    subject: programming a service's VIP on a node
+    relevant_to: overlays of many services
     unit: CPU seconds
     steps:
-      - {since: "20.10", value: 0.094, text: "takes 0.09 s of CPU time, one service at a time", how: measured, confidence: medium,
+      - {since: "20.10", value: 0.094, text: "takes 0.09 s of CPU time, one service at a time", evidence: measured, confidence: medium,
          source: "tests/data/lab/attach.jsonl, marks: dockerd re-executes itself for each service (fwmarker) to run iptables, plus 1 ms for the endpoint; IPVS calls are not included"}
-      - {since: "24.0", value: 0.0093, text: "takes 0.01 s of CPU time, one service at a time", how: measured, confidence: medium,
+      - {since: "24.0", value: 0.0093, text: "takes 0.01 s of CPU time, one service at a time", evidence: measured, confidence: medium,
          source: "28.5.2, same method: only iptables runs; 7037c48e58"}
   start_work_s:
-    what: starting a container
+    subject: starting a container
     unit: CPU seconds
-    matters: starts
+    relevant_to: starts
     steps:
-      - {since: "20.10", value: 0.31, text: "takes 0.31 s of CPU time", how: measured, confidence: medium,
+      - {since: "20.10", value: 0.31, text: "takes 0.31 s of CPU time", evidence: measured, confidence: medium,
          source: "a start takes 0.25 s at start_width, fitted to the kill_task trials on an idle machine (tests/data/swarm/five-nodes-3.jsonl); 20 starts used 6.53 CPU seconds, 0.327 each, including the daemons' background work"}
-      - {since: "24.0", value: 0.14, text: "takes 0.14 s of CPU time", how: measured, confidence: medium,
+      - {since: "24.0", value: 0.14, text: "takes 0.14 s of CPU time", evidence: measured, confidence: medium,
          source: "28.5.2 and 20.10.24 alternating on one machine: a ratio of 0.42 to 0.46; 7037c48e58 and 50a4951ddc removed the separate process for each network setup step"}
-      - {since: "29.0", value: 0.16, text: "takes 0.16 s of CPU time", how: measured, confidence: medium, source: "29.7.2, same method: a ratio of 0.49 to 0.54"}
+      - {since: "29.0", value: 0.16, text: "takes 0.16 s of CPU time", evidence: measured, confidence: medium, source: "29.7.2, same method: a ratio of 0.49 to 0.54"}
   smallest_subnet:
-    what: the smallest subnet of a bridge network
+    subject: the smallest subnet of a bridge network
     unit: prefix length
-    matters: small subnets
+    relevant_to: small subnets
     steps:
-      - {since: "20.10", value: 30, text: "is a /30", how: measured, confidence: high, source: "No available addresses on this pool"}
-      - {since: "23.0", value: 31, text: "is a /31, for one container", how: measured, confidence: high, source: "28.5.2 and 29.7.2; 3a938df4b5"}
+      - {since: "20.10", value: 30, text: "is a /30", evidence: measured, confidence: high, source: "No available addresses on this pool"}
+      - {since: "23.0", value: 31, text: "is a /31, for one container", evidence: measured, confidence: high, source: "28.5.2 and 29.7.2; 3a938df4b5"}
   macvlan_shares:
-    what: a second macvlan network on the same parent interface
-    matters: networks that share a parent
+    subject: a second macvlan network on the same parent interface
+    relevant_to: networks that share a parent
     steps:
-      - {since: "20.10", value: false, text: "is rejected", how: measured, confidence: high, source: "network dm-... is already using parent interface"}
-      - {since: "27.0", value: true, text: "is accepted", how: measured, confidence: high, source: "28.5.2 and 29.7.2; 528ffa9cae"}
+      - {since: "20.10", value: false, text: "is rejected", evidence: measured, confidence: high, source: "network dm-... is already using parent interface"}
+      - {since: "27.0", value: true, text: "is accepted", evidence: measured, confidence: high, source: "28.5.2 and 29.7.2; 528ffa9cae"}
   network_work_s:
-    what: a node's first task on an overlay network
-    matters: overlays of many services
+    subject: a node's first task on an overlay network
+    relevant_to: overlays of many services
     unit: CPU seconds
     steps:
-      - {since: "20.10", value: 0.5, text: "takes 0.5 s more CPU time than later tasks", how: measured, confidence: medium,
+      - {since: "20.10", value: 0.5, text: "takes 0.5 s more CPU time than later tasks", evidence: measured, confidence: medium,
          source: "tests/data/lab/attach.jsonl: first and second task on a worker; creates the namespaces of the network and its load balancer, with one process per step"}
-      - {since: "24.0", value: 0.05, text: "takes 0.05 s more CPU time than later tasks", how: measured, confidence: medium, source: "28.5.2, same method"}
+      - {since: "24.0", value: 0.05, text: "takes 0.05 s more CPU time than later tasks", evidence: measured, confidence: medium, source: "28.5.2, same method"}

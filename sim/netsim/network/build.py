@@ -105,7 +105,7 @@ def build_model(scenario: Scenario, *, audit: bool = False) -> Model:
         plans, nodes, ingress_services, ingress, is_swarm_mode=scenario.cluster_store is None
     )
     assigner.assign(tasks.values())
-    if not scenario.tolerant and not audit:
+    if not scenario.ignores_limits and not audit:
         assigner.report_full_subnets(problems)
         problems.raise_if_any()
     unaddressed = tuple(name for name in tasks if name in assigner.tasks_without_address)

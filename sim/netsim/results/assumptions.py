@@ -143,7 +143,7 @@ def _list_host_profiles(model: Model) -> Iterator[Message]:
 
 
 def _list_software_assumptions(scenario: Scenario) -> Iterator[Message]:
-    for preset in scenario.habits:
+    for preset in scenario.applied_presets:
         yield message(
             "modeling.software_preset",
             endpoint=preset.endpoint,

@@ -97,7 +97,7 @@ def build_result(
         ),
         null_reasons=explain_nulls(metrics),
         paths=trace_request_paths(model),
-        inputs=scenario.written() or {},
+        inputs=scenario.to_input_data() or {},
         samples=samples,
     )
     all_resources = ResourceColumns(metrics.resources.build_columns)
@@ -131,5 +131,5 @@ def _locate_bottleneck(metrics: RunMetrics) -> Bottleneck:
         key = ("nodes", group, "cores")
     else:
         key = ("nodes", group, "nic", "rate")
-    line, column = scenario.line_of(key)
+    line, column = scenario.get_position(key)
     return metrics.bottleneck.model_copy(update={"line": line, "column": column})

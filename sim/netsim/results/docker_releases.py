@@ -121,7 +121,7 @@ def describe_docker(model: Model) -> DockerSetup:
         relevant_differences=[
             name
             for name, behavior in load_engine_behaviors().items()
-            if RELEVANCE_CHECKS[behavior.matters](model)
+            if RELEVANCE_CHECKS[behavior.relevant_to](model)
         ],
     )
 
@@ -155,7 +155,7 @@ def list_release_differences(before: DockerSetup, after: DockerSetup) -> list[Me
     differences = []
     for name, behavior in load_engine_behaviors().items():
         old, new = (
-            {group: behavior.at(release).text for group, release in side.releases.items()}
+            {group: behavior.get_step(release).text for group, release in side.releases.items()}
             for side in (before, after)
         )
         is_relevant = name in before.relevant_differences + after.relevant_differences
@@ -163,7 +163,7 @@ def list_release_differences(before: DockerSetup, after: DockerSetup) -> list[Me
             differences.append(
                 message(
                     "docker_release.difference",
-                    subject=behavior.what,
+                    subject=behavior.subject,
                     new=_describe_by_group(new),
                     old=_describe_by_group(old),
                     old_releases=_describe_by_group(before.releases),
@@ -175,17 +175,21 @@ def list_release_differences(before: DockerSetup, after: DockerSetup) -> list[Me
 def list_later_fixes(docker: DockerSetup) -> Iterator[Message]:
     """Yield the relevant defects of the simulated releases that a later release fixes."""
     for name, behavior in load_engine_behaviors().items():
-        affected = [r for r in docker.releases.values() if behavior.at(r).value is behavior.hurts]
+        affected = [
+            r
+            for r in docker.releases.values()
+            if behavior.get_step(r).value is behavior.harmful_value
+        ]
         if (
             name in docker.relevant_differences
             and affected
-            and (fix := behavior.after(affected[0]))
+            and (fix := behavior.get_next_step(affected[0]))
         ):
             yield message(
                 "docker_release.fixed_later",
-                subject=behavior.what,
+                subject=behavior.subject,
                 release=affected[0],
-                current=behavior.at(affected[0]).text,
+                current=behavior.get_step(affected[0]).text,
                 fixed_in=None if fix.since == list_releases()[-1] else fix.since,
                 fixed=fix.text,
             )

@@ -113,7 +113,7 @@ def _describe_service(model: Model, name: str) -> ServiceSetup:
     service = model.scenario.services[name]
     handlers = list_route_handlers(service)
     cpu = [(handler.route, _describe_distribution(handler.cpu)) for handler in handlers]
-    wait = [(handler.route, _describe_distribution(handler.wait)) for handler in handlers]
+    wait = [(handler.route, _describe_distribution(handler.io_wait)) for handler in handlers]
     calls = (
         message(
             "setup.call",

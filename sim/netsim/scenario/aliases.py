@@ -65,16 +65,16 @@ class _AliasResolver:
         self.scenario = scenario
         self.tree = tree
         self.problems: list[Problem] = []
-        self.networks: dict[str, set[str]] = {name: set() for name in scenario.parties}
+        self.networks: dict[str, set[str]] = {name: set() for name in scenario.endpoints}
         self.owners: dict[str, list[tuple[str, str]]] = defaultdict(list)
         self.definitions: list[tuple[PathTuple, str, str, str]] = []
-        for name, spec in scenario.parties.items():
+        for name, spec in scenario.endpoints.items():
             for attachment in spec.networks:
                 self._add((*scenario.get_endpoint_path(name), "networks"), attachment, name)
         for index, operation in enumerate(scenario.operations):
             for name, attachment in (operation.connect or {}).items():
                 self._add(("operations", index, "connect", name), attachment, name)
-            for name, networks in operation.new_networks():
+            for name, networks in operation.list_network_updates():
                 self.networks.get(name, set()).update(networks)
 
     def _add(self, path: PathTuple, attachment: str, endpoint: str) -> None:

@@ -60,7 +60,7 @@ def list_port_publishers(scenario: Scenario, port: str) -> list[str]:
     """Return the services, then the containers, that publish a port number."""
     return [
         name
-        for name, spec in scenario.parties.items()
+        for name, spec in scenario.endpoints.items()
         if any(str(entry.published) == port for entry in spec.ports)
     ]
 
@@ -76,7 +76,7 @@ def find_port_owner(scenario: Scenario, target: str, protocol: str = "tcp") -> s
         return None
     owners = [
         (name in scenario.services, name in scenario.services and entry.mode == "host", name)
-        for name, spec in scenario.parties.items()
+        for name, spec in scenario.endpoints.items()
         for entry in spec.ports
         if (str(entry.published), entry.protocol) == (port, protocol)
         and getattr(spec, "node", node) == node
@@ -116,16 +116,16 @@ class RouteHandler:
         route: The route's name. Empty for an endpoint without routes.
         share: The fraction of requests that it gets when the caller names no route.
         cpu: The CPU time per request.
-        wait: The I/O wait per request.
-        first: The index of its first call among the endpoint's `iter_calls`.
+        io_wait: The I/O wait per request.
+        first_call_index: The index of its first call among the endpoint's `iter_calls`.
         calls: The calls that it makes.
     """
 
     route: str
     share: float
     cpu: Distribution
-    wait: Distribution
-    first: int
+    io_wait: Distribution
+    first_call_index: int
     calls: tuple[CallSpec, ...]
 
 
@@ -223,7 +223,7 @@ def has_task_discovery(scenario: Scenario) -> bool:
 
 def has_conditional_calls(scenario: Scenario) -> bool:
     """Return whether there are routes, optional or unawaited calls, or backend policies."""
-    calls = [call for spec in scenario.parties.values() for _, call in iter_calls(spec)]
+    calls = [call for spec in scenario.endpoints.values() for _, call in iter_calls(spec)]
     return (
         any(service.routes for service in scenario.services.values())
         or any(call.share < 1 or not call.wait or call.discovery is not None for call in calls)
@@ -248,30 +248,30 @@ def compute_call_depth_limit(scenario: Scenario) -> int:
 
     The limit is the number of endpoints, or 0 if no workload reaches such a cycle.
     """
-    specs = scenario.parties.values()
+    specs = scenario.endpoints.values()
     if all(call.wait for spec in specs for _, call in iter_calls(spec)):
         return 0
     fan_outs = (
         RequestFanOut(scenario, workload.to, workload.from_, workload.route)
         for workload in scenario.load.values()
     )
-    return len(specs) if any(fan_out.endless for fan_out in fan_outs) else 0
+    return len(specs) if any(fan_out.is_endless for fan_out in fan_outs) else 0
 
 
 class ReachableCall(NamedTuple):
     """A call that a request can cause, directly or through other calls.
 
     Attributes:
-        party: The name of the endpoint that makes the call.
+        caller: The name of the endpoint that makes the call.
         path: The key path of the call, relative to that endpoint.
         call: The call.
-        times: The expected number of such calls per original request.
+        expected_count: The expected number of such calls per original request.
     """
 
-    party: str
+    caller: str
     path: PathTuple
     call: CallSpec
-    times: float
+    expected_count: float
 
 
 class RequestFanOut:
@@ -285,10 +285,9 @@ class RequestFanOut:
 
     Attributes:
         order: The reachable endpoints, with callers before their callees.
-        circular: Whether the calls form a cycle.
-        endless: Whether fire-and-forget calls form a cycle that never dies out. Such calls are
+        is_endless: Whether fire-and-forget calls form a cycle that never dies out. Such calls are
             counted only up to `compute_call_depth_limit`.
-        times: The expected number of requests to each handler.
+        requests_by_handler: The expected number of requests to each handler.
     """
 
     def __init__(
@@ -300,14 +299,13 @@ class RequestFanOut:
         self.order = self._sort_topologically(root)
         first_level = dict(self._split_over_routes(root, route))
         levels = self._expand_levels(first_level)
-        self.circular = len(levels) > sum(map(len, self._handlers.values()))
-        self.endless = len(levels) > MAX_CALL_DEPTH
-        if self.endless:
-            levels = self._expand_levels(first_level, len(scenario.parties))
-        self.times: dict[HandlerKey, float] = {}
+        self.is_endless = len(levels) > MAX_CALL_DEPTH
+        if self.is_endless:
+            levels = self._expand_levels(first_level, len(scenario.endpoints))
+        self.requests_by_handler: dict[HandlerKey, float] = {}
         for level in levels:
             for key, count in level.items():
-                self.times[key] = self.times.get(key, 0.0) + count
+                self.requests_by_handler[key] = self.requests_by_handler.get(key, 0.0) + count
 
     def _sort_topologically(self, root: str) -> list[str]:
         """Return the reachable endpoints in reverse postorder of a depth-first search."""
@@ -365,32 +363,35 @@ class RequestFanOut:
             for key, share in self._split_over_routes(callee, call.route):
                 level[key] += requests * share
 
-    def asked(self) -> dict[str, float]:
+    def count_requests_by_endpoint(self) -> dict[str, float]:
         """Return the expected number of requests to each endpoint, with callers first."""
         counts = dict.fromkeys(self.order, 0.0)
-        for (name, _), count in self.times.items():
+        for (name, _), count in self.requests_by_handler.items():
             counts[name] += count
         return counts
 
-    def made(self) -> list[ReachableCall]:
+    def list_calls(self) -> list[ReachableCall]:
         """Return every call of the reachable endpoints, with how often it is made."""
-        calls, specs = [], self.scenario.parties
+        calls, specs = [], self.scenario.endpoints
         for name in self.order:
             for position, (path, call) in enumerate(iter_calls(specs[name])):
                 requests = sum(
-                    self.times.get((name, index), 0.0)
+                    self.requests_by_handler.get((name, index), 0.0)
                     for index, handler in enumerate(self._handlers[name])
-                    if handler.first <= position < handler.first + len(handler.calls)
+                    if handler.first_call_index
+                    <= position
+                    < handler.first_call_index + len(handler.calls)
                 )
                 calls.append(ReachableCall(name, path, call, requests * call.per_request))
         return calls
 
-    def work_ps(self) -> float:
+    def compute_total_work_ps(self) -> float:
         """Return the mean CPU time plus I/O wait of all requests, as if they ran in sequence."""
         handlers = (
-            (self._handlers[name][index], count) for (name, index), count in self.times.items()
+            (self._handlers[name][index], count)
+            for (name, index), count in self.requests_by_handler.items()
         )
-        return sum(count * (handler.cpu.mean + handler.wait.mean) for handler, count in handlers)
+        return sum(count * (handler.cpu.mean + handler.io_wait.mean) for handler, count in handlers)
 
 
 def count_requests_by_endpoint(
@@ -401,4 +402,4 @@ def count_requests_by_endpoint(
     Callers come before their callees. The result is empty if the target is not an endpoint. See
     `RequestFanOut` for the arguments.
     """
-    return RequestFanOut(scenario, target, source, route).asked()
+    return RequestFanOut(scenario, target, source, route).count_requests_by_endpoint()

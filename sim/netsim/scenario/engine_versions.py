@@ -22,7 +22,7 @@ class EngineBehaviorStep:
         since: The first version with this behavior.
         value: The behavior as a flag, number or keyword that the simulation reads.
         text: The behavior in English. It completes a sentence that starts with the subject.
-        how: The evidence: "measured", "read" (in the source code) or "reported".
+        evidence: How it is known: "measured", "read" (in the source code) or "reported".
         source: The measurement, source file or commit.
         confidence: "high", "medium" or "low".
     """
@@ -30,7 +30,7 @@ class EngineBehaviorStep:
     since: str
     value: Any
     text: str
-    how: str
+    evidence: str
     source: str
     confidence: str
 
@@ -40,19 +40,19 @@ class EngineBehavior(NamedTuple):
 
     Attributes:
         name: The key in `data/engines.yaml`.
-        what: The subject of the behavior, as a noun phrase.
-        matters: The condition under which the behavior is relevant to a scenario.
+        subject: The subject of the behavior, as a noun phrase.
+        relevant_to: The condition under which the behavior is relevant to a scenario.
         steps: The behavior over time, oldest first.
-        hurts: The value with which requests fail that another version would serve, if any.
+        harmful_value: The value with which requests fail that another version would serve.
     """
 
     name: str
-    what: str
-    matters: str
+    subject: str
+    relevant_to: str
     steps: tuple[EngineBehaviorStep, ...]
-    hurts: Any = None
+    harmful_value: Any = None
 
-    def at(self, release: str) -> EngineBehaviorStep:
+    def get_step(self, release: str) -> EngineBehaviorStep:
         """Return the behavior in the given version."""
         return next(
             step
@@ -60,7 +60,7 @@ class EngineBehavior(NamedTuple):
             if _get_sort_key(step.since) <= _get_sort_key(release)
         )
 
-    def after(self, release: str) -> EngineBehaviorStep | None:
+    def get_next_step(self, release: str) -> EngineBehaviorStep | None:
         """Return the next change after the given version, or None if there is none."""
         return next(
             (step for step in self.steps if _get_sort_key(step.since) > _get_sort_key(release)),
@@ -80,19 +80,21 @@ def load_engine_behaviors() -> dict[str, EngineBehavior]:
     return {
         name: EngineBehavior(
             name,
-            row["what"],
-            row["matters"],
+            row["subject"],
+            row["relevant_to"],
             tuple(EngineBehaviorStep(**step) for step in row["steps"]),
-            row.get("hurts"),
+            row.get("harmful_value"),
         )
-        for name, row in load_data_table("engines.yaml")["facts"].items()
+        for name, row in load_data_table("engines.yaml")["behaviors"].items()
     }
 
 
 @cache
 def load_measured_releases() -> dict[str, str]:
     """Map each release series that was measured to the exact version that was used."""
-    return {str(name): str(exact) for name, exact in load_data_table("engines.yaml")["run"].items()}
+    return {
+        str(name): str(exact) for name, exact in load_data_table("engines.yaml")["measured"].items()
+    }
 
 
 def get_default_release() -> str:
@@ -102,7 +104,7 @@ def get_default_release() -> str:
 
 def get_engine_value(name: str, release: str) -> Any:
     """Return the value that the named behavior has in a Docker Engine version."""
-    return load_engine_behaviors()[name].at(release).value
+    return load_engine_behaviors()[name].get_step(release).value
 
 
 def restore_release(value: Any) -> Any:

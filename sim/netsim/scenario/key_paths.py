@@ -75,7 +75,7 @@ class _OverrideWriter:
         parent = self.tree
         for part, next_part in pairwise(path):
             # Copy the node, because a YAML alias may share it with another part of the tree.
-            child = parent.child(part)
+            child = parent.get_child(part)
             if child is None or child.value is None:
                 child = YamlNode(self.origin, 1, 1, [] if isinstance(next_part, int) else {})
             elif isinstance(child.value, dict | list):
@@ -88,8 +88,8 @@ class _OverrideWriter:
             self.renamer.translate(value, path, is_override=True)
         _set_child(parent, path[-1], value)
 
-    def _abort(self, text: str, help: str | None = None, code: str = "BAD_PATH") -> NoReturn:
-        raise ScenarioError([Problem(self.origin, 0, 0, code, self.path, text, help)])
+    def _abort(self, text: str, help: str | None = None) -> NoReturn:
+        raise ScenarioError([Problem(self.origin, 0, 0, "BAD_PATH", self.path, text, help)])
 
     def _resolve_path(self) -> PathTuple:
         """Convert the dotted path to keys and list indices."""
@@ -133,10 +133,13 @@ class _OverrideWriter:
         closest = self._find_closest_path(parent, [*entries, *(valid_keys or ())], parts)
         hint = f"did you mean {closest}?" if closest else ""
         name = format_yaml_value(key)
-        if valid_keys is not None:
-            self._abort(f'unknown key "{name}"', hint or None, "UNKNOWN_KEY")
-        help = f"{hint} use --add {self.path} to create it".strip()
-        self._abort(f'{format_key_path(parent)} has no entry "{name}"', help)
+        if valid_keys is None:
+            help = f"{hint} use --add {self.path} to create it".strip()
+            self._abort(f'{format_key_path(parent)} has no entry "{name}"', help)
+        problem = Problem(
+            self.origin, 0, 0, "UNKNOWN_KEY", self.path, f'unknown key "{name}"', hint or None
+        )
+        raise ScenarioError([problem])
 
     def _find_closest_path(
         self, parent: PathTuple, siblings: list[str], parts: list[str]

@@ -66,7 +66,7 @@ def _iter_exceeded_maximums(scenario: Scenario, factor: float) -> Iterator[Probl
             if amount > maximum:
                 yield Problem(
                     scenario.source or "<text>",
-                    *scenario.line_of(("load", name, key)),
+                    *scenario.get_position(("load", name, key)),
                     "OUT_OF_RANGE",
                     f"load.{name}.{key}",
                     f"{factor:g}x load is {amount:.16g}{unit}; the maximum is {maximum:.16g}{unit}",

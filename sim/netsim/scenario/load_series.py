@@ -61,12 +61,12 @@ def inline_csv_rates(tree: YamlNode, problems: list[Problem]) -> str:
 
 def _is_csv_reference(node: YamlNode) -> bool:
     is_file_name = isinstance(node.value, str) and node.value.lower().endswith(".csv")
-    return is_file_name or node.child("series") is not None
+    return is_file_name or node.get_child("series") is not None
 
 
 def _inline_file(node: YamlNode) -> str:
     """Replace a reference with the points of its file, and return the file's contents."""
-    value = node.plain()
+    value = node.to_python()
     options: dict[str, Any] = value if isinstance(value, dict) else {"series": value}
     name, speed = options.pop("series"), options.pop("speed", 1)
     if options:

@@ -90,7 +90,7 @@ def parse_scenario(
     tree = parse_yaml(text, file, problems)
     renamer = KeyRenamer(problems)
     renamer.translate(tree)
-    overrides = Overrides.of(overrides).convert_to_yaml(problems)
+    overrides = Overrides.coerce(overrides).convert_to_yaml(problems)
     apply_overrides(tree, overrides.filter_by_top_key(FILE_KEYS), renamer)
     stack = include(tree, text, source or file, problems) if include else None
     apply_overrides(tree, overrides.filter_by_top_key(FILE_KEYS, invert=True), renamer)
@@ -104,7 +104,7 @@ def parse_scenario(
         raise ScenarioError(_sort_problems(problems, file))
     scenario = apply_presets(resolve_node_ports(scenario))
     for index, threshold in enumerate(scenario.thresholds):
-        origin, line, _ = tree.place(("thresholds", index))
+        origin, line, _ = tree.get_position(("thresholds", index))
         for old, new in parse_threshold(threshold, scenario.load, scenario.node_names()).renamed:
             renamer.warn(old, new, origin, line if origin == file else 0)
 
@@ -133,13 +133,13 @@ def _build_scenario(
 ) -> Scenario | None:
     """Validate the tree and resolve its names. The result is usable only if no problem is added."""
     if not isinstance(tree.value, dict):
-        text = f"expected a mapping of keys, got {format_yaml_value(tree.plain())}"
+        text = f"expected a mapping of keys, got {format_yaml_value(tree.to_python())}"
         help = 'a scenario starts with "netsim: 1"; run "netsim init" to create one'
         problems.append(tree.create_problem((), "WRONG_TYPE", text, help))
         return None
     scenario: Scenario | None
     try:
-        scenario, is_partial = Scenario.model_validate(tree.plain()), False
+        scenario, is_partial = Scenario.model_validate(tree.to_python()), False
     except ValidationError as error:
         problems += translate_schema_errors(tree, error)
         scenario, is_partial = build_partial_scenario(tree), True

@@ -24,7 +24,7 @@ class Overrides:
         load: The factor by which all workloads are multiplied, as with `--load`.
 
     Example:
-        >>> Overrides(set={"services.web.replicas": 4}, load=2).words()
+        >>> Overrides(set={"services.web.replicas": 4}, load=2).describe()
         ['services.web.replicas=4', 'load 2x']
     """
 
@@ -33,11 +33,11 @@ class Overrides:
     load: float = 1.0
 
     @classmethod
-    def of(cls, overrides: Overrides | Mapping[str, object] | None) -> Overrides:
+    def coerce(cls, overrides: Overrides | Mapping[str, object] | None) -> Overrides:
         """Convert a mapping of values to set, or None, to `Overrides`."""
         return overrides if isinstance(overrides, Overrides) else cls(overrides or {})
 
-    def but(self, values: Mapping[str, object]) -> Overrides:
+    def with_values(self, values: Mapping[str, object]) -> Overrides:
         """Return a copy that also sets the given values, which take precedence."""
         return replace(self, set={**self.set, **values})
 
@@ -58,7 +58,7 @@ class Overrides:
         to_set = _convert_values(self.set, "--set", problems)
         return Overrides(to_set, _convert_values(self.add, "--add", problems), self.load)
 
-    def words(self) -> list[str]:
+    def describe(self) -> list[str]:
         """Describe each override as `PATH=VALUE`, and the load factor as `load 3x`."""
         items = [*self.add.items(), *self.set.items()]
         descriptions = [f"{path}={to_yaml_text(value)}" for path, value in items]

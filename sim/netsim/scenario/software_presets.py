@@ -127,7 +127,7 @@ def _has_explicit_pools(scenario: Scenario, callee: str) -> bool:
     """Return whether every call to an endpoint sets `connection`."""
     return all(
         "connection" in call.model_fields_set
-        for caller in scenario.parties.values()
+        for caller in scenario.endpoints.values()
         for _, call in iter_calls(caller)
         if resolve_endpoint(scenario, call.to) == callee
     )
@@ -149,7 +149,7 @@ def _resolve_value(
 ) -> Any:
     """Convert an entry of a preset file to the value that the scenario stores."""
     if "after_last_request" in entry:
-        drain_ps = round(DRAIN_TIME_FACTOR * RequestFanOut(scenario, name).work_ps())
+        drain_ps = round(DRAIN_TIME_FACTOR * RequestFanOut(scenario, name).compute_total_work_ps())
         return max(MIN_DRAIN_TIME_PS, drain_ps) + parse_duration(entry["after_last_request"])
     if "per_core" in entry:
         cores = max(group.cores for group in scenario.nodes.values())

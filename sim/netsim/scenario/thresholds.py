@@ -76,7 +76,7 @@ class Threshold:
     relative: bool = False
     renamed: tuple[tuple[str, str], ...] = field(default=(), compare=False)
 
-    def matching(self, names: Iterable[str]) -> list[str]:
+    def filter_matching_names(self, names: Iterable[str]) -> list[str]:
         """Return the names that the threshold's pattern matches, or its own name if it is none."""
         if not is_pattern(self.name):
             return [self.name]

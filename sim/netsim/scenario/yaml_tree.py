@@ -61,11 +61,11 @@ class YamlDialect(NamedTuple):
     """The rules in which scenario files and stack files differ.
 
     Attributes:
-        scalar: Converts a scalar event to a Python value.
+        convert_scalar: Converts a scalar event to a Python value.
         first_document: Whether to ignore documents after the first instead of rejecting them.
     """
 
-    scalar: Callable[[yaml.ScalarEvent], Scalar]
+    convert_scalar: Callable[[yaml.ScalarEvent], Scalar]
     first_document: bool = False
 
 
@@ -88,7 +88,7 @@ class YamlNode:
         col: The column in which the value starts, counted from 1.
         value: A scalar, a list of nodes, or a mapping of keys to entries.
         size: The number of values in the subtree, with aliases expanded.
-        quote: The width of a string's opening quote, or None for a block scalar.
+        quote_width: The width of a string's opening quote, or None for a block scalar.
         text: A scalar as it was written. It distinguishes the versions 5.10 and 5.1.
     """
 
@@ -97,18 +97,18 @@ class YamlNode:
     col: int
     value: Scalar | list[YamlNode] | dict[str, YamlEntry]
     size: int = 1
-    quote: int | None = 0
+    quote_width: int | None = 0
     text: str = ""
 
-    def plain(self) -> object:
+    def to_python(self) -> object:
         """Convert the subtree to dicts, lists and scalars."""
         if isinstance(self.value, dict):
-            return {key: entry.value.plain() for key, entry in self.value.items()}
+            return {key: entry.value.to_python() for key, entry in self.value.items()}
         if isinstance(self.value, list):
-            return [item.plain() for item in self.value]
+            return [item.to_python() for item in self.value]
         return self.value
 
-    def child(self, part: str | int) -> YamlNode | None:
+    def get_child(self, part: str | int) -> YamlNode | None:
         """Return the node at a key or list index, or None if there is none."""
         if isinstance(self.value, dict) and isinstance(part, str) and part in self.value:
             return self.value[part].value
@@ -118,7 +118,7 @@ class YamlNode:
 
     def find(self, path: PathTuple) -> YamlNode | None:
         """Return the node at a path below this one, or None if there is none."""
-        child = self.child(path[0]) if path else self
+        child = self.get_child(path[0]) if path else self
         return child.find(path[1:]) if child is not None and path else child
 
     def get_children(self) -> dict[str | int, YamlNode]:
@@ -136,7 +136,7 @@ class YamlNode:
             if pattern[0] in ("*", key):
                 yield from (((key, *path), node) for path, node in child.find_all(*pattern[1:]))
 
-    def place(self, path: PathTuple, *, of_key: bool = False) -> tuple[str, int, int]:
+    def get_position(self, path: PathTuple, *, of_key: bool = False) -> tuple[str, int, int]:
         """Return the file, line and column of the value at a path, or of its closest ancestor.
 
         The position is that of the key if `of_key` is true, or if the value is a mapping, a list
@@ -144,7 +144,7 @@ class YamlNode:
         """
         node, position = self, (self.file, self.line, self.col)
         for depth, part in enumerate(path, 1):
-            child = node.child(part)
+            child = node.get_child(part)
             if child is None:
                 break
             is_scalar = not isinstance(child.value, dict | list | None)
@@ -162,8 +162,10 @@ class YamlNode:
         *,
         of_key: bool = False,
     ) -> Problem:
-        """Create a problem at the position that `place` finds for a path below this root node."""
-        return Problem(*self.place(path, of_key=of_key), code, format_key_path(path), message, help)
+        """Create a problem that points at a path below this root node."""
+        return Problem(
+            *self.get_position(path, of_key=of_key), code, format_key_path(path), message, help
+        )
 
 
 def read_text(path: str) -> str:
@@ -344,14 +346,14 @@ class _TreeBuilder:
         return self.root
 
     def _add_scalar(self, event: yaml.ScalarEvent, position: Position) -> None:
-        value = self.dialect.scalar(event)
+        value = self.dialect.convert_scalar(event)
         if isinstance(value, str):
             value = escape_control_characters(value)
             if any("\ud800" <= character <= "\udfff" for character in value):
                 _abort(self.file, "BINARY", "the string contains a Unicode surrogate", position)
         quote = _QUOTE_WIDTH_BY_STYLE.get(event.style or "", 0)
         text = escape_control_characters(event.value)
-        node = YamlNode(self.file, *position, value, quote=quote, text=text)
+        node = YamlNode(self.file, *position, value, quote_width=quote, text=text)
         if event.anchor:
             self.anchors[event.anchor] = node
         self._attach(node, position)
@@ -388,7 +390,7 @@ class _TreeBuilder:
 
     def _read_key(self, node: YamlNode, position: Position) -> tuple[str, Position] | None:
         if isinstance(node.value, dict | list | None):
-            text = f"expected a name as the key, got {format_yaml_value(node.plain())}"
+            text = f"expected a name as the key, got {format_yaml_value(node.to_python())}"
             self._report("BAD_KEY", text, position)
             return None
         return (node.value if isinstance(node.value, str) else node.text), position
@@ -403,7 +405,9 @@ class _TreeBuilder:
                 if isinstance(source.value, dict):
                     parent.merges.append(source.value)
                 else:
-                    text = f"expected a mapping to merge, got {format_yaml_value(source.plain())}"
+                    text = (
+                        f"expected a mapping to merge, got {format_yaml_value(source.to_python())}"
+                    )
                     self._report("WRONG_TYPE", text, position, key=key)
         elif key in entries:
             text = f'duplicate key "{format_yaml_value(key)}"'
@@ -420,13 +424,13 @@ class _TreeBuilder:
             _abort(self.file, "ALIAS_BOMB", text, position)
 
     def _resolve_alias(self, anchor: str | None, position: Position) -> YamlNode:
-        if anchor in self.anchors:
-            return self.anchors[anchor]
         name = format_yaml_value(anchor)
-        if any(collection.anchor == anchor for collection in self.stack):
+        if anchor not in self.anchors and any(outer.anchor == anchor for outer in self.stack):
             _abort(self.file, "ALIAS_CYCLE", f"the alias *{name} refers to itself", position)
-        help = f"define the anchor &{name} before this line"
-        _abort(self.file, "UNKNOWN_ALIAS", f"unknown alias *{name}", position, help)
+        if anchor not in self.anchors:
+            help = f"define the anchor &{name} before this line"
+            _abort(self.file, "UNKNOWN_ALIAS", f"unknown alias *{name}", position, help)
+        return self.anchors[anchor]
 
     def _report(
         self, code: str, text: str, position: Position, help: str | None = None, key: str = ""

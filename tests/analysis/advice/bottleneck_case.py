@@ -44,7 +44,7 @@ class BottleneckCase:
         path.write_text(self.text, encoding="utf-8")
         scenario = netsim.load(path)
         if self.code == "mtu":  # The scenario would be rejected for exceeding a hard limit.
-            scenario.tolerate()
+            scenario.ignore_limits()
         return scenario
 
 

@@ -51,4 +51,4 @@ def dump_networks(stack: Stack) -> dict[str, dict[str, Any]]:
 
 
 def _dump_node(node: YamlNode | None) -> Any:
-    return {} if node is None else node.plain()
+    return {} if node is None else node.to_python()

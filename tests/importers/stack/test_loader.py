@@ -111,7 +111,7 @@ def test_unusual_syntax_matches_docker_stack_config(form: str, tmp_path: Path) -
     assert bool(list_refusals(stack)) == ("refused" in expected), stack.findings
     if "refused" not in expected:
         assert {
-            name: drop_nulls(item.node.plain()) for name, item in stack.services.items()
+            name: drop_nulls(item.node.to_python()) for name, item in stack.services.items()
         } == drop_nulls(expected["services"])
         assert dump_networks(stack) == expected.get("networks", {})
 
@@ -182,7 +182,7 @@ def test_two_files_merge_as_in_docker(case: str, tmp_path: Path) -> None:
     )
     docker_output = yaml.load(done.stdout, yaml.BaseLoader)
     for name, service in stack.services.items():
-        assert stringify(service.node.plain()) == stringify(docker_output["services"][name])
+        assert stringify(service.node.to_python()) == stringify(docker_output["services"][name])
     assert stringify(dump_networks(stack)) == stringify(docker_output["networks"])
 
 

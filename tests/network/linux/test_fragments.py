@@ -147,7 +147,7 @@ def test_a_card_that_takes_less_than_the_senders_still_drops_fragments(folder: P
         .replace("node: m-2", "node: w-1"),
         folder,
     )
-    scenario.tolerate()
+    scenario.ignore_limits()
     model = build_model(scenario)
     found = resolve_target(model, "a", "b")
     there = request_path(model, found, "a", "b", None)

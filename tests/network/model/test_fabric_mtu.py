@@ -40,7 +40,7 @@ def test_overlay_packets_above_the_fabric_mtu_are_an_error() -> None:
 
 def test_oversize_packets_are_lost_if_the_scenario_tolerates_them() -> None:
     scenario = loads(SCENARIO.format(mtu=1450, network="", ingress="mtu: 1400"))
-    scenario.tolerate()
+    scenario.ignore_limits()
 
     users = netsim.run(scenario).workload_metrics["users"]
 

@@ -1,4 +1,4 @@
-"""The search for hostile input finds what is planted, says no more than there is, and finds nothing in the first mutations of shipped files."""
+"""The fuzzer detects planted failures and finds none in mutations of the shipped files."""
 
 from __future__ import annotations
 
@@ -22,21 +22,21 @@ from tools.fuzz.shrinking import shrunk
 ROOT = Path(__file__).parents[3]
 
 
-def planted(text: str, folder: Path) -> Verdict:
+def run_planted_failure(text: str, folder: Path) -> Verdict:
     found = json.loads(text)
     if found.get("dies"):
         os._exit(7)
     return Verdict("answered", str(10 / found["by"]))
 
 
-def test_a_traceback_and_a_death_are_faults_with_a_name(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(judging, "KINDS", {"planted": planted})
+def test_exception_and_process_exit_are_named_faults(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(judging, "KINDS", {"planted": run_planted_failure})
     assert judge("planted", '{"by": 5}', ROOT) == Verdict("answered", "2.0")
     assert judge("planted", '{"by": 0}', ROOT).what.startswith("ZeroDivisionError in ")
     assert judge("planted", '{"dies": true}', ROOT) == Verdict("fault", "died with 7")
 
 
-def test_what_never_ends_is_a_fault(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_endless_loop_is_a_fault(monkeypatch: pytest.MonkeyPatch) -> None:
     def endless(text: str, folder: Path) -> Verdict:
         while True:
             pass
@@ -46,14 +46,14 @@ def test_what_never_ends_is_a_fault(monkeypatch: pytest.MonkeyPatch) -> None:
     assert judge("endless", "", ROOT).detail == "no end after 1 s of processor time"
 
 
-def test_who_waits_for_ever_is_a_fault(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_blocked_process_is_a_fault(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(judging, "KINDS", {"asleep": lambda text, folder: time.sleep(60)})
     monkeypatch.setattr(judging, "MAX_WAITING_S", 0.3)
     assert judge("asleep", "", ROOT) == Verdict("fault", "hang", "no end after 0.3 s")
 
 
 @pytest.mark.parametrize(
-    ("path", "value", "told"),
+    ("path", "value", "reason"),
     [
         (("workloads", "users", "sent"), 1, "more requests ended"),
         (("workloads", "users", "failed"), 3, "causes of errors"),
@@ -66,7 +66,7 @@ def test_who_waits_for_ever_is_a_fault(monkeypatch: pytest.MonkeyPatch) -> None:
         (("workloads", "users", "error_rate", "value"), 1.5, "a share of errors"),
     ],
 )
-def test_impossible_results_are_told(path: tuple[str, ...], value: Any, told: str) -> None:
+def test_impossible_result_is_detected(path: tuple[str, ...], value: Any, reason: str) -> None:
     result = make_result().to_dict()
     assert not list(impossible(result))
     broken = copy.deepcopy(result)
@@ -74,16 +74,16 @@ def test_impossible_results_are_told(path: tuple[str, ...], value: Any, told: st
     for key in path[:-1]:
         place = place[key]
     place[path[-1]] = value
-    assert any(one.startswith(told) for one in impossible(broken))
+    assert any(one.startswith(reason) for one in impossible(broken))
 
 
-def test_what_a_fault_does_not_need_is_taken_away() -> None:
+def test_shrinking_removes_irrelevant_input() -> None:
     tree = {"a": [1, {"x": 0, "y": [2, 3]}], "b": {"c": 4}, "d": 5}
     assert shrunk(tree, lambda one: "x" in json.dumps(one)) == {"a": [{"x": 0}]}
 
 
 @pytest.mark.slow
-def test_the_first_150_find_nothing(tmp_path: Path) -> None:
+def test_first_150_mutations_find_no_fault(tmp_path: Path) -> None:
     (tmp_path / "result.json").write_text(make_result().to_json())
     stacks = sorted((ROOT / "tests/data/stack/files").glob("*.yml"))
     files = [
@@ -107,8 +107,7 @@ def test_the_first_150_find_nothing(tmp_path: Path) -> None:
     assert done.returncode == 0, done.stdout[-4000:] + done.stderr[-2000:]
 
 
-def test_a_result_that_tells_means_alone_is_shown() -> None:
-    """Found by the search: what others write may leave out one number per replication, as the schema allows."""
+def test_result_without_samples_is_rendered() -> None:
     text = netsim.run(ROOT / "scenarios/failover-only.yaml", runs=2).to_json()
     found = json.loads(text)
     for row in found["failovers"]:
@@ -118,8 +117,7 @@ def test_a_result_that_tells_means_alone_is_shown() -> None:
     assert judge("result", json.dumps(found), ROOT).end == "answered"
 
 
-def test_a_job_of_which_a_part_is_missing_is_refused() -> None:
-    """Found by the search."""
+def test_result_with_incomplete_job_is_rejected() -> None:
     found = netsim.run(ROOT / "scenarios/batch-job.yaml", runs=1).to_dict()
     assert judge("result", json.dumps(found), ROOT).end == "answered"
     del found["services"]["job"]["failed"]

@@ -171,7 +171,7 @@ def test_who_does_not_fit_at_first_runs_when_others_have_gone() -> None:
         .replace("stop_grace_period: 1s", "image: {shutdown_time: 100ms}")
     )
     scenario = loads(text(f"{base}operations: [{{at: 5s, scale: {{db: 0}}}}]\n", duration="40s"))
-    scenario.tolerate()
+    scenario.ignore_limits()
     model = build_model(scenario)
     assert set(model.tasks_without_address) == {"db.1", "db.2"}
     world = build(model, 1, 0)

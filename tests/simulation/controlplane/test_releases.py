@@ -153,7 +153,7 @@ def test_releases_are_told_apart() -> None:
     assert set(load_measured_releases()) <= set(list_releases())
     for one in load_engine_behaviors().values():
         assert one.steps[0].since == list_releases()[0]
-        assert all(step.how in ("measured", "read") and step.source for step in one.steps)
+        assert all(step.evidence in ("measured", "read") and step.source for step in one.steps)
     cuts = {
         name: get_engine_value("cuts_at_stop", name)
         for name in ("28.5", "29.0", "29.1.4", "29.1", "25.0.14", "25.0", "next")

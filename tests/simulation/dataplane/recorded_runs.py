@@ -65,7 +65,7 @@ class Case:
     def world(self) -> World:
         """What a data plane is made of. Raises ``ModelError`` where the scenario asks for more than there is."""
         scenario = scenario_from(self.text, Path(FOLDER.name), self.settings)
-        scenario.tolerate()
+        scenario.ignore_limits()
         return World(scenario, build_model(scenario), scenario.seed, 1, keep_requests=True)
 
     def summary(self, kind: Kind = DataPlane) -> Summary:

@@ -108,7 +108,7 @@ def test_circles_that_do_not() -> None:
         loads(HEAD + CIRCLE % ("100%", ""))
     with pytest.raises(ScenarioError, match="becomes less with each round"):
         loads(HEAD + CIRCLE % ("50%", ", count: 3"))
-    assert RequestFanOut(loads(HEAD + CIRCLE % ("100%", ", wait: false")), "a").endless
+    assert RequestFanOut(loads(HEAD + CIRCLE % ("100%", ", wait: false")), "a").is_endless
 
 
 @pytest.mark.parametrize(

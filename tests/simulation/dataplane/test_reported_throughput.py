@@ -60,7 +60,7 @@ def test_it_comes_out_as_reported(name: str, variant: str, tmp_path: Path) -> No
         assert [found[limit].used, found[limit].most, found[limit].status] == wanted
     if right.keys() <= {"limits"}:
         return
-    scenario.tolerate()
+    scenario.ignore_limits()
     record = simulate(DataPlane, scenario, build_model(scenario), 1, 0)
     for load, causes in right.get("failed", {}).items():
         assert failed(record, load) == pytest.approx(causes, abs=0.06)

@@ -79,7 +79,9 @@ def _explain_failed_requests(scenario: Scenario, event: FailoverMetrics) -> Caus
         # Rounded, so that events which differ only by noise share one cause.
         gossip_s=float(f"{event.gossip_removed_s.value:.3g}"),
         is_behind_balancer=is_behind_balancer,
-        healthcheck_s=balancer.healthcheck.notices_ps / PS_PER_S if balancer.healthcheck else None,
+        healthcheck_s=balancer.healthcheck.mean_detection_time_ps / PS_PER_S
+        if balancer.healthcheck
+        else None,
     )
     return Cause(code="undetected_node", where=node, message=undetected)
 

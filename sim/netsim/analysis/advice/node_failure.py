@@ -50,7 +50,7 @@ def simulate_node_failure(
     if (
         events > max(MAX_EVENTS_RELATIVE_TO_RUN * baseline.events, MAX_EVENTS)
         or is_underserved(*count_requests_and_responses(baseline))
-        or scenario.planned
+        or scenario.has_planned_events
         or scenario.cluster_store is not None
         or len(model.nodes) < 2
     ):

@@ -253,10 +253,16 @@ def _detect_queue_growth(trial: Trial, workload: str) -> _Overload | None:
     for name in dict.fromkeys((workload, *scenario.load)):
         spec = scenario.load[name]
         offered_rps = trial.metrics.workloads[name].offered_per_s.value or 0.0
-        for made in RequestFanOut(scenario, spec.to, spec.from_, spec.route).made():
+        for made in RequestFanOut(scenario, spec.to, spec.from_, spec.route).list_calls():
             queue = made.call.publish
-            if made.times and queue is not None and (name == workload or queue in published_per_s):
-                published_per_s[queue] = published_per_s.get(queue, 0.0) + offered_rps * made.times
+            if (
+                made.expected_count
+                and queue is not None
+                and (name == workload or queue in published_per_s)
+            ):
+                published_per_s[queue] = (
+                    published_per_s.get(queue, 0.0) + offered_rps * made.expected_count
+                )
     for queue, rate in published_per_s.items():
         max_rate = sum(_estimate_max_rate(trial, name) for name in list_consumers(scenario, queue))
         growth = 1 - max_rate / rate if rate else 0.0
@@ -270,7 +276,7 @@ def _estimate_max_rate(trial: Trial, service: str) -> float:
     """Return the messages per second that all workers of a consumer service can process."""
     spec, tasks = trial.scenario.services[service], trial.model.tasks_of(service)
     handlers = list_route_handlers(spec)
-    time_s = sum(each.share * (each.cpu.mean + each.wait.mean) for each in handlers) / PS_PER_S
+    time_s = sum(each.share * (each.cpu.mean + each.io_wait.mean) for each in handlers) / PS_PER_S
     if any(call.wait for handler in handlers for call in handler.calls):
         # The time spent waiting for other services is only known from the simulation.
         pools = [

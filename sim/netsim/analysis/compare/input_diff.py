@@ -80,14 +80,14 @@ def list_engine_changes(a: ResultData, b: ResultData) -> tuple[Message, ...]:
     changes = []
     for name, fact in load_engine_behaviors().items():
         before, after = (
-            _group_by_value({group: fact.at(v).text for group, v in side.releases.items()})
+            _group_by_value({group: fact.get_step(v).text for group, v in side.releases.items()})
             for side in (old, new)
         )
         if before != after and name in (*old.relevant_differences, *new.relevant_differences):
             changes.append(
                 message(
                     "analysis.engine_change",
-                    subject=fact.what,
+                    subject=fact.subject,
                     before=before,
                     after=after,
                     old_releases=_group_by_value(old.releases),

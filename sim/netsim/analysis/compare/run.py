@@ -32,8 +32,8 @@ def compare(
     progress: ProgressCallbacks | None,
 ) -> ComparisonData:
     """Compare two results or scenarios. `netsim.compare` documents the arguments."""
-    changes = Overrides.of(overrides)
-    names = _get_name(a), " ".join([_get_name(b), *changes.words()])
+    changes = Overrides.coerce(overrides)
+    names = _get_name(a), " ".join([_get_name(b), *changes.describe()])
     first, second = _load_side(a, Overrides()), _load_side(b, changes)
     if isinstance(second, ResultData) and changes != Overrides():
         raise ResultError(f"--set and --add need a scenario, but {_get_name(b)} is a saved result")

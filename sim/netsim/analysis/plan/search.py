@@ -87,12 +87,12 @@ def plan(
         )
     if growth is not None and question.max_load is None:
         raise EngineError("--growth requires --max-load WORKLOAD")
-    engine, base = resolve_engine(search.engine), Overrides.of(overrides)
+    engine, base = resolve_engine(search.engine), Overrides.coerce(overrides)
     original = load(file, base)
     _check_name("workload", question.max_load, original.load)
     _check_name("node group", question.min_nodes, original.nodes)
     objectives = parse_objectives(original, thresholds, question.max_load)
-    base = base.but({"thresholds": objectives.texts})
+    base = base.with_values({"thresholds": objectives.texts})
     scenario = objectives.apply_to(original)
     if engine == "fast":
         precompile_engine(progress.on_compile, scenario)
@@ -107,7 +107,7 @@ def plan(
             summary = planner.find_max_load(scenario, question.max_load)
         elif question.min_nodes is not None:
             summary = planner.find_min_nodes(
-                scenario, question.min_nodes, lambda values: load(file, base.but(values))
+                scenario, question.min_nodes, lambda values: load(file, base.with_values(values))
             )
         else:
             summary = planner.check_redundancy(scenario)

@@ -36,7 +36,7 @@ def get_cache_file(scenario: Scenario, seed: int, runs: int, engine: str) -> Pat
     for profile in sorted({group.profile for group in scenario.nodes.values()}):
         if profile.endswith((".yaml", ".yml")) and (directory / profile).is_file():
             digest.update(profile.encode() + b"\0" + (directory / profile).read_bytes())
-    digest.update(f"{seed} {runs} {engine} {_hash_package()} {scenario.tolerant}".encode())
+    digest.update(f"{seed} {runs} {engine} {_hash_package()} {scenario.ignores_limits}".encode())
     key = digest.hexdigest()
     return get_cache_directory() / key[:2] / f"{key}.json"
 

@@ -50,7 +50,7 @@ def sweep(
     progress: ProgressCallbacks | None,
 ) -> SweepData:
     """Simulate all points of a sweep file. `netsim.sweep` documents the arguments."""
-    spec, engine, base = read_sweep_file(file), resolve_engine(engine), Overrides.of(overrides)
+    spec, engine, base = read_sweep_file(file), resolve_engine(engine), Overrides.coerce(overrides)
     _check_override_paths(spec, base)
     if sensitivity is None:
         design = spec.list_points()
@@ -64,7 +64,7 @@ def sweep(
     tasks, cache_files = {}, {}
     for index, point in enumerate(points):
         try:
-            scenario = load(spec.scenario, base.but(point.values))
+            scenario = load(spec.scenario, base.with_values(point.values))
         except ScenarioError as error:
             reason = describe_invalid_scenario(error)
             points[index] = point.model_copy(update={"status": "invalid", "reason": reason})

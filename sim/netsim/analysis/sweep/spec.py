@@ -98,13 +98,13 @@ class _SweepReader:
 
     def read(self, directory: Path) -> SweepSpec | None:
         """Return the sweep, or None if the file is too incomplete to describe one."""
-        root = self._tree.plain()
+        root = self._tree.to_python()
         if not isinstance(root, dict) or not isinstance(root.get("sweep"), dict):
             help = "a sweep file has the form sweep: {scenario: FILE, vary: {PATH: VALUES}}"
             self._report((), "MISSING", 'this file has no "sweep" section', help)
             return None
         for key in root.keys() - {"sweep"}:
-            location = self._tree.place((key,), of_key=True)
+            location = self._tree.get_position((key,), of_key=True)
             text = 'a sweep file has only the top-level key "sweep"'
             self._problems.append(Problem(*location, "UNKNOWN_KEY", format_yaml_value(key), text))
         self._settings = root["sweep"]
@@ -149,13 +149,13 @@ class _SweepReader:
     ) -> None:
         """Add a problem at a path below `sweep`."""
         path = ("sweep", *path)
-        file, line, column = self._tree.place(path, of_key=of_key)
+        file, line, column = self._tree.get_position(path, of_key=of_key)
         self._problems.append(
             Problem(file, line, column + column_offset, code, format_key_path(path), text, help)
         )
 
     def _warn_renamed(self, path: PathTuple, old: str, new: str) -> None:
-        file, line, _ = self._tree.place(("sweep", *path), of_key=True)
+        file, line, _ = self._tree.get_position(("sweep", *path), of_key=True)
         self._warnings.append(message("scenario.renamed", file=file, line=line, old=old, new=new))
 
     def _read_integer(self, key: str, low: int, high: int) -> int | None:

@@ -52,7 +52,7 @@ def get_text_at(tree: YamlNode, path: PathTuple) -> str | None:
     """Return the value at a path of a scenario as text, or None if there is none."""
     node: YamlNode | None = tree
     for part in path:
-        node = None if node is None else node.child(part)
+        node = None if node is None else node.get_child(part)
     return None if node is None else str(node.value)
 
 

@@ -48,7 +48,7 @@ def summarize_assumptions(
     rate_per_s = sum(_leading_number(item.value) for item in users)
     if users:
         inputs.append(message("stack.assumed_load", rate_per_s=rate_per_s))
-    if OUTER_PROXY_NAME in get_entries(tree.child("services")) and load:
+    if OUTER_PROXY_NAME in get_entries(tree.get_child("services")) and load:
         inputs.append(message("stack.assumed_proxy", service=OUTER_PROXY_NAME))
     inputs += _describe_largest_cpu_time(assumptions)
     if not inputs:

@@ -137,7 +137,7 @@ def map_aliases_to_services(stack: Stack) -> dict[str, str]:
     for name, service in stack.services.items():
         names = [service.get_text("container_name"), service.get_text("hostname")]
         for network in service.networks.values():
-            aliases = network.value.child("aliases")
+            aliases = network.value.get_child("aliases")
             names += [
                 str(name.value)
                 for name in (
@@ -227,9 +227,9 @@ def _iter_setting_texts(stack: Stack, service: StackService) -> Iterator[tuple[s
 def _iter_config_files(stack: Stack, service: StackService) -> Iterator[tuple[str, YamlNode]]:
     """Yield the local configuration files that the service mounts or uses as configs."""
     for node in get_items(service.get_node("configs")):
-        source = node.child("source")
+        source = node.get_child("source")
         entry = stack.sections["configs"].get(str(source.value)) if source is not None else None
-        file = entry.value.child("file") if entry is not None else None
+        file = entry.value.get_child("file") if entry is not None else None
         if file is not None and isinstance(file.value, str):
             yield os.path.join(stack.folder, file.value), node
     for mount in service.mounts:

@@ -274,7 +274,7 @@ def _find_duplicates(
 ) -> Iterator[SchemaViolation]:
     first: dict[str, int] = {}
     for k, item in enumerate(values):
-        before = first.setdefault(repr(item.plain()), k)
+        before = first.setdefault(repr(item.to_python()), k)
         if before != k:
             yield SchemaViolation(
                 path,

@@ -32,7 +32,7 @@ def find_deploy_errors(stack: Stack) -> Iterator[Finding]:
             yield make_finding(REFUSED, node, detail, _suggest_export(stack, empty))
     for section in ("configs", "secrets"):
         for name, entry in stack.sections[section].items():
-            file = entry.value.child("file")
+            file = entry.value.get_child("file")
             if file is None or not isinstance(file.value, str) or stack.is_external(section, name):
                 continue
             if not os.path.exists(os.path.join(stack.folder, os.path.expanduser(file.value))):

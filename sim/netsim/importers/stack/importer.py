@@ -152,7 +152,7 @@ def import_parsed_stack(
     findings = FindingLog(stack.findings)
     translator = StackTranslator(stack, findings)
     services, networks = (
-        {name: entry.value.plain() for name, entry in part.items()}
+        {name: entry.value.to_python() for name, entry in part.items()}
         for part in (translator.translate_services(), translator.translate_networks())
     )
     draft = draft_scenario(stack, translator, graph, size, load)

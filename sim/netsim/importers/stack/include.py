@@ -95,7 +95,7 @@ def include_stack(
     services, networks = translator.translate_services(), translator.translate_networks()
     _merge_section(tree, "services", services, findings)
     _merge_section(tree, "networks", networks, findings)
-    for name, entry in get_entries(tree.child("services")).items():
+    for name, entry in get_entries(tree.get_child("services")).items():
         close = None if name in services else find_closest_name(name, services)
         if close:
             detail = message("stack.not_in_stack", service=name)
@@ -134,7 +134,7 @@ def read_stack_with_env_files(files: list[str], env_files: list[str]) -> Stack:
 
 
 def _list_file_names(tree: YamlNode, key: str) -> list[str]:
-    node = tree.child(key)
+    node = tree.get_child(key)
     nodes = [] if node is None else get_items(node) or [node]
     return [item.value for item in nodes if isinstance(item.value, str) and item.value]
 
@@ -170,12 +170,12 @@ def _merge_settings(
             entries[name] = replace(entry, value=replace(entry.value, value=below))
         else:
             entries[name] = entry
-            if first.value.plain() != entry.value.plain():
+            if first.value.to_python() != entry.value.to_python():
                 detail = message(
                     "stack.overridden",
                     path=format_key_path(here),
-                    value=format_yaml_value(entry.value.plain()),
-                    stack_value=format_yaml_value(first.value.plain()),
+                    value=format_yaml_value(entry.value.to_python()),
+                    stack_value=format_yaml_value(first.value.to_python()),
                     file=os.path.basename(first.value.file),
                     line=first.value.line,
                 )

@@ -297,8 +297,8 @@ def _is_node_local(stack: Stack, mount: Mount) -> bool:
     """Return whether data written to a mount stays on the node's own disk."""
     if mount.kind == "volume":
         entry = stack.sections["volumes"].get(mount.source)
-        driver = entry.value.child("driver") if entry is not None else None
-        options = entry.value.child("driver_opts") if entry is not None else None
+        driver = entry.value.get_child("driver") if entry is not None else None
+        options = entry.value.get_child("driver_opts") if entry is not None else None
         return (driver is None or driver.value in (None, "local")) and not (
             options is not None and options.value
         )
@@ -309,7 +309,7 @@ def _is_node_local(stack: Stack, mount: Mount) -> bool:
 def _find_writable_local_mount(stack: Stack, service: StackService) -> Mount | None:
     """Return a writable node-local mount of a service that is not configuration, or None."""
     for mount in service.mounts:
-        read_only = mount.node.child("read_only")
+        read_only = mount.node.get_child("read_only")
         settings = mount.kind == "bind" and (
             _CONFIG_PATH.search(mount.target)
             or mount.source.startswith(_SYSTEM_DIRECTORIES)

@@ -58,7 +58,7 @@ class Stack:
     def is_external(self, section: str, name: str) -> bool:
         """Return whether a network, volume, config or secret is declared as external."""
         node = self.sections[section].get(name)
-        external = None if node is None else node.value.child("external")
+        external = None if node is None else node.value.get_child("external")
         return external is not None and external.value not in (None, False)
 
     def get_external_name(self, section: str, name: str) -> str:
@@ -69,7 +69,7 @@ class Stack:
         for keys in (("name",), ("external", "name")):
             node: YamlNode | None = entry.value
             for part in keys:
-                node = None if node is None else node.child(part)
+                node = None if node is None else node.get_child(part)
             if node is not None and node.value:
                 return str(node.value)
         return name
@@ -110,7 +110,7 @@ def parse_stack(
     version, written = None, ""
     for file, text in texts:
         tree = _parse_yaml(file, text, findings)
-        declared_text = tree.child("version")
+        declared_text = tree.get_child("version")
         written = written or ("" if declared_text is None else format_scalar(declared_text.value))
         declared = _get_compose_version(tree)
         if version not in (None, declared):
@@ -124,12 +124,12 @@ def parse_stack(
         _log_ignored_keys(tree, findings)
         own = {
             name: replace(entry, value=normalizer.normalize_service(entry.value))
-            for name, entry in get_entries(tree.child("services")).items()
+            for name, entry in get_entries(tree.get_child("services")).items()
             if isinstance(entry.value.value, dict) and not _has_profile(name, entry, findings)
         }
         services = merge_services(services, own) if services else own
         for section in RESOURCE_SECTIONS:
-            sections[section] |= get_entries(tree.child(section))
+            sections[section] |= get_entries(tree.get_child(section))
     interpolator.log_unset_variables(normalizer.folder)
     by_name = {name: StackService(name, entry) for name, entry in services.items()}
     return Stack(
@@ -173,13 +173,13 @@ def _parse_yaml(file: str, text: str, findings: FindingLog) -> YamlNode:
 
 def _get_compose_version(tree: YamlNode) -> str:
     """Return the Compose file version. A missing version or "3" means the latest."""
-    node = tree.child("version")
+    node = tree.get_child("version")
     declared_text = "" if node is None or node.value is None else str(node.value)
     return load_compose_schema()["versions"][-1] if declared_text in ("", "3") else declared_text
 
 
 def _log_forbidden_keys(tree: YamlNode, findings: FindingLog) -> None:
-    for name, service in get_entries(tree.child("services")).items():
+    for name, service in get_entries(tree.get_child("services")).items():
         for key in load_compose_schema()["forbidden"]:
             entry = get_entries(service.value).get(key)
             if entry is not None:
@@ -193,7 +193,7 @@ def _log_forbidden_keys(tree: YamlNode, findings: FindingLog) -> None:
 
 def _log_schema_violations(tree: YamlNode, version: str, findings: FindingLog) -> None:
     if version not in load_compose_schema()["versions"]:
-        node = tree.child("version")
+        node = tree.get_child("version")
         newest = load_compose_schema()["versions"][-1]
         if isinstance(node and node.value, str):
             findings.refuse(
@@ -208,14 +208,14 @@ def _log_schema_violations(tree: YamlNode, version: str, findings: FindingLog) -
 
 def _log_ignored_keys(tree: YamlNode, findings: FindingLog) -> None:
     """Log the settings that `docker stack` accepts but ignores."""
-    for name, service in get_entries(tree.child("services")).items():
+    for name, service in get_entries(tree.get_child("services")).items():
         for key in load_compose_schema()["ignored"]:
             entry = get_entries(service.value).get(key)
             if entry is not None and entry.value.value not in (None, False):
                 detail = message("stack.ignored_key", key=key, service=name)
                 fix = message("stack_fix.ignored_key", key=key)
                 findings.add(IGNORED, (entry.value.file, entry.line), detail, fix)
-        outer = normalize_pairs(service.value.child("labels") or YamlNode("", 0, 0, {}))
+        outer = normalize_pairs(service.value.get_child("labels") or YamlNode("", 0, 0, {}))
         traefik = next(
             (entry for key, entry in get_entries(outer).items() if key.startswith("traefik.")), None
         )
@@ -230,7 +230,7 @@ def _log_ignored_keys(tree: YamlNode, findings: FindingLog) -> None:
 
 
 def _has_profile(name: str, entry: YamlEntry, findings: FindingLog) -> bool:
-    profiles = entry.value.child("profiles")
+    profiles = entry.value.get_child("profiles")
     if profiles is None or not get_items(profiles):
         return False
     findings.add(IGNORED, profiles, message("stack.has_profile", service=name))

@@ -109,7 +109,7 @@ def _merge_values(key: str, base: YamlNode, override: YamlNode, parent: str) -> 
 
 
 def _get_logging_driver(logging: YamlNode) -> object:
-    driver = logging.child("driver")
+    driver = logging.get_child("driver")
     return None if driver is None else driver.value
 
 
@@ -117,7 +117,7 @@ def _merge_lists_by_key(base: YamlNode, override: YamlNode, word: str) -> YamlNo
     """Merge two lists by a key. Ports are matched by number, so 53/udp replaces 53/tcp."""
     by_key: dict[str, YamlNode] = {}
     for item in (*get_items(base), *get_items(override)):
-        key = item.child(word)
+        key = item.get_child(word)
         by_key[str((key.value if key is not None else None) or 0)] = item
     order = sorted(
         by_key, key=lambda key: (int(key) if word == "published" and key.isdigit() else 0, key)

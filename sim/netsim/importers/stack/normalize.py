@@ -152,7 +152,7 @@ class Normalizer:
             settings["labels"] = replace(
                 settings["labels"], value=_normalize_labels(settings["labels"].value)
             )
-        resources = dict(get_entries(node.child("resources")))
+        resources = dict(get_entries(node.get_child("resources")))
         for part in ("limits", "reservations"):
             given = resources[part].value if part in resources else None
             if given is not None:

@@ -50,7 +50,7 @@ class StackService:
         """Return the YAML node at a path of keys, or None if it is not set."""
         node: YamlNode | None = self.node
         for part in path:
-            node = None if node is None else node.child(part)
+            node = None if node is None else node.get_child(part)
         return node
 
     def get_text(self, *path: str) -> str:

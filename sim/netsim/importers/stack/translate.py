@@ -135,7 +135,7 @@ class StackTranslator:
                 )
             aliases = [
                 alias
-                for alias in get_items(given.value.child("aliases"))
+                for alias in get_items(given.value.get_child("aliases"))
                 if isinstance(alias.value, str)
             ]
             settings = (
@@ -204,7 +204,7 @@ class StackTranslator:
             node
             for node in get_items(service.get_node(*path, "preferences"))
             if re.match(
-                r"(node|engine)\.labels\.", format_scalar((node.child("spread") or node).value)
+                r"(node|engine)\.labels\.", format_scalar((node.get_child("spread") or node).value)
             )
         ]
         if preferences:
@@ -335,8 +335,8 @@ class StackTranslator:
                 "mtu",
                 replace(mtu, value=with_value(mtu.value, int(format_scalar(mtu.value.value)))),
             )
-        for config in get_items((network_settings.get("ipam") or node).child("config")):
-            subnet = config.child("subnet")
+        for config in get_items((network_settings.get("ipam") or node).get_child("config")):
+            subnet = config.get_child("subnet")
             block = _parse_subnet(format_scalar(subnet.value)) if subnet is not None else None
             if subnet is not None and block:
                 yield "subnet", YamlEntry(subnet.line, subnet.col, with_value(subnet, block))

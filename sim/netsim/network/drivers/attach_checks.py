@@ -44,7 +44,7 @@ def _network_lists(scenario: Scenario) -> Iterator[tuple[PathTuple, tuple[str, .
     for name, container in scenario.containers.items():
         yield ("containers", name, "networks"), container.networks
     for index, operation in enumerate(scenario.operations):
-        for name, networks in operation.new_networks():
+        for name, networks in operation.list_network_updates():
             yield ("operations", index, "update", name, "networks"), tuple(networks)
 
 

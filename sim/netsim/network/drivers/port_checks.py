@@ -6,7 +6,7 @@ from netsim.network.drivers.gateway import gateway_network
 from netsim.network.drivers.registry import DEFAULT_BRIDGE, PREDEFINED_NETWORKS, find_driver
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.attachments import get_gateway_priority
-from netsim.scenario.schema.networks import PortSpec
+from netsim.scenario.schema.networks import PublishedPortSpec
 from netsim.scenario.validation.collector import ProblemCollector
 
 
@@ -37,7 +37,7 @@ def check_published_ports(collector: ProblemCollector) -> None:
 
 
 def _check_host_mode_port(
-    collector: ProblemCollector, path: PathTuple, networks: tuple[str, ...], port: PortSpec
+    collector: ProblemCollector, path: PathTuple, networks: tuple[str, ...], port: PublishedPortSpec
 ) -> None:
     """Check that the network of the default route can forward a port.
 

@@ -46,12 +46,12 @@ class DriverFacts:
         """Check the collector's scenario and report problems to the collector."""
         self.collector = collector
 
-    def named(self, network: str) -> bool:
+    def is_reachable_by_name(self, network: str) -> bool:
         """Return whether endpoints on a network can be called by name or by node address."""
         driver = find_driver(self.collector.scenario, network)
         return driver is None or driver.has_dns or driver.is_on_underlay
 
-    def exposed(self, network: str) -> bool:
+    def is_exposed(self, network: str) -> bool:
         """Return whether external clients reach endpoints on a network without a published port."""
         driver = find_driver(self.collector.scenario, network)
         return driver is not None and driver.is_on_underlay

@@ -125,7 +125,7 @@ def check_limits(model: Model) -> Sequence[Limit]:
         The limits, sorted by status from worst to best and then in the order of the rules.
     """
     limits = [
-        limit.model_copy(update={"line": model.scenario.line_of(limit.key_path)[0] or None})
+        limit.model_copy(update={"line": model.scenario.get_position(limit.key_path)[0] or None})
         for rule in LIMIT_RULES
         for limit in rule(model)
     ]

@@ -74,9 +74,12 @@ def connection_demands(model: Model) -> list[ConnectionDemand]:
         demands.append(
             ConnectionDemand(source, load.to, new_per_s, keep_alive, max(1, clients), key_path)
         )
-        for made in RequestFanOut(scenario, load.to, source, load.route).made():
-            _, previous_rate = call_rates.get((made.party, made.path), (made.call, 0.0))
-            call_rates[made.party, made.path] = made.call, previous_rate + rate * made.times
+        for made in RequestFanOut(scenario, load.to, source, load.route).list_calls():
+            _, previous_rate = call_rates.get((made.caller, made.path), (made.call, 0.0))
+            call_rates[made.caller, made.path] = (
+                made.call,
+                previous_rate + rate * made.expected_count,
+            )
     for (caller, call_path), (call, rate) in call_rates.items():
         tasks = len(_task_names(model, caller))
         new_per_s, keep_alive = _count_connections(call.connection, rate, tasks)
@@ -111,7 +114,7 @@ def _task_names(model: Model, endpoint: str) -> list[str]:
 def active_entry_nodes(model: Model) -> list[str]:
     """Return the nodes that receive external connections. Each gets an equal fraction."""
     nodes = [name for name in model.entry_nodes() if name in model.nodes]
-    return nodes[:1] if model.outside.load_balancer.chooses == "first" else nodes
+    return nodes[:1] if model.outside.load_balancer.effective_algorithm == "first" else nodes
 
 
 def routing_mesh_service(model: Model, source: str, destination: str) -> str | None:

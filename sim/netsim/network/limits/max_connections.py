@@ -33,12 +33,12 @@ def _max_connections(spec: ServiceSpec | ContainerSpec) -> int | None:
 def check_max_connections(model: Model) -> Iterator[Limit]:
     """Compare the pooled connections of all callers with the number that one task accepts."""
     scenario = model.scenario
-    for server, spec in scenario.parties.items():
+    for server, spec in scenario.endpoints.items():
         maximum, tasks = _max_connections(spec), len(model.tasks_of(server))
         if maximum is None or not tasks:
             continue
         connections, calling_tasks, is_assumed = 0, 0, False
-        for name, caller in scenario.parties.items():
+        for name, caller in scenario.endpoints.items():
             calls = [
                 call
                 for _, call in iter_calls(caller)
@@ -81,5 +81,5 @@ def check_max_connections(model: Model) -> Iterator[Limit]:
 def enforced_connection_limits(model: Model) -> Iterator[Limit]:
     """Yield the connection limits that the simulation enforces: those in `work.connections`."""
     for limit in check_max_connections(model):
-        if model.scenario.parties[limit.where].work.connections is not None:
+        if model.scenario.endpoints[limit.where].work.connections is not None:
             yield limit

@@ -21,7 +21,7 @@ BYTES_PER_MIB = 2**20
 @limit_rule
 def check_container_memory(model: Model) -> Iterator[Limit]:
     """Compare the memory that each idle process uses with its container's limit."""
-    for name, spec in model.scenario.parties.items():
+    for name, spec in model.scenario.endpoints.items():
         used_bytes, max_bytes = spec.memory.base, spec.resources.limits.memory
         if used_bytes and max_bytes:
             yield make_limit(

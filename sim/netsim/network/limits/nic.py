@@ -62,11 +62,11 @@ def _request_streams(
             clients = ingress
         servers = _node_fractions(model, resolve_endpoint(scenario, load.to, load.from_))
         yield clients, servers, rate, load.sizes
-        for made in RequestFanOut(scenario, load.to, load.from_, load.route).made():
+        for made in RequestFanOut(scenario, load.to, load.from_, load.route).list_calls():
             yield (
-                _node_fractions(model, made.party),
+                _node_fractions(model, made.caller),
                 _node_fractions(model, resolve_endpoint(scenario, made.call.to)),
-                rate * made.times,
+                rate * made.expected_count,
                 (made.call.request_size, made.call.response_size),
             )
 

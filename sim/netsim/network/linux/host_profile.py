@@ -182,7 +182,7 @@ class _ProfileParser:
         *,
         of_key: bool = False,
     ) -> None:
-        position = self.tree.place(path, of_key=of_key)
+        position = self.tree.get_position(path, of_key=of_key)
         self.problems.append(Problem(*position, code, ".".join(path), message, help))
 
     def report_mismatch(
@@ -205,7 +205,7 @@ class _ProfileParser:
         return True
 
     def parse_profile(self) -> HostProfile:
-        data = self.tree.plain()
+        data = self.tree.to_python()
         base = zero_profile()
         keys = ("name", "description", "base", "quantum", "kernel", "stages")
         if not self.check_mapping(data, (), keys):
@@ -253,8 +253,8 @@ class _ProfileParser:
 
     def parse_version(self, value: object) -> KernelVersion:
         """Read the kernel version from the source text, because YAML parses 5.10 as 5.1."""
-        kernel = self.tree.child("kernel")
-        node = None if kernel is None else kernel.child("version")
+        kernel = self.tree.get_child("kernel")
+        node = None if kernel is None else kernel.get_child("version")
         text = str(value) if isinstance(value, str) or node is None or not node.text else node.text
         path, (low, high) = ("kernel", "version"), SETTING_RANGES["version"]
         if isinstance(value, bool) or not VERSION_PATTERN.fullmatch(text):

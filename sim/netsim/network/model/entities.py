@@ -285,7 +285,11 @@ class Model:
         if vrrp is None:
             return names
         return tuple(
-            sorted(names, key=lambda name: (vrrp.usual(name), self.nodes[name].index), reverse=True)
+            sorted(
+                names,
+                key=lambda name: (vrrp.get_healthy_priority(name), self.nodes[name].index),
+                reverse=True,
+            )
         )
 
 

@@ -157,7 +157,7 @@ def check_fabric_labels(scenario: Scenario, problems: ModelProblems) -> None:
                     f'add "{spec.label}" to the labels of this group',
                 )
     if wan is not None:
-        known = scenario.label_values(wan.label)
+        known = scenario.list_label_values(wan.label)
         for pair in wan.between:
             names = pair.split("/")
             if len(names) != 2 or names[0] == names[1] or not set(names) <= set(known):

@@ -110,7 +110,7 @@ def largest_packets(model: Model) -> Iterator[LargestPacket]:
 def check_packet_sizes(model: Model, problems: ModelProblems) -> None:
     """Report oversize packets, unless the scenario tolerates them and simulates the drops."""
     for packet in largest_packets(model):
-        if packet.is_oversize and not model.scenario.tolerant:
+        if packet.is_oversize and not model.scenario.ignores_limits:
             name, node = packet.plan.name, packet.node
             device = node.name if node.effective_mtu_bytes == node.nic.mtu else "the fabric"
             help = f"set networks.{name}.mtu: {largest_fitting_mtu(packet)}"

@@ -23,7 +23,7 @@ def build_nodes(scenario: Scenario, problems: ModelProblems) -> dict[str, SwarmN
     base_dir = os.path.dirname(scenario.source) if scenario.source else ""
     profiles: dict[str, HostProfile | None] = {}
     nodes: dict[str, SwarmNode] = {}
-    hypervisor_by_node = scenario.hypervisor_of()
+    hypervisor_by_node = scenario.map_nodes_to_hypervisors()
     check_fabric_labels(scenario, problems)
     for group, spec in scenario.nodes.items():
         if spec.profile not in profiles:

@@ -33,8 +33,10 @@ class InitialPlacer(NodeRanking):
                 self.add_tasks(node, service, tasks_by_node)
                 placed.append(node)
         else:
-            placed = self.place_tasks(service, tasks_by_node, service.at_once)
-        if len(placed) < (max(1, len(eligible)) if service.is_global else service.at_once):
+            placed = self.place_tasks(service, tasks_by_node, service.initial_task_count)
+        if len(placed) < (
+            max(1, len(eligible)) if service.is_global else service.initial_task_count
+        ):
             path: tuple[str, ...] = ("services", name)
             help = "add nodes, or relax the service's reservations and placement rules"
             if not eligible and service.placement.constraints:

@@ -68,7 +68,7 @@ def candidate_networks(model: Model, src: str, target: str) -> tuple[str, ...]:
     """
     first = resolve_target(model, src, target).network
     if not any(
-        operation.connect or operation.disconnect or operation.new_networks()
+        operation.connect or operation.disconnect or operation.list_network_updates()
         for operation in model.scenario.operations
     ):
         return (first,)

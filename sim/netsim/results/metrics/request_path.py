@@ -45,9 +45,9 @@ def _list_requests(model: Model) -> Iterator[tuple[str, str, str, int]]:
     for name, load in scenario.load.items():
         yield name, load.from_, load.to, load.sizes[0]
     for name, load in scenario.load.items():
-        for made in RequestFanOut(scenario, load.to, load.from_, load.route).made():
-            if made.times:
-                yield name, made.party, made.call.to, made.call.request_size
+        for made in RequestFanOut(scenario, load.to, load.from_, load.route).list_calls():
+            if made.expected_count:
+                yield name, made.caller, made.call.to, made.call.request_size
 
 
 def _convert_stages(lines: list[dict[str, Any]]) -> list[PathStage]:

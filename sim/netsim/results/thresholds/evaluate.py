@@ -50,7 +50,7 @@ def evaluate_thresholds(
     """
     verdicts = []
     for index, threshold in enumerate(_parse_thresholds(scenario)):
-        line, column = scenario.line_of(("thresholds", index))
+        line, column = scenario.get_position(("thresholds", index))
         verdict = _evaluate(threshold, metrics, baseline)
         verdicts.append(verdict.model_copy(update={"line": line, "column": column}))
     return verdicts
@@ -67,12 +67,12 @@ def check_threshold_resources(model: Model) -> None:
         if threshold.kind != "resource":
             continue
         names = list(list_resource_names(model))
-        if set(names).isdisjoint(threshold.matching(names)):
+        if set(names).isdisjoint(threshold.filter_matching_names(names)):
             relation = "matches" if is_pattern(threshold.name) else "is named"
             problems.append(
                 Problem(
                     scenario.source or "<scenario>",
-                    *scenario.line_of(("thresholds", index)),
+                    *scenario.get_position(("thresholds", index)),
                     "UNKNOWN_STATION",
                     f"thresholds[{index}]",
                     f'no resource {relation} "{threshold.name}"',
@@ -99,7 +99,7 @@ def _evaluate(
         "resource": metrics.resources,
         "node": metrics.model.nodes,
     }
-    names = threshold.matching(candidates.get(threshold.kind, ())) or [threshold.name]
+    names = threshold.filter_matching_names(candidates.get(threshold.kind, ())) or [threshold.name]
     if not threshold.relative:
         verdicts = [
             evaluate_estimate(

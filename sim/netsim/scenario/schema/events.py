@@ -97,7 +97,7 @@ class OperationSpec(ScheduledEvent):
         default=None, description="Network to disconnect from, by container."
     )
 
-    def new_networks(self) -> list[tuple[str, tuple[str, ...]]]:
+    def list_network_updates(self) -> list[tuple[str, tuple[str, ...]]]:
         """Return each service whose `networks` this operation updates, with its new networks."""
         return [
             (service, tuple(map(str, update["networks"])))

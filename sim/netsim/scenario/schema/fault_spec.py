@@ -1,6 +1,6 @@
 """The entries of a scenario's `faults` list.
 
-To add a kind of fault, add its key to `FaultSpec` and `FAULT_KINDS`, and a method with the same name
+To add a kind of fault, add its key to `FaultSpec` and `FAULT_KINDS`, and a method of that name
 to `netsim.simulation.controlplane.faults.injection.FaultInjector`. Targets that are not nodes
 also need a check in `netsim.scenario.validation.faults`.
 """
@@ -124,7 +124,7 @@ class FaultSpec(ScheduledEvent):
     rate: BitRate | None = Field(default=None, description="With `link`: remaining bandwidth.")
     one_way: Flag = Field(
         default=False,
-        description="With `link`, `link_down` or `flap`: affect only the packets that the node sends.",
+        description="With `link`, `link_down` or `flap`: affect only outgoing packets.",
     )
     cable: Annotated[int, integer_range(1, 8)] | None = Field(
         default=None,

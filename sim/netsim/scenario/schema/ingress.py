@@ -37,7 +37,7 @@ class LoadBalancerHealthcheck(SchemaModel):
     )
 
     @property
-    def notices_ps(self) -> int:
+    def mean_detection_time_ps(self) -> int:
         """The average time until a silent node is taken out of rotation."""
         # The first check comes half an interval after the failure, on average.
         return (2 * self.failures - 1) * self.interval // 2 + self.timeout
@@ -136,7 +136,7 @@ class VrrpSpec(SchemaModel):
         """Return the configured priority of the named node."""
         return self.priorities.get(node, DEFAULT_PRIORITY)
 
-    def usual(self, node: str) -> int:
+    def get_healthy_priority(self, node: str) -> int:
         """Return the effective priority of the named node while all scripts are healthy."""
         base = self.priority(node)
         if base == VRRP_OWNER_PRIORITY:
@@ -170,6 +170,6 @@ class LoadBalancerSpec(SchemaModel):
     )
 
     @property
-    def chooses(self) -> str:
+    def effective_algorithm(self) -> str:
         """The algorithm in effect. With VRRP it is "first", as only the VIP's holder is used."""
         return self.algorithm if self.vrrp is None else "first"

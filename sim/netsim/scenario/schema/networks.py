@@ -77,7 +77,7 @@ def _get_port_syntax_hint(text: str) -> str | None:
     return "list each port of the range separately" if re.search(r"\d-\d", text) else None
 
 
-class PortSpec(SchemaModel):
+class PublishedPortSpec(SchemaModel):
     """A published port, in Compose's long syntax or as a string such as `8080:80/tcp`."""
 
     published: PortNumber | None = Field(

@@ -425,7 +425,7 @@ class OutsideSpec(SchemaModel):
     )
 
     @property
-    def loses(self) -> bool:
+    def has_packet_faults(self) -> bool:
         """Whether packets from external clients can be lost or reordered."""
         return self.loss > 0 or self.reorder > 0
 

@@ -158,7 +158,7 @@ class Scenario(SchemaModel):
     _tree: YamlNode | None = PrivateAttr(default=None)
     _overrides: Overrides = PrivateAttr(default=Overrides())
     _warnings: tuple[Message, ...] = PrivateAttr(default=())
-    _tolerant: bool = PrivateAttr(default=False)
+    _ignores_limits: bool = PrivateAttr(default=False)
     _findings: tuple[Finding, ...] = PrivateAttr(default=())
     _assumptions: tuple[Assumption, ...] = PrivateAttr(default=())
     _presets: tuple[AppliedPreset, ...] = PrivateAttr(default=())
@@ -192,18 +192,18 @@ class Scenario(SchemaModel):
         return self._assumptions
 
     @property
-    def habits(self) -> tuple[AppliedPreset, ...]:
+    def applied_presets(self) -> tuple[AppliedPreset, ...]:
         """The software presets that supplied values to services and containers."""
         return self._presets
 
     @property
-    def tolerant(self) -> bool:
+    def ignores_limits(self) -> bool:
         """Whether the scenario may be simulated even though it exceeds a hard limit."""
-        return self._tolerant
+        return self._ignores_limits
 
-    def tolerate(self) -> None:
+    def ignore_limits(self) -> None:
         """Allow the scenario to be simulated even though it exceeds a hard limit."""
-        self._tolerant = True
+        self._ignores_limits = True
 
     @property
     def overrides(self) -> Overrides:
@@ -223,10 +223,10 @@ class Scenario(SchemaModel):
     @property
     def changes(self) -> bool:
         """Whether tasks or nodes can change during the run, by an event or by an OOM kill."""
-        return self.planned or self._can_run_out_of_memory
+        return self.has_planned_events or self._can_run_out_of_memory
 
     @property
-    def planned(self) -> bool:
+    def has_planned_events(self) -> bool:
         """Whether the scenario has faults, operations, autoscaling or tasks that exit."""
         return bool(self.faults or self.operations) or self._has_jobs_or_autoscaling
 
@@ -234,7 +234,7 @@ class Scenario(SchemaModel):
     def _can_run_out_of_memory(self) -> bool:
         """False if memory use is constant, within limits, and all of it fits the smallest node."""
         total_bytes = 0
-        for spec in self.parties.values():
+        for spec in self.endpoints.values():
             limit_bytes = spec.resources.limits.memory or math.inf
             if spec.memory.per_request or spec.memory.base > limit_bytes:
                 return True
@@ -250,7 +250,7 @@ class Scenario(SchemaModel):
         )
 
     @property
-    def only_rewires(self) -> bool:
+    def has_only_connect_events(self) -> bool:
         """Whether the only events, if any, are `connect` and `disconnect` operations."""
         return (
             all(operation.verb in ("connect", "disconnect") for operation in self.operations)
@@ -266,7 +266,7 @@ class Scenario(SchemaModel):
         return sum(prices) if len(prices) == len(groups) else None
 
     @property
-    def parties(self) -> dict[str, EndpointSpec]:
+    def endpoints(self) -> dict[str, EndpointSpec]:
         """The services, followed by the standalone containers, by name."""
         return {**self.services, **self.containers}
 
@@ -288,7 +288,7 @@ class Scenario(SchemaModel):
             or (get_default_release() if self.cluster_store is None else list_releases()[0])
         )
 
-    def label_values(self, key: str) -> list[str]:
+    def list_label_values(self, key: str) -> list[str]:
         """Return the distinct values that a node label has, in file order."""
         values = (spec.label(key, i) for spec in self.nodes.values() for i in range(spec.count))
         return list(dict.fromkeys(value for value in values if value is not None))
@@ -300,7 +300,7 @@ class Scenario(SchemaModel):
         matches = (name for pattern in patterns for name in fnmatch.filter(names, pattern))
         return list(dict.fromkeys(matches))
 
-    def hypervisor_of(self) -> dict[str, str]:
+    def map_nodes_to_hypervisors(self) -> dict[str, str]:
         """Map node names to hypervisor names. Nodes on dedicated hardware are omitted."""
         names = self.node_names()
         return {
@@ -316,13 +316,13 @@ class Scenario(SchemaModel):
         later = (connect[name] for connect in connects if name in connect)
         return tuple(dict.fromkeys((*self.containers[name].networks, *later)))
 
-    def written(self) -> Any:
+    def to_input_data(self) -> Any:
         """Return the YAML input with overrides applied as plain data, or None if there was none."""
-        return None if self._tree is None else self._tree.plain()
+        return None if self._tree is None else self._tree.to_python()
 
-    def line_of(self, path: PathTuple) -> tuple[int, int]:
+    def get_position(self, path: PathTuple) -> tuple[int, int]:
         """Return the line and column of a value, or (0, 0) if it is not from the scenario file."""
         if self._tree is None:
             return (0, 0)
-        file, line, col = self._tree.place(path)
+        file, line, col = self._tree.get_position(path)
         return (line, col) if file == (self._source or self._tree.file) else (0, 0)

@@ -8,7 +8,7 @@ from pydantic import Field
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import UnitError
 from netsim.scenario.schema.attachments import AttachmentList
-from netsim.scenario.schema.networks import PortSpec
+from netsim.scenario.schema.networks import PublishedPortSpec
 from netsim.scenario.schema.software import PresetName
 from netsim.scenario.schema.types import (
     NONEMPTY_STRING,
@@ -370,7 +370,7 @@ class ServiceSpec(SchemaModel):
         default=Ipvs.defaults(),
         description="Hypothetical IPVS settings. Docker always uses round-robin.",
     )
-    ports: tuple[PortSpec, ...] = Field(default=(), description="Published ports.")
+    ports: tuple[PublishedPortSpec, ...] = Field(default=(), description="Published ports.")
     placement: Placement = Field(
         default=Placement.defaults(), description="Rules for the nodes on which tasks may run."
     )
@@ -440,7 +440,7 @@ class ServiceSpec(SchemaModel):
         return self.mode.endswith("-job")
 
     @property
-    def at_once(self) -> int:
+    def initial_task_count(self) -> int:
         """The number of tasks that a replicated service or job starts with."""
         return min(self.replicas, self.max_concurrent or self.replicas)
 
@@ -459,7 +459,7 @@ class ContainerSpec(SchemaModel):
         description="Containers on the same node that this one can reach by name on the default "
         "bridge.",
     )
-    ports: tuple[PortSpec, ...] = Field(
+    ports: tuple[PublishedPortSpec, ...] = Field(
         default=(), description="Ports to publish on the container's node."
     )
     resources: Resources = Field(default=Resources.defaults(), description="Resource limits.")

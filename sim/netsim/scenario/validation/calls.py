@@ -40,7 +40,7 @@ _AwaitGraph = dict[HandlerKey, list[_AwaitedCall]]
 def check_calls(collector: ProblemCollector) -> None:
     """Report the problems of all routes and calls."""
     scenario = collector.scenario
-    for name, spec in scenario.parties.items():
+    for name, spec in scenario.endpoints.items():
         _check_route_shares(collector, name)
         for path, call in iter_calls(spec):
             _check_call(collector, (*scenario.get_endpoint_path(name), *path), name, call)
@@ -68,7 +68,7 @@ def _check_call(collector: ProblemCollector, path: PathTuple, caller: str, call:
         text = f'"{TASKS_PREFIX}" works only for services, but {target} is a container'
         collector.report(to_path, "UNKNOWN_SERVICE", text, f"write to: {target}")
     elif target in scenario.services or collector.check_reference(
-        to_path, name, scenario.parties, "service"
+        to_path, name, scenario.endpoints, "service"
     ):
         if call.discovery is not None and target == name:
             text = '"discovery" requires the tasks of a service as the target'
@@ -110,14 +110,14 @@ def _check_route_shares(collector: ProblemCollector, name: str) -> None:
 
 
 def _build_await_graph(scenario: Scenario) -> _AwaitGraph:
-    specs = scenario.parties
+    specs = scenario.endpoints
     handlers = {name: list_route_handlers(spec) for name, spec in specs.items()}
     graph: _AwaitGraph = {}
     for name, spec in specs.items():
         paths = [(*scenario.get_endpoint_path(name), *path, "to") for path, _ in iter_calls(spec)]
         for index, handler in enumerate(handlers[name]):
             edges = graph[name, index] = []
-            for call, path in zip(handler.calls, paths[handler.first :], strict=False):
+            for call, path in zip(handler.calls, paths[handler.first_call_index :], strict=False):
                 target = resolve_endpoint(scenario, call.to)
                 for callee_index, callee in enumerate(handlers.get(target, ())):
                     share = callee.share if call.route is None else callee.route == call.route

@@ -22,10 +22,10 @@ class NetworkFacts(Protocol):
     def check(self) -> None:
         """Report all problems of networks and attachments."""
 
-    def named(self, network: str) -> bool:
+    def is_reachable_by_name(self, network: str) -> bool:
         """Return whether endpoints on the network can reach each other by name."""
 
-    def exposed(self, network: str) -> bool:
+    def is_exposed(self, network: str) -> bool:
         """Return whether external clients reach endpoints on it without a published port."""
 
 

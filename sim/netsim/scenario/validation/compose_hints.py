@@ -40,7 +40,7 @@ UNKNOWN_KEY_HINTS: dict[str, dict[str, str]] = {
         "ip": "write networks: {NAME: {ipv4_address: 10.1.0.9}}",
         "network_alias": _ALIASES,
     },
-    "PortSpec": {
+    "PublishedPortSpec": {
         "host_ip": "remove it; ports are published on all addresses of a node",
         "name": _NO_EFFECT,
         "app_protocol": _NO_EFFECT,

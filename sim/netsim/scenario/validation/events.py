@@ -62,7 +62,7 @@ def _check_update(
     except ValidationError as error:
         collector.problems += translate_schema_errors(collector.tree, error, path)
     known = (*collector.scenario.networks, *BUILT_IN_NETWORKS)
-    for index, network in enumerate(dict(operation.new_networks()).get(name, ())):
+    for index, network in enumerate(dict(operation.list_network_updates()).get(name, ())):
         collector.check_reference((*path, "networks", index), network, known, "network")
     if update.get("mode", mode) != mode:
         text = f"an update cannot change the mode of a service, and {name} is {mode}"

@@ -84,7 +84,7 @@ def _check_switch(collector: ProblemCollector, path: PathTuple, fault: FaultSpec
     """Accept `true`, the name of a rack, or `switch` if a single switch connects all nodes."""
     fabric, rack = collector.scenario.fabric, fault.target
     leaf_spine = fabric.leaf_spine
-    racks = [] if leaf_spine is None else collector.scenario.label_values(leaf_spine.label)
+    racks = [] if leaf_spine is None else collector.scenario.list_label_values(leaf_spine.label)
     has_single_switch = leaf_spine is None and fabric.wan is None
     if rack is not True and rack not in racks and not (has_single_switch and rack == "switch"):
         hint = suggest(rack, racks, "racks") if racks else "define racks with fabric.leaf_spine"

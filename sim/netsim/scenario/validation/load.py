@@ -80,7 +80,7 @@ def _check_key_combination(
 def _resolve_name(collector: ProblemCollector, path: PathTuple, name: str) -> str | None:
     """Return `name`, or the service if it names a task. Report it and return None if unknown."""
     scenario = collector.scenario
-    names, nodes = ["outside", *scenario.parties], scenario.node_names()
+    names, nodes = ["outside", *scenario.endpoints], scenario.node_names()
     if name in names or name in nodes:
         return name
     match = TASK_NAME.fullmatch(name)
@@ -114,7 +114,7 @@ def _resolve_target(
 def _check_reachable(
     collector: ProblemCollector, path: PathTuple, workload: WorkloadSpec, source: str, target: str
 ) -> None:
-    scenario, endpoints = collector.scenario, collector.scenario.parties
+    scenario, endpoints = collector.scenario, collector.scenario.endpoints
     if source in endpoints:
         if target in endpoints:
             check_shared_network(collector, path, source, target)
@@ -136,8 +136,8 @@ def _check_reachable(
 def _check_port_is_published(
     collector: ProblemCollector, path: PathTuple, workload: WorkloadSpec, target: str
 ) -> None:
-    spec = collector.scenario.parties[target]
-    if any(map(collector.facts.exposed, spec.networks)):
+    spec = collector.scenario.endpoints[target]
+    if any(map(collector.facts.is_exposed, spec.networks)):
         return
     port = workload.to.partition(":")[2]
     protocols = {entry.protocol for entry in spec.ports if port in ("", str(entry.published))}

@@ -59,7 +59,7 @@ def check_shared_network(
         for name in (source, target)
     )
     shared = [network for network in source_networks if network in target_networks]
-    if source == target or any(map(collector.facts.named, shared)):
+    if source == target or any(map(collector.facts.is_reachable_by_name, shared)):
         return
     container = scenario.containers.get(source)
     if shared and not (container and target in container.links):

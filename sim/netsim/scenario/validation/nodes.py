@@ -50,7 +50,9 @@ def _check_hypervisors(collector: ProblemCollector) -> None:
 
 
 def _check_node_groups(collector: ProblemCollector) -> None:
-    virtual_groups = {node.rpartition("-")[0] for node in collector.scenario.hypervisor_of()}
+    virtual_groups = {
+        node.rpartition("-")[0] for node in collector.scenario.map_nodes_to_hypervisors()
+    }
     seen_hostnames = set()
     for name, group in collector.scenario.nodes.items():
         path = ("nodes", name)
@@ -63,7 +65,7 @@ def _check_node_groups(collector: ProblemCollector) -> None:
                 (*path, "cores"), "BAD_VALUE", "an even number", group.cores, help
             )
         if len(group.hostnames) > group.count:
-            text = f"{len(group.hostnames)} hostnames are given for {format_count(group.count, 'node')}"
+            text = f"there are more hostnames than the group's {format_count(group.count, 'node')}"
             collector.report(
                 (*path, "hostnames"), "BAD_VALUE", text, 'raise "count" or remove some'
             )

@@ -30,7 +30,7 @@ MAX_ATTEMPTS = 3
 
 def build_partial_scenario(tree: YamlNode) -> Scenario | None:
     """Return the scenario without its invalid values, or None if names could depend on them."""
-    data = tree.plain()
+    data = tree.to_python()
     for _ in range(MAX_ATTEMPTS):
         try:
             return Scenario.model_validate(data)

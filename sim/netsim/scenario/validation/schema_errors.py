@@ -66,7 +66,7 @@ def _translate(tree: YamlNode, error: ErrorDetails, base: PathTuple) -> Problem:
         text = describe_mismatch(expected, format_yaml_value(error["input"]))
         return tree.create_problem(path, "WRONG_TYPE", text, of_key=of_key)
     context, node = error["ctx"], tree.find(path)
-    value = error["input"] if node is None or of_key else node.plain()
+    value = error["input"] if node is None or of_key else node.to_python()
     found = context["found"] or format_yaml_value(value)
     text = context["message"] or describe_mismatch(context["expected"], found)
     return tree.create_problem(path, context["code"], text, context["help"], of_key=of_key)

@@ -56,7 +56,7 @@ def _get_port_modes(spec: EndpointSpec | None, port: str) -> set[str]:
 
 
 def _iter_endpoint_features(scenario: Scenario) -> Iterator[UnsupportedFeature]:
-    for name, spec in scenario.parties.items():
+    for name, spec in scenario.endpoints.items():
         for index, port in enumerate(spec.ports):
             if port.protocol == "sctp":
                 path = (*scenario.get_endpoint_path(name), "ports", index, "protocol")
@@ -76,7 +76,7 @@ def _iter_endpoint_features(scenario: Scenario) -> Iterator[UnsupportedFeature]:
 
 
 def _iter_workload_features(scenario: Scenario) -> Iterator[UnsupportedFeature]:
-    endpoints, nodes = scenario.parties, scenario.node_names()
+    endpoints, nodes = scenario.endpoints, scenario.node_names()
     for name, workload in scenario.load.items():
         path = ("load", name, "to")
         target, _, port = workload.to.partition(":")
@@ -110,7 +110,7 @@ def _iter_traffic(scenario: Scenario) -> Iterator[tuple[PathTuple, str, str]]:
     """Yield the path of the target, the source and the target name of every call and workload."""
     clients = [
         ((*scenario.get_endpoint_path(name), *path), name, call.to)
-        for name, spec in scenario.parties.items()
+        for name, spec in scenario.endpoints.items()
         for path, call in iter_calls(spec)
     ]
     clients += [(("load", name), spec.from_, spec.to) for name, spec in scenario.load.items()]
@@ -128,7 +128,7 @@ def _iter_disconnecting_updates(scenario: Scenario) -> Iterator[UnsupportedFeatu
         if networks.get(source, set()) & networks.get(target, set())
     )
     for index, operation in sorted(enumerate(scenario.operations), key=lambda item: item[1].at):
-        for name, new_networks in operation.new_networks():
+        for name, new_networks in operation.list_network_updates():
             networks[name] = set(new_networks)
             for source, target in connected_pairs:
                 if name in (source, target) and not networks[source] & networks[target]:
@@ -142,10 +142,10 @@ def _iter_disconnecting_updates(scenario: Scenario) -> Iterator[UnsupportedFeatu
 def beside_changes(scenario: Scenario) -> Iterator[UnsupportedFeature]:
     """Yield the features that cannot be simulated if tasks or nodes change during the run."""
     when = "together with faults or operations"
-    endpoints = scenario.parties
+    endpoints = scenario.endpoints
     on_host = {name for name, spec in scenario.services.items() if spec.networks == ("host",)}
     # Such a service is reached at its node's address. A replacement task may be on another node.
-    for path, source, target in () if scenario.only_rewires else _iter_traffic(scenario):
+    for path, source, target in () if scenario.has_only_connect_events else _iter_traffic(scenario):
         if target in on_host and source in endpoints and "host" not in endpoints[source].networks:
             text = f"traffic from a container to {target} on the host network {when}"
             yield UnsupportedFeature(path, text, f"attach {target} to an overlay network")

@@ -80,6 +80,6 @@ def _locate_in_threshold(tree: YamlNode, index: int, error: ThresholdError) -> P
         path, offset = (*path, "baseline"), offset - len(BASELINE_PREFIX)
     problem = tree.create_problem(path, error.code, str(error), error.help)
     node = tree.find(path)
-    if node is None or node.quote is None or offset < 0:
+    if node is None or node.quote_width is None or offset < 0:
         return problem
-    return replace(problem, line=node.line, col=node.col + node.quote + offset)
+    return replace(problem, line=node.line, col=node.col + node.quote_width + offset)

@@ -43,7 +43,7 @@ SUPPORTED_FIELDS: dict[type, str] = {
     networks.NetworkSpec: (
         "driver encrypted attachable internal ingress subnet mtu parent mode icc options"
     ),
-    networks.PortSpec: "published target mode protocol",
+    networks.PublishedPortSpec: "published target mode protocol",
     services.ServiceSpec: (
         "mode replicas networks endpoint_mode ipvs ports placement resources memory restart_policy "
         "update_config rollback_config healthcheck stop_grace_period software image work calls "

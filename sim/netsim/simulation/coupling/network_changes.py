@@ -28,7 +28,9 @@ OWN, KNOWN = "own", "known"
 
 def moves(model: Model, changes: Sequence[Change], now_ps: int) -> Iterator[Change]:
     """All changes of networks, for what the control plane's ``changes`` say from ``now_ps`` on."""
-    if not any(o.connect or o.disconnect or o.new_networks() for o in model.scenario.operations):
+    if not any(
+        o.connect or o.disconnect or o.list_network_updates() for o in model.scenario.operations
+    ):
         return
     changing = Moves(model, changes, now_ps)
     for src, target in dict.fromkeys(_pairs(model)):

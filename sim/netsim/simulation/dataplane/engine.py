@@ -56,7 +56,7 @@ class DataPlane:
         self._later: list[tuple[int, int, Change]] = []
         self._asked = 0
         self.memory = Memory(world, plain=plain)
-        if world.scenario.outside.loses:
+        if world.scenario.outside.has_packet_faults:
             apply_commands.rewire(self)
         self.memory.start()
 

@@ -141,7 +141,7 @@ class Memory:
         run.slice_to = run.tied_time = -tables.NEVER  # to be found first of all
         run.chance = stream_key(world.seed, world.replication, "", "draws") >> 2
         run.entry_kind = getattr(
-            Entry, world.model.outside.load_balancer.chooses.upper().replace("-", "_")
+            Entry, world.model.outside.load_balancer.effective_algorithm.upper().replace("-", "_")
         )
         run.entry_key = world.stream(OUTSIDE, "entry")
         run.outside_loss = round(world.scenario.outside.loss * DRAW_STEPS)

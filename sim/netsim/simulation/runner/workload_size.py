@@ -113,12 +113,12 @@ def _list_call_groups(
     yield _CallGroup(
         load.from_, load.to, requests, load.sizes, load.connection, load.datagram is not None
     )
-    for caused in RequestFanOut(scenario, load.to, load.from_, load.route).made():
+    for caused in RequestFanOut(scenario, load.to, load.from_, load.route).list_calls():
         call = caused.call
         yield _CallGroup(
-            caused.party,
+            caused.caller,
             call.to,
-            caused.times * requests,
+            caused.expected_count * requests,
             (call.request_size, call.response_size),
             call.connection,
         )
@@ -193,7 +193,7 @@ def _count_started_tasks(model: Model) -> WorkloadSize:
                 len(model.services.get(name, ())),
                 parallelism * (1 + remaining_s / load_unit_costs()["task_update_s"]),
             )
-    for name in scenario.parties:
+    for name in scenario.endpoints:
         started[name] += emptied_nodes * len(model.tasks_of(name)) / len(model.nodes)
     return started
 
@@ -213,7 +213,7 @@ def _estimate_request_rate(model: Model, load: WorkloadSpec) -> float:
     except UnreachableError:
         return 0.0
     # Closed-loop users are assumed not to queue, up to the rate that saturates the response path.
-    work_ps = RequestFanOut(scenario, load.to, load.from_, load.route).work_ps()
+    work_ps = RequestFanOut(scenario, load.to, load.from_, load.route).compute_total_work_ps()
     cycle_s = (work_ps + load.think_time.mean) / PS_PER_S + traced["total_ns"] / NS_PER_S
     ns_by_resource = defaultdict[str, float](float)
     for stage in traced["reply"]:

@@ -229,14 +229,14 @@ class Builder:
     def _work(self, server: Server, one: RouteHandler, first: int) -> int:
         """What a server does for one of its routes; ``first``: the row of its first client."""
         cpu_kind, cpu = self.spread(one.cpu)
-        wait_kind, wait = self.spread(one.wait)
-        clients = server.clients[one.first : one.first + len(one.calls)]
+        wait_kind, wait = self.spread(one.io_wait)
+        clients = server.clients[one.first_call_index : one.first_call_index + len(one.calls)]
         return self.works.add(
             cpu_kind=cpu_kind,
             cpu=cpu,
             wait_kind=wait_kind,
             wait=wait,
-            first_call=first + one.first,
+            first_call=first + one.first_call_index,
             calls=len(clients),
             choosy=any(client.share < 1 or not client.waits for client in clients),
         )
