@@ -144,5 +144,5 @@ def test_full_subnet_is_an_error_unless_the_scenario_tolerates_it() -> None:
 
     with pytest.raises(ModelError, match="SUBNET_FULL"):
         build_model(scenario)
-    scenario.tolerate()
+    scenario.ignore_limits()
     assert len(build_model(scenario).tasks) == 126

@@ -138,7 +138,7 @@ def test_build_time_is_linear_in_the_number_of_tasks_without_an_address() -> Non
             "netsim: 1\nnodes: {m: {role: manager}}\nnetworks: {small: {driver: overlay}}\n"
             f"services: {{web: {{replicas: {replicas}, networks: [small]}}}}\n"
         )
-        scenario.tolerate()
+        scenario.ignore_limits()
         began = process_time()
         assert len(build_model(scenario).tasks) == 251
         return process_time() - began
