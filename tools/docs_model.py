@@ -95,8 +95,8 @@ SIMPLIFICATIONS = """\
 - Messages of up to 45 packets are sent in skbs as large as the window allows. For larger messages,
   an skb holds about one millisecond of data, or more if the round trip is below 2 ms (TSO
   autosizing). It holds at least two packets and 1/64 of the window, and at most 64 KiB.
-- A switch port with its own buffer accepts as many packets of an skb as fit. Shared buffers and NIC
-  rings accept all packets of an skb or none.
+- A switch port with a dedicated buffer accepts as many packets of an skb as fit. Shared buffers and
+  NIC rings accept all packets of an skb or none.
 - TCP Small Queues limits a sender's data in its own host's queues to one millisecond at its pacing
   rate. The limit is at least two skbs and, except with BBR, at most `tcp_limit_output_bytes`.
   It is doubled for retransmissions. The model counts payload where the kernel counts

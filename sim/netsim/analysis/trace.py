@@ -29,7 +29,7 @@ class TraceStage(AnalysisModel):
 
     stage: str
     node: str
-    resource: str = Field(validation_alias="station")
+    resource: str
     ns: float
     bytes_added: int
 
@@ -54,8 +54,8 @@ class TraceData(AnalysisModel):
 
     source: str = Field(alias="from")
     target: str = Field(alias="to")
-    backend: str = Field(validation_alias="answered_by")
-    ingress_node: str | None = Field(validation_alias="entered_by")
+    backend: str
+    ingress_node: str | None
     kind: str
     payload_bytes: int
     lookup: tuple[TraceStage, ...]

@@ -26,7 +26,7 @@ from typing import Any
 from netsim.core.errors import NetsimError
 from netsim.network.linux.ipvs.dispatch import SCHEDULER_NAMES
 from netsim.network.linux.ipvs.layout import BY_PORT, FALLBACK
-from netsim.testing.ipvs_service import VirtualService
+from netsim.testing.ipvs_service import SchedulerHarness
 from netsim.testing.ipvs_tables import TimedReplay, is_same_result, is_timed, parse_trace_address
 
 #: The result that a trace records when IPVS finds no backend.
@@ -59,19 +59,19 @@ class ReplayResult:
         return self.first_difference == ""
 
 
-def create_service(trace: Trace) -> VirtualService:
+def create_service(trace: Trace) -> SchedulerHarness:
     """Create a trace's virtual service with its initial backends."""
     numbers = {number for number, _ in trace["dests"]} | {
         op[1] for op in trace["ops"] if op[0] == "add"
     }
-    service = VirtualService(trace["scheduler"], len(numbers), _scheduler_flags(trace))
+    service = SchedulerHarness(trace["scheduler"], len(numbers), _scheduler_flags(trace))
     for number, weight in trace["dests"]:
         _add_backend(service, trace, number, weight, int(trace.get("u") or 0))
     return service
 
 
 def _add_backend(
-    service: VirtualService, trace: Trace, number: int, weight: int, upper: int
+    service: SchedulerHarness, trace: Trace, number: int, weight: int, upper: int
 ) -> None:
     port = int(trace["vip"].rpartition(":")[2])
     service.add(number, weight, parse_trace_address(trace["dest_ip"], dest=number), port, upper)
@@ -87,7 +87,7 @@ class _KernelState:
         unseen_closes: The backends of closed connections whose FIN has not reached IPVS yet.
     """
 
-    service: VirtualService
+    service: SchedulerHarness
     open_connections: dict[Any, int]
     unseen_closes: tuple[int, ...] = ()
 
@@ -197,7 +197,9 @@ def _apply_operation(state: _KernelState, trace: Trace, step: int, op: list[Any]
             state.unseen_closes = tuple(sorted((*state.unseen_closes, number)))
 
 
-def _apply_ipvsadm_command(service: VirtualService, trace: Trace, step: int, op: list[Any]) -> None:
+def _apply_ipvsadm_command(
+    service: SchedulerHarness, trace: Trace, step: int, op: list[Any]
+) -> None:
     """Apply an ipvsadm command. It has no effect if the backend is missing or already exists."""
     present = op[1] in service.counters()
     if op[0] == "weight":

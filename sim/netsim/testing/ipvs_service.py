@@ -54,7 +54,7 @@ def _dispatch_operation(
     return -1
 
 
-class VirtualService:
+class SchedulerHarness:
     """One IPVS virtual service. The caller identifies each backend by a number of its choice."""
 
     def __init__(self, scheduler: str, max_backends: int, flags: int = 0) -> None:
@@ -76,9 +76,9 @@ class VirtualService:
         )
         self._run_operation(_START)
 
-    def copy(self) -> VirtualService:
+    def copy(self) -> SchedulerHarness:
         """Return an independent service with the same state."""
-        twin = object.__new__(VirtualService)
+        twin = object.__new__(SchedulerHarness)
         twin.__dict__ = {
             **self.__dict__,
             "memory": self.memory.copy(),

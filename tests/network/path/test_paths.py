@@ -291,7 +291,7 @@ def test_trace_total_is_the_sum_of_its_stages() -> None:
         sum(line["ns"] for line in traced["request"] + traced["reply"])
     )
     assert traced["total_ns"] > 10e6
-    assert set(traced["request"][0]) == {"stage", "node", "station", "ns", "bytes_added"}
+    assert set(traced["request"][0]) == {"stage", "node", "resource", "ns", "bytes_added"}
 
 
 def test_port_is_published_on_the_network_of_the_default_route() -> None:

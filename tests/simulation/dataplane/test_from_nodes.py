@@ -55,7 +55,7 @@ def test_an_idle_request_takes_what_its_trace_says(scenario: Scenario) -> None:
 
 def test_the_proxy_of_a_node_leads_to_its_own_container(scenario: Scenario) -> None:
     model = build_model(scenario)
-    assert [trace(model, node, "localhost:81")["answered_by"] for node in ("n-1", "n-2")] == [
+    assert [trace(model, node, "localhost:81")["backend"] for node in ("n-1", "n-2")] == [
         "a",
         "b",
     ]

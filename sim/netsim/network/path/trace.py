@@ -54,8 +54,8 @@ def trace(
     return {
         "from": src,
         "to": dst,
-        "answered_by": target,
-        "entered_by": entry_node,
+        "backend": target,
+        "ingress_node": entry_node,
         "kind": reachability.kind,
         "payload_bytes": payload_bytes,
         "lookup": _lookup_rows(model, reachability, src, dst),
@@ -85,7 +85,7 @@ def _lookup_rows(
         {
             "stage": stage,
             "node": lookup.node,
-            "station": resource,
+            "resource": resource,
             "ns": ps / PS_PER_NS,
             "bytes_added": 0,
         }
@@ -117,7 +117,7 @@ def _stage_rows(
             {
                 "stage": stage.stage,
                 "node": stage.node,
-                "station": (stage.resource or "-")
+                "resource": (stage.resource or "-")
                 + (f"1-{stage.link_count}" if stage.link_count > 1 else ""),
                 "ns": ps / PS_PER_NS,
                 "bytes_added": stage.bytes_added,

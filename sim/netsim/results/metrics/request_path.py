@@ -28,8 +28,8 @@ def trace_request_paths(model: Model) -> list[RequestPath]:
             workload=workload,
             source=traced["from"],
             target=traced["to"],
-            backend=traced["answered_by"],
-            ingress_node=traced["entered_by"],
+            backend=traced["backend"],
+            ingress_node=traced["ingress_node"],
             kind=traced["kind"],
             payload_bytes=size_bytes,
             request=_convert_stages(traced["request"]),
@@ -52,6 +52,6 @@ def _list_requests(model: Model) -> Iterator[tuple[str, str, str, int]]:
 
 def _convert_stages(lines: list[dict[str, Any]]) -> list[PathStage]:
     return [
-        PathStage(line["stage"], line["node"], line["station"], round(line["ns"], 1))
+        PathStage(line["stage"], line["node"], line["resource"], round(line["ns"], 1))
         for line in lines
     ]

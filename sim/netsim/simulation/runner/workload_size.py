@@ -217,8 +217,8 @@ def _estimate_request_rate(model: Model, load: WorkloadSpec) -> float:
     cycle_s = (work_ps + load.think_time.mean) / PS_PER_S + traced["total_ns"] / NS_PER_S
     ns_by_resource = defaultdict[str, float](float)
     for stage in traced["reply"]:
-        if stage["station"] not in (None, "-"):
-            ns_by_resource[stage["station"]] += stage["ns"]
+        if stage["resource"] not in (None, "-"):
+            ns_by_resource[stage["resource"]] += stage["ns"]
     backends = len(model.services.get(resolve_endpoint(scenario, load.to, load.from_), ())) or 1
     max_rate = backends * NS_PER_S / max([1e-3, *ns_by_resource.values()])
     return float(min((load.users or 0) / max(cycle_s, 1e-9), max_rate))
@@ -274,5 +274,5 @@ def _count_events_per_request(model: Model, calls: _CallGroup) -> float:
 
 def _count_hops(stages: list[dict[str, Any]]) -> int:
     """Count the hops of a traced path. Consecutive stages at one resource are one hop."""
-    names = [stage["station"] for stage in stages if stage["station"] not in (None, "-")]
+    names = [stage["resource"] for stage in stages if stage["resource"] not in (None, "-")]
     return sum(1 for k, name in enumerate(names) if k == 0 or names[k - 1] != name)

@@ -11,7 +11,7 @@ from scipy import stats
 from netsim.core.jit.compiled import entry_point
 from netsim.network.linux.ipvs import dispatch, hashing, registry
 from netsim.network.linux.ipvs.layout import FALLBACK
-from netsim.testing.ipvs_service import VirtualService
+from netsim.testing.ipvs_service import SchedulerHarness
 
 S = 10**12
 DAY = 86_400 * S
@@ -59,7 +59,7 @@ def test_siphash_as_described() -> None:
 
 def test_twos_draws_as_the_kernel_does() -> None:
     """Weight w of a sum W is drawn with w / (W + 1), the first of the list with one more; chi-square at 0.1 %."""
-    made = VirtualService("twos", 4)
+    made = SchedulerHarness("twos", 4)
     for number, weight in ((1, 1), (2, 2), (3, 1), (4, 0)):
         made.add(number, weight, number)
     rng = np.random.default_rng(5)
@@ -73,7 +73,7 @@ def test_twos_draws_as_the_kernel_does() -> None:
 
 
 def test_twos_takes_the_less_loaded_of_its_two() -> None:
-    made = VirtualService("twos", 2)
+    made = SchedulerHarness("twos", 2)
     made.add(1, 1, 1)
     made.add(2, 1, 2)
     made.bind(2)
@@ -82,7 +82,7 @@ def test_twos_takes_the_less_loaded_of_its_two() -> None:
 
 
 def test_lblc_remembers_for_a_day() -> None:
-    made = VirtualService("lblc", 3)
+    made = SchedulerHarness("lblc", 3)
     for number in (1, 2):
         made.add(number, 1, number)
     assert made.choose(0, 0, 7, 0) == 2
@@ -93,13 +93,13 @@ def test_lblc_remembers_for_a_day() -> None:
 
 
 def test_lblc_gives_up_the_oldest_of_too_many_addresses() -> None:
-    made = VirtualService("lblc", 2)
+    made = SchedulerHarness("lblc", 2)
     made.add(1, 1, 1)
     assert {made.choose(0, 0, address, address * S) for address in range(400)} == {1}
 
 
 def test_lblcr_shrinks_after_a_day_without_change() -> None:
-    made = VirtualService("lblcr", 3)
+    made = SchedulerHarness("lblcr", 3)
     for number in (1, 2, 3):
         made.add(number, 2, number)
     assert made.choose(0, 0, 7, 0) == 3
@@ -121,7 +121,7 @@ def test_lblcr_shrinks_after_a_day_without_change() -> None:
 
 
 def test_thresholds_have_a_lower_end() -> None:
-    made = VirtualService("rr", 2)
+    made = SchedulerHarness("rr", 2)
     made.add(1, 1, 1, upper_threshold=4, lower_threshold=2)
     for _ in range(4):
         made.bind(1)
@@ -135,7 +135,7 @@ def test_thresholds_have_a_lower_end() -> None:
 
 @pytest.mark.parametrize("name", list(dispatch.SCHEDULER_NAMES))
 def test_nobody_and_only_drained_ones(name: str) -> None:
-    made = VirtualService(name, 2, FALLBACK)
+    made = SchedulerHarness(name, 2, FALLBACK)
     assert made.choose(1, 2, 3) is None
     made.add(1, 0, 1)
     assert made.choose(1, 2, 3) is None

@@ -295,16 +295,9 @@ def test_after_a_power_cut_an_overlays_container_stays_exited(tmp_path: Path) ->
         assert [line["what"] for line in record.timeline if line["who"] == "web"] == expected
 
 
-def test_what_is_not_simulated_beside_a_store_is_said(tmp_path: Path) -> None:
-    told = {
-        "zookeeper": "not fit to run containers",
-        "etcd": "--enable-v2",
-        "consul": "names and addresses that containers leave which are removed without the store",
-    }
-    for kind, words in told.items():
-        text = TEXT.format(kind=kind, rest="", hosts=2, duration="9s")
-        found = {
-            limit.id: limit.detail
-            for limit in check_limits(build_model(scenario_from(text, tmp_path), audit=True))
-        }
-        assert words in found["not-modelled.store"]
+@pytest.mark.parametrize("kind", ["zookeeper", "etcd", "consul"])
+def test_check_lists_store_failures_that_are_not_simulated(kind: str, tmp_path: Path) -> None:
+    text = TEXT.format(kind=kind, rest="", hosts=2, duration="9s")
+    limits = check_limits(build_model(scenario_from(text, tmp_path), audit=True))
+    (limit,) = (limit for limit in limits if limit.id == "not-modelled.store")
+    assert limit.detail.params == {"kind": kind}
