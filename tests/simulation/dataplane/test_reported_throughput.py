@@ -57,7 +57,7 @@ def test_it_comes_out_as_reported(name: str, variant: str, tmp_path: Path) -> No
         f"{one.id} {one.where}": one for one in check_limits(build_model(scenario, audit=True))
     }
     for limit, wanted in right.get("limits", {}).items():
-        assert [found[limit].used, found[limit].most, found[limit].status] == wanted
+        assert [found[limit].used, found[limit].max, found[limit].status] == wanted
     if right.keys() <= {"limits"}:
         return
     scenario.ignore_limits()
