@@ -6,5 +6,5 @@ Every analysis returns typed data without prose. `netsim.report` renders it.
 - `run` simulates it, and `advice` searches for its capacity, its bottleneck and fixes.
 - `plan` searches for a load or node count, and `sweep` simulates many variants.
 - `compare` compares two results, and `verify` compares a result with measurements.
-- `document` has the base class of their results.
+- `result_base` and `rejections` have the parts that these analyses share.
 """

@@ -7,8 +7,8 @@ from collections.abc import Mapping
 
 from pydantic import Field
 
-from netsim.analysis.document import AnalysisModel, get_hostnames
 from netsim.analysis.loading import load
+from netsim.analysis.result_base import AnalysisModel, get_hostnames
 from netsim.core.messages import Message
 from netsim.network.build import build_model
 from netsim.network.path import trace as path_trace

@@ -12,7 +12,7 @@ from typing import Literal
 
 from pydantic import computed_field
 
-from netsim.analysis.document import AnalysisModel
+from netsim.analysis.result_base import AnalysisModel
 from netsim.core.errors import ResultError
 from netsim.core.messages import Message, message
 from netsim.core.stats.intervals import Estimate, RoundedFloat
@@ -20,6 +20,7 @@ from netsim.core.time_units import PS_PER_S
 from netsim.importers.live.as_stack import strip_stack_prefixes
 from netsim.importers.live.costs import compute_recorded_rps, fit_cpu_time
 from netsim.importers.live.recording import Recording
+from netsim.importers.live.service_times import FITTED_QUANTILES
 from netsim.importers.live.usage import measure_service_usage, measure_usage
 from netsim.importers.stack.assumption_comments import replace_assumptions
 from netsim.results.result import ResultData
@@ -247,10 +248,11 @@ def _compare_requests(
             model_95=_get_bounds(workloads[0].throughput_per_s) if len(names) == 1 else None,
             measured=recorded_rps,
         )
-    if len(names) > 1:
+    if len(names) > 1 or traffic.latency_s is None:
         return
     network_s = 0.0 if traffic.is_client_side else get_client_network_time_s(scenario, names[0])
-    for name, latency in workloads[0].latency_s.items():
+    for name in FITTED_QUANTILES:
+        latency = workloads[0].latency_s[name]
         if latency.value is not None and name in traffic.latency_s:
             yield VerifiedMetric(
                 metric=f"latency {name}",

@@ -8,7 +8,7 @@ from html import escape
 from typing import TYPE_CHECKING
 
 from netsim.analysis import check as analysis
-from netsim.api.document import JsonDocument
+from netsim.api.json_document import JsonDocument
 from netsim.report.messages import render
 from netsim.report.text.check import render_check
 from netsim.scenario.overrides import Overrides

@@ -11,7 +11,7 @@ from netsim.analysis.compare import run as analysis
 from netsim.analysis.compare.result import ComparisonData
 from netsim.analysis.compare.run import ComparisonInput
 from netsim.analysis.run import Execution, ProgressCallbacks
-from netsim.api.document import JsonDocument
+from netsim.api.json_document import JsonDocument
 from netsim.report.html.compare_page import render_comparison
 from netsim.report.text.compare import render_comparison_text
 from netsim.results.io import REPORT_FILE, write_texts

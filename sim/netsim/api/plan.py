@@ -10,7 +10,7 @@ from netsim.analysis.plan import search as analysis
 from netsim.analysis.plan.result import PlanData, PlanQuestion
 from netsim.analysis.plan.search import SearchOptions
 from netsim.analysis.run import Execution, ProgressCallbacks
-from netsim.api.document import JsonDocument
+from netsim.api.json_document import JsonDocument
 from netsim.report.html.plan_page import render_plan
 from netsim.report.text.plan import render_plan_text
 from netsim.results.io import REPORT_FILE, write_texts

@@ -11,7 +11,7 @@ from netsim.analysis.run import Execution, ProgressCallbacks
 from netsim.analysis.sweep import run as analysis
 from netsim.analysis.sweep.result import SweepData
 from netsim.analysis.sweep.sensitivity import Sensitivity
-from netsim.api.document import JsonDocument
+from netsim.api.json_document import JsonDocument
 from netsim.core.atomic_write import replace_files
 from netsim.core.extras import require_extra
 from netsim.report.html.sweep_page import render_sweep

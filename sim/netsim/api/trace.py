@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
 from netsim.analysis import trace as analysis
-from netsim.api.document import JsonDocument
+from netsim.api.json_document import JsonDocument
 from netsim.network.path.trace import DEFAULT_PAYLOAD_BYTES
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.schema.root import Scenario

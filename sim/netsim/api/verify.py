@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 
 from netsim.analysis.verify import VerificationData
-from netsim.api.document import JsonDocument
+from netsim.api.json_document import JsonDocument
 from netsim.report.html.verify_page import render_verification
 from netsim.results.io import REPORT_FILE, write_texts
 

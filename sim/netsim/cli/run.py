@@ -180,7 +180,7 @@ def _parse_stopping(
 
 def _build_model_within_limits(file: Path, scenario: Scenario, *, ignore_limits: bool) -> Model:
     """Build the model, or print the exceeded hard limits and exit unless they are ignored."""
-    from netsim.analysis.document import get_hostnames
+    from netsim.analysis.result_base import get_hostnames
     from netsim.network.build import ModelError, build_model
     from netsim.network.limits import check_limits
     from netsim.report.text.check import render_limits

@@ -130,6 +130,7 @@ def compute_mva_response_time_s(users: int, think_s: float, service_s: float) ->
     return response_s
 
 
+@pytest.mark.slow
 def test_max_users_matches_mean_value_analysis(write_scenario: WriteScenario) -> None:
     file = write_scenario(
         IDEAL_HOSTS
@@ -176,6 +177,22 @@ def test_redundancy_check_needs_a_spare_node(
 
     assert plan.status == status
     assert plan.limited_by.nodes_down == (f"worker-{workers}",)
+
+
+def test_bottleneck_keeps_its_hostname_when_nodes_are_renumbered(global_service: Path) -> None:
+    """Removing worker-1, which has a label of its own, makes the second node worker-1."""
+    overrides = {
+        "nodes.worker.count": 2,
+        "nodes.worker.hostnames": ["first", "second"],
+        "nodes.worker.labels": {"zone": ["a", "b"]},
+        "load.users.rate": "{constant: 100/s}",
+    }
+
+    plan = netsim.plan(global_service, n_plus=1, thresholds=CPU_BELOW_75, overrides=overrides)
+
+    assert plan.limited_by.nodes_down == ("worker-1",)
+    assert plan.limited_by.bottleneck == "worker-1/cpu"
+    assert plan.limited_by.hostnames == {"worker-1": "second"}
 
 
 def test_redundancy_check_fails_with_a_single_manager(global_service: Path) -> None:

@@ -109,7 +109,7 @@ def test_growing_backlog_fails_a_point_without_thresholds(write_sweep: WriteSwee
     sweep = netsim.sweep(write_sweep(vary, WORKER_POOL_SCENARIO))
 
     assert [point.result for point in sweep.points] == ["pass", "pass", "fail", "pass"]
-    assert [choice.cost for choice in find_cheapest_points(sweep)] == [3, 9]
+    assert find_cheapest_points(sweep) == [sweep.points[0], sweep.points[3]]
 
 
 def test_sweep_over_faults_has_failover_metrics(write_sweep: WriteSweep) -> None:

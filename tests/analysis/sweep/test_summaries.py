@@ -17,7 +17,7 @@ from tests.analysis.sample_results import SWEEP_THRESHOLD, make_sweep
 
 
 def list_cheapest_node_counts(sweep: SweepData) -> list[str | None]:
-    return [c.point and c.point.values["nodes.node.count"] for c in find_cheapest_points(sweep)]
+    return [point and point.values["nodes.node.count"] for point in find_cheapest_points(sweep)]
 
 
 @pytest.mark.parametrize("with_prices", [True, False])
@@ -36,13 +36,12 @@ def test_two_choices_without_prices_cannot_be_ranked() -> None:
     assert find_cheapest_points(sweep) == []
 
 
-def test_cheaper_inconclusive_points_are_listed() -> None:
+def test_only_passing_points_can_be_the_cheapest() -> None:
     sweep = make_sweep()
     for index, status in {1: "inconclusive", 8: "fail"}.items():
         sweep.points[index].thresholds[SWEEP_THRESHOLD] = status
 
     assert list_cheapest_node_counts(sweep) == ["2", "3", None]
-    assert [c.inconclusive for c in find_cheapest_points(sweep)] == [[], [sweep.points[1]], []]
 
 
 def test_sweep_without_simulated_points_has_no_chart_data() -> None:

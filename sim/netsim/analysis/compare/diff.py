@@ -164,13 +164,9 @@ def _test_metrics(pairs: Sequence[_SamplePair], *, paired: bool) -> Iterator[Met
     tests = []
     for pair in pairs:
         test = compare_means(pair.a, pair.b, paired=paired)
-        is_known = any(value is not None for value in (*pair.a, *pair.b))
-        is_idle = not pair.is_judged and pair.unit == "share"
-        is_idle = (
-            is_idle
-            and max(test.baseline_mean or 0.0, test.candidate_mean or 0.0) < _MIN_UTILIZATION
-        )
-        if is_known and not is_idle:
+        means = [mean for mean in (test.baseline_mean, test.candidate_mean) if mean is not None]
+        is_utilization = not pair.is_judged and pair.unit == "share"
+        if means and not (is_utilization and max(means) < _MIN_UTILIZATION):
             tests.append((pair, test))
     adjusted = iter(
         adjust_p_values_holm([test.p_value for _, test in tests if test.p_value is not None])

@@ -7,7 +7,7 @@ from typing import Literal
 
 from pydantic import Field, computed_field
 
-from netsim.analysis.document import AnalysisModel
+from netsim.analysis.result_base import AnalysisModel
 from netsim.core.messages import Message
 from netsim.core.stats.intervals import Estimate, RoundedFloat
 from netsim.results.result import ResultData

@@ -6,7 +6,7 @@ from typing import Literal
 
 from pydantic import Field, computed_field
 
-from netsim.analysis.document import AnalysisModel
+from netsim.analysis.result_base import AnalysisModel
 from netsim.core.messages import Message
 from netsim.results.schema.manifest import ScenarioIdentity
 from netsim.results.schema.thresholds import Status, ThresholdResult
@@ -61,6 +61,8 @@ class PlanPoint(AnalysisModel):
         bottleneck: Name of the busiest resource, such as `worker-1/cpu`.
         utilization: Utilization of that resource, from 0 to 1.
         errors: Number of failed requests by cause.
+        hostnames: The user's name for each node in `reason` and `bottleneck`, where removing
+            `nodes_down` has renumbered the remaining nodes. It is not part of the JSON.
     """
 
     at: float | None
@@ -73,6 +75,7 @@ class PlanPoint(AnalysisModel):
     bottleneck: str | None = None
     utilization: float | None = None
     errors: dict[str, int] = {}
+    hostnames: dict[str, str] = Field(default_factory=dict, exclude=True)
 
 
 class GrowthForecast(AnalysisModel):

@@ -6,7 +6,7 @@ import math
 import os
 import time
 from collections import Counter
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from netsim.analysis.advice.bisection import SearchResult, SearchSample, SearchSpace, find_boundary
@@ -14,7 +14,6 @@ from netsim.analysis.advice.objectives import Objectives, parse_objectives
 from netsim.analysis.advice.steady_state import TrialLength, to_steady_state
 from netsim.analysis.advice.sustainability import TrialOutcome
 from netsim.analysis.advice.trial_runner import MIN_RUNS, TrialRunner, plan_checkpoints
-from netsim.analysis.document import describe_invalid_scenario, find_blocking_limit, get_hostnames
 from netsim.analysis.loading import load
 from netsim.analysis.plan.result import (
     GrowthForecast,
@@ -26,7 +25,14 @@ from netsim.analysis.plan.result import (
     PlanStatus,
     PlanSummary,
 )
-from netsim.analysis.plan.variants import find_fatal_loss, list_failure_sets, remove_nodes
+from netsim.analysis.plan.variants import (
+    find_fatal_loss,
+    list_failure_sets,
+    remove_nodes,
+    renumber_nodes,
+)
+from netsim.analysis.rejections import describe_invalid_scenario, find_blocking_limit
+from netsim.analysis.result_base import get_hostnames
 from netsim.analysis.run import Execution, ProgressCallbacks
 from netsim.core.errors import EngineError
 from netsim.core.messages import Message, message
@@ -255,44 +261,48 @@ class _Planner:
 
     def _evaluate(self, at: float | None, build_variant: Callable[[], Scenario]) -> TrialOutcome:
         """Evaluate one point and record its worst outcome across the sets of failed nodes."""
-        outcomes = []
-        for nodes_down, outcome in self._simulate_failures(build_variant):
-            outcomes.append((nodes_down, outcome))
-            if outcome.status == "fail" or self.runner.stop():
+        try:
+            scenario = build_variant()
+        except ScenarioError as error:
+            rejected = TrialOutcome("fail", reason=describe_invalid_scenario(error))
+            self._add_point(at, rejected, (), {})
+            return rejected
+        outcomes = {}
+        for nodes_down in [(), *(list_failure_sets(scenario, self.n_plus) if self.n_plus else ())]:
+            outcomes[nodes_down] = self._simulate_without(scenario, nodes_down)
+            if outcomes[nodes_down].status == "fail" or self.runner.stop():
                 break
-        nodes_down, worst = max(outcomes, key=lambda pair: _rank_severity(pair[1]))
-        metrics = worst.trial.metrics if worst.trial else None
+        nodes_down = max(outcomes, key=lambda nodes: _rank_severity(outcomes[nodes]))
+        hostnames, new_names = get_hostnames(scenario), renumber_nodes(scenario, nodes_down)
+        renumbered = {new: hostnames.get(old, old) for old, new in new_names.items() if old != new}
+        self._add_point(at, outcomes[nodes_down], nodes_down, renumbered)
+        return outcomes[nodes_down]
+
+    def _add_point(
+        self,
+        at: float | None,
+        outcome: TrialOutcome,
+        nodes_down: tuple[str, ...],
+        hostnames: dict[str, str],
+    ) -> None:
+        metrics, worst = outcome.trial.metrics if outcome.trial else None, outcome.worst_index
         workloads = metrics.workloads.values() if metrics else ()
         point = PlanPoint(
             at=at,
-            status=worst.status,
+            status=outcome.status,
             nodes_down=nodes_down,
-            runs=worst.runs,
-            reason=worst.reason,
-            thresholds=tuple(worst.thresholds),
-            worst_threshold=None
-            if worst.worst_index is None
-            else worst.thresholds[worst.worst_index],
+            runs=outcome.runs,
+            reason=outcome.reason,
+            thresholds=tuple(outcome.thresholds),
+            worst_threshold=None if worst is None else outcome.thresholds[worst],
             bottleneck=metrics.bottleneck.resource if metrics else None,
             utilization=metrics.bottleneck.utilization.value if metrics else None,
             errors=sum((Counter(workload.errors) for workload in workloads), Counter[str]()),
+            hostnames=hostnames,
         )
         self.points.append(point)
         if self.options.on_point is not None:
             self.options.on_point(point)
-        return worst
-
-    def _simulate_failures(
-        self, build_variant: Callable[[], Scenario]
-    ) -> Iterator[tuple[tuple[str, ...], TrialOutcome]]:
-        """Yield the outcome with all nodes up, and then with each set of `n_plus` nodes down."""
-        try:
-            scenario = build_variant()
-        except ScenarioError as error:
-            yield (), TrialOutcome("fail", reason=describe_invalid_scenario(error))
-            return
-        for nodes_down in [(), *(list_failure_sets(scenario, self.n_plus) if self.n_plus else ())]:
-            yield nodes_down, self._simulate_without(scenario, nodes_down)
 
     def _simulate_without(self, scenario: Scenario, nodes_down: tuple[str, ...]) -> TrialOutcome:
         if nodes_down:
@@ -303,11 +313,9 @@ class _Planner:
             reason = find_blocking_limit(scenario)
         except ScenarioError as error:
             reason = describe_invalid_scenario(error)
-        return (
-            TrialOutcome("fail", reason=reason)
-            if reason
-            else self.runner.evaluate(scenario, self.objectives)
-        )
+        if reason is not None:
+            return TrialOutcome("fail", reason=reason)
+        return self.runner.evaluate(scenario, self.objectives)
 
 
 def _rank_severity(outcome: TrialOutcome) -> tuple[int, float]:

@@ -72,11 +72,21 @@ def find_fatal_loss(scenario: Scenario, nodes_down: Collection[str]) -> Message 
         return message("analysis.quorum_lost", remaining=remaining, managers=len(managers))
     for name, container in scenario.containers.items():
         if container.node in nodes_down:
-            return message("analysis.container_lost", container=name, node=container.node)
+            return message("analysis.container_lost", container=name)
     ingress_nodes = scenario.outside.load_balancer.nodes
     if ingress_nodes != "all" and set(ingress_nodes) <= set(nodes_down):
         return message("analysis.ingress_lost")
     return None
+
+
+def renumber_nodes(scenario: Scenario, nodes_down: Collection[str]) -> dict[str, str]:
+    """Map the name of each remaining node to its name after `remove_nodes`."""
+    new_names = {}
+    for group, spec in scenario.nodes.items():
+        names = (f"{group}-{number}" for number in range(1, spec.count + 1))
+        remaining = (name for name in names if name not in nodes_down)
+        new_names |= {name: f"{group}-{number}" for number, name in enumerate(remaining, 1)}
+    return new_names
 
 
 def remove_nodes(scenario: Scenario, nodes_down: Collection[str]) -> Scenario:
@@ -88,10 +98,9 @@ def remove_nodes(scenario: Scenario, nodes_down: Collection[str]) -> Scenario:
         scenario: The scenario with all nodes.
         nodes_down: Names of nodes for which `find_fatal_loss` returns None.
     """
-    groups, new_names = {}, dict[str, str]()
+    groups, new_names = {}, renumber_nodes(scenario, nodes_down)
     for group, spec in scenario.nodes.items():
         remaining = [i for i in range(spec.count) if f"{group}-{i + 1}" not in nodes_down]
-        new_names |= {f"{group}-{i + 1}": f"{group}-{n}" for n, i in enumerate(remaining, 1)}
         if remaining:
             labels = {key: tuple(str(spec.label(key, i)) for i in remaining) for key in spec.labels}
             hostnames = tuple(spec.hostname(group, i) for i in remaining) if spec.hostnames else ()

@@ -6,7 +6,7 @@ from typing import Literal
 
 from pydantic import Field
 
-from netsim.analysis.document import AnalysisModel
+from netsim.analysis.result_base import AnalysisModel
 from netsim.core.messages import Message
 
 #: The metric with the hourly cost of all nodes. It exists only if every node group has a price.

@@ -8,8 +8,8 @@ from collections.abc import Callable, Iterator, Mapping
 from itertools import islice
 from typing import NamedTuple
 
-from netsim.analysis.document import describe_invalid_scenario
 from netsim.analysis.loading import load
+from netsim.analysis.rejections import describe_invalid_scenario
 from netsim.analysis.run import Execution, ProgressCallbacks
 from netsim.analysis.sweep.axes import drop_duplicate_points, get_point
 from netsim.analysis.sweep.cache import get_cache_file, read_cached_point, write_cached_point

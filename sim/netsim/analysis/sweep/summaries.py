@@ -50,7 +50,6 @@ class SweepLoadCurve:
         path: The varied path that sets the load.
         fixed: The values of the other varied paths.
         loads: The loads in ascending order, in `unit`.
-        p50_s: Median latency at each load.
         p99_s: 99th percentile of latency at each load.
         p99_low_s: Lower end of the 95% confidence interval of `p99_s`.
         p99_high_s: Upper end of that interval.
@@ -62,7 +61,6 @@ class SweepLoadCurve:
     path: str
     fixed: dict[str, str]
     loads: list[float]
-    p50_s: list[float | None]
     p99_s: list[float | None]
     p99_low_s: list[float | None]
     p99_high_s: list[float | None]
@@ -177,9 +175,9 @@ def _build_load_curve(
     workload: str, path: str, fixed: dict[str, str], point_by_load: dict[float, SweepPoint]
 ) -> SweepLoadCurve:
     loads = sorted(point_by_load)
-    p50_s, p99_s, low_s, high_s, means_s = (
+    p99_s, low_s, high_s, means_s = (
         [point_by_load[load].get_number(f"{workload}.latency.{name}") for load in loads]
-        for name in ("p50", "p99", "p99.low", "p99.high", "mean")
+        for name in ("p99", "p99.low", "p99.high", "mean")
     )
     power = [
         (point_by_load[load].get_number(f"{workload}.throughput") or 0.0) / mean_s if mean_s else 0
@@ -187,7 +185,7 @@ def _build_load_curve(
     ]
     peak = power.index(max(power))
     knee_index = peak if 0 < peak < len(loads) - 1 else None
-    return SweepLoadCurve(workload, path, fixed, loads, p50_s, p99_s, low_s, high_s, knee_index)
+    return SweepLoadCurve(workload, path, fixed, loads, p99_s, low_s, high_s, knee_index)
 
 
 def build_heatmaps(sweep: SweepData) -> list[SweepHeatmap]:

@@ -8,7 +8,7 @@ import numpy as np
 
 from netsim.analysis.advice.backlog import MAX_BACKLOG_GROWTH, measure_growth
 from netsim.analysis.advice.sustainability import FAILING_ERROR_RATE
-from netsim.analysis.document import find_blocking_limit
+from netsim.analysis.rejections import find_blocking_limit
 from netsim.analysis.run import run
 from netsim.analysis.sweep.result import PRICE_METRIC, MetricValues, SweepPoint
 from netsim.core.errors import Interrupted

@@ -6,7 +6,7 @@ point_failed: "the simulation failed with {{ error }}"
 worker_died: the worker process died, probably because it ran out of memory
 quorum_lost: >-
   the managers lose quorum ({{ remaining }} of {{ managers }} left), so tasks are not rescheduled
-container_lost: "standalone container {{ container }} on {{ node }} is not restarted elsewhere"
+container_lost: "standalone container {{ container }} is not restarted on another node"
 ingress_lost: the load balancer has no node left to send external traffic to
 
 # Notes on a plan

@@ -137,7 +137,9 @@ def list_facts(plan: PlanData) -> Iterator[tuple[str, str, str]]:
         cause, measured = _explain_point(plan, point)
         yield label, cause, (measured + _locate_point(plan, point)).strip()
         if point.bottleneck and (point.utilization or 0.0) >= MIN_BOTTLENECK_UTILIZATION:
-            resource = replace_node_names(render(resource_label(point.bottleneck)), plan.hostnames)
+            resource = replace_node_names(
+                render(resource_label(point.bottleneck)), plan.hostnames | point.hostnames
+            )
             yield "Bottleneck", resource, f"{format_percent(point.utilization, 2)} utilized"
         if point.errors:
             causes = ", ".join(f"{cause}: {n:,}" for cause, n in sorted(point.errors.items()))
@@ -173,7 +175,9 @@ def _explain_point(plan: PlanData, point: PlanPoint) -> tuple[str, str]:
     """Return the reason for a point's status or its worst threshold, and the measured value."""
     threshold = point.worst_threshold
     if point.reason is not None:
-        return replace_node_names(render(point.reason).removesuffix("."), plan.hostnames), ""
+        return replace_node_names(
+            render(point.reason).removesuffix("."), plan.hostnames | point.hostnames
+        ), ""
     if threshold is None:
         return MISSING, ""
     return threshold.text, f"measured {format_quantity(threshold.value, threshold.unit)}"

@@ -83,8 +83,8 @@ def describe_verdict(sweep: SweepData) -> tuple[str, str]:
     sentence = f"{results['pass']} of {total} passed"
     sentence += f", {results['inconclusive']} inconclusive." if results["inconclusive"] else "."
     cheapest = find_cheapest_points(sweep)
-    if len(cheapest) == 1 and cheapest[0].point is not None:
-        sentence += f" Cheapest: {_format_values(cheapest[0].point.values)}."
+    if len(cheapest) == 1 and cheapest[0] is not None:
+        sentence += f" Cheapest: {_format_values(cheapest[0].values)}."
     elif results["pass"] and cheapest:
         sentence += " The cheapest point for each load is marked."
     elif results["pass"] > 1 and not cheapest:
@@ -99,7 +99,7 @@ def _format_values(values: Mapping[str, str]) -> str:
 def build_table(sweep: SweepData, *, verbose: bool = False) -> FormattedTable:
     """Tabulate the points with their varied values, main metrics and results."""
     titles = _choose_metric_columns(sweep, verbose=verbose)
-    cheapest = {choice.point.point for choice in find_cheapest_points(sweep) if choice.point}
+    cheapest = {point.point for point in find_cheapest_points(sweep) if point}
     rows = [
         (
             *map(shorten_value, point.values.values()),

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from typing import Any
 
-from netsim.analysis.document import AnalysisModel
+from netsim.analysis.result_base import AnalysisModel
 from netsim.report.messages import render
 
 

@@ -6,10 +6,6 @@ from typing import Self
 
 from pydantic import BaseModel, ConfigDict
 
-from netsim.core.messages import Message, message
-from netsim.network.build import build_model
-from netsim.network.limits import check_limits
-from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
 
 
@@ -32,18 +28,3 @@ def get_hostnames(scenario: Scenario) -> dict[str, str]:
         if spec.hostnames
         for index in range(spec.count)
     }
-
-
-def describe_invalid_scenario(error: ScenarioError) -> Message:
-    """Return the first problem of a scenario variant as the reason for rejecting it."""
-    return message("analysis.invalid_scenario", problem=error.problems[0].summary)
-
-
-def find_blocking_limit(scenario: Scenario) -> Message | None:
-    """Describe the first hard limit that prevents a simulation, or return None.
-
-    Raises:
-        ScenarioError: The model cannot be built.
-    """
-    limits = () if scenario.ignores_limits else check_limits(build_model(scenario, audit=True))
-    return next((limit.detail for limit in limits if limit.blocks_simulation), None)
