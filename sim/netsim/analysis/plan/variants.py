@@ -81,7 +81,7 @@ def find_fatal_loss(scenario: Scenario, nodes_down: Collection[str]) -> Message 
 
 def renumber_nodes(scenario: Scenario, nodes_down: Collection[str]) -> dict[str, str]:
     """Map the name of each remaining node to its name after `remove_nodes`."""
-    new_names = {}
+    new_names: dict[str, str] = {}
     for group, spec in scenario.nodes.items():
         names = (f"{group}-{number}" for number in range(1, spec.count + 1))
         remaining = (name for name in names if name not in nodes_down)
