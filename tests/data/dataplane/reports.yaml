@@ -54,7 +54,7 @@ kept-beyond-ports:
   source: "moby#32356"
   variants:
     "ip_local_port_first: 60000, ip_local_port_last: 60999":
-      limits: {client-ports first to server: [1500, 1000, risk]}
+      limits: {client-ports first -> server: [1500, 1000, risk]}
       failed: {first: {ports_exhausted: 0.25}} # the last 500 of 2,000
   scenario: |
     duration: 2s
@@ -71,8 +71,8 @@ many-clients-one-address:
   variants:
     "ip_local_port_first: 5000, ip_local_port_last: 65535":
       limits:
-        client-ports first to server: [40000, 60536, ok]
-        masqueraded-ports box-2 to server: [80000, 64512, risk]
+        client-ports first -> server: [40000, 60536, ok]
+        masqueraded-ports box-2 -> server: [80000, 64512, risk]
   scenario: |
     nodes: {box: {count: 2, role: manager, cores: 8, profile: kernel.yaml}}
     containers:
@@ -86,7 +86,7 @@ datagrams-before-the-service:
   asks: "A router sends its log to UDP port 514 of the swarm since before the collector was deployed there. Does it arrive once the collector runs?"
   source: "moby#35135"
   variants:
-    "0": {failed: {log: {no_backend: 1}}, limits: {udp-before-service log to collector: [0, null, risk]}}
+    "0": {failed: {log: {no_backend: 1}}, limits: {udp-before-service log -> collector: [0, null, risk]}}
     "1": {failed: {log: {}}}
   scenario: |
     duration: 30s
@@ -104,7 +104,7 @@ names-outside:
   asks: "A container looks up a name outside for each of 3,000 short connections a second, and the way there takes 400 ms."
   source: "docker/for-linux#1165"
   variants:
-    "": {per_s: {fetch: 2560}, limits: {dns-lookups a task of crawler: [1200, 1024, risk]}} # 1,024 look-ups of 0.4 s
+    "": {per_s: {fetch: 2560}, limits: {dns-lookups crawler: [1200, 1024, risk]}} # 1,024 look-ups of 0.4 s
   scenario: |
     duration: 4s
     warmup: 2s
