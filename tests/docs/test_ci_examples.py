@@ -41,8 +41,8 @@ def test_threshold_grammar_names_every_metric() -> None:
     names = set(re.findall(r'"\.?([a-z_0-9]+)\.?"', grammar)) | {"latency", "outage"}
 
     assert {
-        *thresholds.LATENCIES,
-        *thresholds.WORKLOAD_METRICS,
+        *thresholds.LATENCY_STATISTICS,
+        *thresholds.WORKLOAD_METRIC_NAMES,
         *thresholds.FAILOVER_METRICS,
     } <= names
 

@@ -115,7 +115,7 @@ def test_assumptions_name_each_release_and_those_that_were_not_measured() -> Non
 def test_unquoted_release_in_a_file_keeps_its_trailing_zero() -> None:
     text = SWARM.replace("{count: 2}", "{count: 2, engine: 20.10}") + "swarm: {engine: 20.10}"
 
-    written = loads(text).written()
+    written = loads(text).to_input_data()
 
     assert (written["swarm"]["engine"], written["nodes"]["w"]["engine"]) == ("20.10", "20.10")
 

@@ -1,4 +1,4 @@
-# Uses every old spelling in netsim.scenario.renamed_keys.RENAMED.
+# Uses every old spelling in netsim.scenario.renamed_keys.RENAMED_KEYS.
 netsim: 1
 replications: 2
 precision: 5%

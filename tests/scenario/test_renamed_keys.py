@@ -10,11 +10,11 @@ import pytest
 
 from netsim.analysis.loading import loads
 from netsim.scenario import Scenario, ScenarioError
-from netsim.scenario.renamed_keys import RENAMED, current_path
+from netsim.scenario.renamed_keys import RENAMED_KEYS, translate_key_path
 from netsim.scenario.thresholds import parse_threshold
 
 OLD_TEXT = (Path(__file__).parent / "old_spellings.yaml").read_text(encoding="utf-8")
-PAIRS = {pair for names in RENAMED.values() for pair in names.items()}
+PAIRS = {pair for names in RENAMED_KEYS.values() for pair in names.items()}
 
 
 @pytest.fixture(scope="module")
@@ -80,6 +80,6 @@ def test_bad_value_of_old_key_keeps_its_position() -> None:
     assert [(p.line, p.col) for p in caught.value.problems] == [(3, 15)]
 
 
-def test_current_path_translates_keys_but_not_names() -> None:
-    assert current_path("load.arrivals.arrivals") == "load.arrivals.rate"
-    assert current_path("services.a.calls[1].request") == "services.a.calls[1].request_size"
+def test_translate_key_path_translates_keys_but_not_names() -> None:
+    assert translate_key_path("load.arrivals.arrivals") == "load.arrivals.rate"
+    assert translate_key_path("services.a.calls[1].request") == "services.a.calls[1].request_size"

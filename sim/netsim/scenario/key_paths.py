@@ -17,7 +17,7 @@ from netsim.scenario.problems import (
     format_key_path,
     format_yaml_value,
 )
-from netsim.scenario.renamed_keys import KeyRenamer, current_name
+from netsim.scenario.renamed_keys import KeyRenamer, get_current_name
 from netsim.scenario.schema.introspection import list_keys_at
 from netsim.scenario.yaml_tree import YamlEntry, YamlNode, parse_yaml
 
@@ -120,7 +120,7 @@ class _OverrideWriter:
         self, parent: PathTuple, entries: dict[str, YamlEntry], parts: list[str]
     ) -> tuple[str | int, int]:
         """Return the key that the parts start with, and the number of parts that it spans."""
-        key = current_name(parent, parts[0])
+        key = get_current_name(parent, parts[0])
         self.renamer.warn(parts[0], key, self.origin, 0)
         for count in range(len(parts), 0, -1):  # A key can contain dots: net.core.somaxconn.
             if (dotted_key := ".".join([key, *parts[1:count]])) in entries:

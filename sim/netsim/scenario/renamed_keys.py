@@ -22,7 +22,7 @@ _CLIENT = rf"({_WORKLOAD}|{_HANDLER}\.calls\[\d+\])"
 
 #: Maps the key path of a mapping to its renamed keys, and that of a scalar to its renamed values.
 #: The paths use the new spellings.
-RENAMED: dict[str, dict[str, str]] = {
+RENAMED_KEYS: dict[str, dict[str, str]] = {
     "": {"expect": "thresholds", "replications": "runs", "max_replications": "max_runs"},
     rf"nodes{_NAME}": {"processor": "cpu_model"},
     "outside": {"entry": "load_balancer", "late": "reorder"},
@@ -53,10 +53,10 @@ RENAMED: dict[str, dict[str, str]] = {
     r"metric\.(bottleneck|resources)": {"utilisation": "utilization"},
     r"metric\.failover": {"whole": "recovery_time", "exit_seen": "exit_detected"},
 }
-_OLD_NAMES = frozenset(old for names in RENAMED.values() for old in names)
+_OLD_NAMES = frozenset(old for names in RENAMED_KEYS.values() for old in names)
 
 
-def current_name(parent: PathTuple, name: str) -> str:
+def get_current_name(parent: PathTuple, name: str) -> str:
     """Return the current spelling of a key or value, which is `name` unless it was renamed.
 
     Args:
@@ -64,17 +64,17 @@ def current_name(parent: PathTuple, name: str) -> str:
         name: The key or value as the user wrote it.
     """
     if name in _OLD_NAMES:
-        for pattern, names in RENAMED.items():
+        for pattern, names in RENAMED_KEYS.items():
             if name in names and re.fullmatch(pattern, format_key_path(parent)):
                 return names[name]
     return name
 
 
-def current_path(path: str) -> str:
+def translate_key_path(path: str) -> str:
     """Return a dotted key path, such as `load.users.arrivals`, in the current spelling."""
     parts: PathTuple = ()
     for key, index in re.findall(r"([^.\[]+)|\[(\d{1,9})\]", path):
-        parts += (int(index) if index else current_name(parts, key),)
+        parts += (int(index) if index else get_current_name(parts, key),)
     return format_key_path(parts)
 
 
@@ -99,7 +99,9 @@ class KeyRenamer:
     def translate(self, node: YamlNode, path: PathTuple = (), *, is_override: bool = False) -> None:
         """Translate the subtree at `path` in place. Keys keep their order and their positions."""
         if isinstance(node.value, str):
-            new_value = current_name(path, node.value) if path[-1:] == ("retry_on",) else node.value
+            new_value = (
+                get_current_name(path, node.value) if path[-1:] == ("retry_on",) else node.value
+            )
             self.warn(node.value, new_value, node.file, 0 if is_override else node.line)
             node.value = new_value
         elif isinstance(node.value, list):
@@ -108,7 +110,7 @@ class KeyRenamer:
         elif isinstance(node.value, dict):
             entries: dict[str, YamlEntry] = {}
             for key, entry in node.value.items():
-                new_key = current_name(path, key)
+                new_key = get_current_name(path, key)
                 if new_key != key and new_key in node.value:
                     position = node.file, entry.line, entry.col
                     text = f'"{key}" is the old name of "{new_key}", and both are given'

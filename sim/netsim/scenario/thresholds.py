@@ -16,11 +16,13 @@ from netsim.core.errors import NetsimError
 from netsim.core.formatting import format_list
 from netsim.core.time_units import PS_PER_S
 from netsim.scenario.problems import describe_mismatch, suggest, suggest_closest
-from netsim.scenario.renamed_keys import current_name
+from netsim.scenario.renamed_keys import get_current_name
 
-LATENCIES = metrics.LATENCY_STATISTICS
+LATENCY_STATISTICS = metrics.LATENCY_STATISTICS
 #: The names that can follow a workload's name.
-WORKLOAD_METRICS = tuple(dict.fromkeys(name.partition(".")[0] for name in metrics.WORKLOAD_METRICS))
+WORKLOAD_METRIC_NAMES = tuple(
+    dict.fromkeys(name.partition(".")[0] for name in metrics.WORKLOAD_METRICS)
+)
 FAILOVER_METRICS = (
     "exit_detected",
     "gossip_removed",
@@ -188,9 +190,9 @@ class _MetricNameParser:
         """Return the kind, name, metric and detail of the threshold."""
         head, detail = self.parts[0], ".".join(self.parts[2:])
         if any(fnmatchcase(workload, head) for workload in workloads):
-            metric = self._read_metric(1, "workload", WORKLOAD_METRICS)
+            metric = self._read_metric(1, "workload", WORKLOAD_METRIC_NAMES)
             if metric == "latency":
-                self._require_option(2, detail, LATENCIES)
+                self._require_option(2, detail, LATENCY_STATISTICS)
             elif detail and metric == "outage":
                 self._require_option(2, detail, _RUN_QUANTILES)
             elif detail:
@@ -218,7 +220,7 @@ class _MetricNameParser:
         return section.removesuffix("s"), name, metric, ""
 
     def _translate(self, name: str, *parent: str) -> str:
-        if (current := current_name(("metric", *parent), name)) != name:
+        if (current := get_current_name(("metric", *parent), name)) != name:
             self.renamed.append((name, current))
         return current
 

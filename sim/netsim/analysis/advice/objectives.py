@@ -13,8 +13,8 @@ from netsim.results.schema.thresholds import Status
 from netsim.results.thresholds.verdict import compare_with_limit, meets_limit
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.thresholds import (
-    LATENCIES,
-    WORKLOAD_METRICS,
+    LATENCY_STATISTICS,
+    WORKLOAD_METRIC_NAMES,
     Threshold,
     ThresholdError,
     parse_threshold,
@@ -173,9 +173,9 @@ def _infer_prefix(text: str, scenario: Scenario, subject: str) -> str:
     first = text.strip().partition(".")[0].split("<")[0].split(">")[0].strip()
     if first in scenario.load:
         return ""
-    if first in LATENCIES:
+    if first in LATENCY_STATISTICS:
         return f"{subject}.latency."
-    return f"{subject}." if first in WORKLOAD_METRICS else ""
+    return f"{subject}." if first in WORKLOAD_METRIC_NAMES else ""
 
 
 def _widen_for_checkpoint(estimate: Estimate, runs: int) -> Estimate:

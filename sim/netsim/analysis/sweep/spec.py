@@ -29,7 +29,7 @@ from netsim.scenario.problems import (
     format_yaml_value,
     suggest,
 )
-from netsim.scenario.renamed_keys import current_path
+from netsim.scenario.renamed_keys import translate_key_path
 from netsim.scenario.yaml_tree import YamlNode, decode_text, parse_yaml, read_text
 
 SWEEP_KEYS = ("scenario", "vary", "design", "points", "seed", "where", "runs")
@@ -175,8 +175,8 @@ class _SweepReader:
             return {}
         axes = {}
         for path, values in varied.items():
-            if current_path(path) != path:
-                self._warn_renamed(("vary", path), path, current_path(path))
+            if translate_key_path(path) != path:
+                self._warn_renamed(("vary", path), path, translate_key_path(path))
             try:
                 axes[path] = parse_axis(restore_release_at(path, values))
             except AxisError as error:

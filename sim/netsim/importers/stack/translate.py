@@ -20,7 +20,7 @@ from netsim.importers.stack.normalize import get_entries, get_items, with_value
 from netsim.importers.stack.scalars import format_scalar
 from netsim.importers.stack.service import StackService
 from netsim.scenario.schema.services import parse_constraint
-from netsim.scenario.schema.types import NAME
+from netsim.scenario.schema.types import NAME_REGEX
 from netsim.scenario.yaml_tree import Scalar, YamlEntry, YamlNode
 
 #: Networks that exist on every node. A stack refers to them as external networks.
@@ -59,7 +59,7 @@ class StackTranslator:
         }
 
     def _sanitize_service_name(self, name: str) -> str:
-        if NAME.fullmatch(name) and name not in _RESERVED_NAMES:
+        if NAME_REGEX.fullmatch(name) and name not in _RESERVED_NAMES:
             return name
         other = (_INVALID_NAME_CHARS.sub("-", name).strip("-_") or "service")[:55]
         other = (

@@ -25,7 +25,7 @@ from netsim.scenario.problems import PathTuple, format_yaml_value, suggest_close
 JsonSchema = dict[str, Any]
 
 NAME_PATTERN = r"^[a-zA-Z0-9]([a-zA-Z0-9_-]{0,61}[a-zA-Z0-9])?$"
-NAME = re.compile(NAME_PATTERN)
+NAME_REGEX = re.compile(NAME_PATTERN)
 LABEL_PATTERN = r"^[a-zA-Z0-9_]([a-zA-Z0-9_./-]{0,253}[a-zA-Z0-9_])?$"
 DURATION_PATTERN = r"^([0-9]+(\.[0-9]+)?(ps|ns|us|µs|μs|ms|s|m|h|d))+$"
 _NUMBER_PATTERN = r"^[0-9]+(\.[0-9]+)?"

@@ -43,7 +43,7 @@ def check_supported(collector: ProblemCollector) -> None:
     features: list[UnsupportedFeature] = []
     if scenario.load:
         features += [*_iter_static_key_updates(scenario), *_iter_disconnecting_updates(scenario)]
-        features += beside_changes(scenario) if scenario.changes else ()
+        features += iter_features_needing_static_tasks(scenario) if scenario.changes else ()
     features += [*_iter_workload_features(scenario), *_iter_endpoint_features(scenario)]
     for path, description, help in features:
         collector.report(path, "UNSUPPORTED", f"cannot simulate {description}", help)
@@ -139,7 +139,7 @@ def _iter_disconnecting_updates(scenario: Scenario) -> Iterator[UnsupportedFeatu
                     )
 
 
-def beside_changes(scenario: Scenario) -> Iterator[UnsupportedFeature]:
+def iter_features_needing_static_tasks(scenario: Scenario) -> Iterator[UnsupportedFeature]:
     """Yield the features that cannot be simulated if tasks or nodes change during the run."""
     when = "together with faults or operations"
     endpoints = scenario.endpoints

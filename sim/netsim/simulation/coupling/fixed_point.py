@@ -24,7 +24,7 @@ from netsim.network.model.entities import Model
 from netsim.network.model.swarm_constants import swarm_table
 from netsim.results.records.run_record import RunRecord
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.validation.unsupported import beside_changes
+from netsim.scenario.validation.unsupported import iter_features_needing_static_tasks
 from netsim.simulation.controlplane.cpu_feedback import MAX_USES, Observer, Use
 from netsim.simulation.controlplane.gossip.traffic import at_rest
 from netsim.simulation.controlplane.link_feedback import ControlLinks, Load, Recorder
@@ -153,7 +153,9 @@ class Passes:
         if since_ps is None:
             return False
         unfit = (
-            [] if self.scenario.changes else [what for _, what, _ in beside_changes(self.scenario)]
+            []
+            if self.scenario.changes
+            else [what for _, what, _ in iter_features_needing_static_tasks(self.scenario)]
         )
         self.left -= 1
         if unfit:
