@@ -46,7 +46,10 @@ def extract_counts(result: netsim.Result) -> dict[str, Any]:
             }
             for name, workload in document["workloads"].items()
         },
-        "timeline": document["timeline"],
+        "timeline": [
+            event | {"detail": event["detail"]["text"] if event["detail"] else ""}
+            for event in document["timeline"]
+        ],
     }
 
 

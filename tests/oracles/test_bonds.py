@@ -9,7 +9,7 @@ import pytest
 
 from netsim.network.build import build_model
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RunRecord
-from netsim.simulation.coupling.fixed_point import simulate
+from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
 from netsim.simulation.dataplane.engine import DataPlane, run_out
 from netsim.simulation.dataplane.setup.world import World
 from tests.helpers import scenario_from
@@ -63,7 +63,9 @@ def test_a_pulled_cable_is_felt_until_the_next_look(
         bond=f", bond: {{links: 2, mode: {mode}, miimon: 2s}}", load=load, duration="12s"
     )
     scenario = scenario_from(text + "faults: [{at: 4s, link_down: m-1, cable: 1}]\n", tmp_path)
-    record = simulate(DataPlane, scenario, build_model(scenario), 3, 0, keep_requests=True)
+    record = simulate_with_control_plane(
+        DataPlane, scenario, build_model(scenario), 3, 0, keep_requests=True
+    )
     looked = next(float(str(line["t_s"])) for line in record.timeline if line["what"] == "bond")
     assert 4 < looked <= 6
     log = record.workloads["users"].log

@@ -13,7 +13,7 @@ from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.network.model.swarm_constants import swarm_table
 from netsim.scenario.engine_versions import get_engine_value
-from netsim.simulation.coupling.fixed_point import simulate
+from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
 from netsim.simulation.dataplane.engine import DataPlane
 from tests.helpers import ROOT
 
@@ -38,11 +38,13 @@ def late_ms(count: int) -> tuple[float, float]:
     """How long it takes from the scaling to the last start (s), and how much later than before a request is answered meanwhile, in the mean (ms):
     medians of ten replications on a machine with nothing else to do."""
     scenario = loads(TEXT.format(count=count))
-    model, table = build_model(scenario), replace(swarm_table(), other_work=0.0)
+    model, table = build_model(scenario), replace(swarm_table(), background_threads=0.0)
     found = []
     with patch("netsim.simulation.controlplane.swarm.swarm_table", lambda: table):
         for number in range(10):
-            record = simulate(DataPlane, scenario, model, 1, number, keep_requests=True)
+            record = simulate_with_control_plane(
+                DataPlane, scenario, model, 1, number, keep_requests=True
+            )
             last = max(
                 float(str(row["t_s"])) for row in record.timeline if row["what"] == "running"
             )

@@ -14,7 +14,7 @@ from netsim.network.build import build_model
 from netsim.network.limits import check_limits
 from netsim.network.path.stage import select_link
 from netsim.network.path.trace import trace
-from netsim.simulation.controlplane.underlay import HOSTS_PS, Underlay
+from netsim.simulation.controlplane.underlay import HOST_STACK_DELAY_PS, Underlay
 
 RACKS = """netsim: 1
 name: racks
@@ -126,8 +126,8 @@ def test_distances_add_up() -> None:
     }
     assert wires == {"m-3": 1_000, "m-2": 4 * 1_000 + 3_000_000}
     control = Underlay(whole)
-    assert control.delay(0, 2) == HOSTS_PS + 10**6
-    assert control.delay(0, 1) == HOSTS_PS + 10**6 + 3 * 10**6 + 3 * 10**9
+    assert control.get_delay_ps(0, 2) == HOST_STACK_DELAY_PS + 10**6
+    assert control.get_delay_ps(0, 1) == HOST_STACK_DELAY_PS + 10**6 + 3 * 10**6 + 3 * 10**9
 
 
 def test_the_outside_stands_at_the_spines() -> None:
@@ -179,11 +179,11 @@ def test_zones_are_as_far_apart_as_each_pair_says() -> None:
     scenario = loads(ZONES)
     model = build_model(scenario)
     underlay = Underlay(model)
-    assert [underlay.delay(0, k) - HOSTS_PS for k in (1, 2)] == [
+    assert [underlay.get_delay_ps(0, k) - HOST_STACK_DELAY_PS for k in (1, 2)] == [
         2 * 10**6 + 3 * 10**9,
         2 * 10**6 + 7 * 10**9,
     ]
-    assert underlay.delay(1, 2) - HOSTS_PS == 2 * 10**6 + 10**9
+    assert underlay.get_delay_ps(1, 2) - HOST_STACK_DELAY_PS == 2 * 10**6 + 10**9
     latency = netsim.run(scenario).to_dict()["workloads"]["users"]["latency_s"]
     near = latency["mean"]["value"]
     # A third of the requests each: by the entry on a itself, to b and back, to c and back.

@@ -173,7 +173,7 @@ def _list_control_plane_assumptions(model: Model, engine: str) -> Iterator[Messa
     """Yield the assumptions about faults and about how the load and the control plane interact."""
     scenario, constants = model.scenario, swarm_table()
     if any(fault.steal and constants.stands_still(fault.share or 0) for fault in scenario.faults):
-        yield message("modeling.standstill", stolen_fraction=1 - constants.standstill_left)
+        yield message("modeling.standstill", stolen_fraction=1 - constants.freeze_cpu_fraction)
     if scenario.load and scenario.services and engine != "flow":
         gossip_bps = steady_gossip_bps(model, constants)
         if gossip_bps.any():

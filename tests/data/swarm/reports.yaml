@@ -1,10 +1,10 @@
-# What people reported or asked, as they would write it, and what became of each fault and operation there: its state, and words of the cause.
-# tests/swarm/test_reports.py runs them; the sources are issues on GitHub.
+# Problems that users reported on GitHub, written as scenarios. `ends` has the expected outcome of
+# each fault and operation: its state, and the messages (code and parameters) in its cause.
 health-kills-slow-start:
   asks: "The process needs 40 s until it answers; the health check allows 3 failures, one every 5 s. Does an update ever end?"
   source: "moby#26498"
   ends:
-    - [not_recovered, "its health check gives up 15 s after the start, and it answers after 40 s"]
+    - [not_recovered, {cause.slow_startup: {unhealthy_after_s: 15, startup_s: 40}}]
   scenario: |
     duration: 300s
     warmup: 5s
@@ -27,7 +27,7 @@ full-cluster-start-first:
   asks: "Two workers whose cores are all reserved; an update with start-first. Does it ever get on?"
   source: "moby#36699, #25069"
   ends:
-    - [not_recovered, "no node has 2 free cores"]
+    - [not_recovered, {cause.needs_resources: {cpus: 2}}]
   scenario: |
     duration: 120s
     warmup: 5s
@@ -48,10 +48,10 @@ managers-replaced:
   asks: "Three new managers are added, then the three old machines are switched off without being demoted. Then a worker dies."
   source: "moby#26491"
   ends:
-    - [recovered, ""]
-    - [recovered, ""]
-    - [degraded, "3 of 6 managers are no majority (demote managers before they are taken away)"]
-    - [not_recovered, "2 of 6 tasks of web were never replaced: 3 of 6 managers are no majority"]
+    - [recovered, {}]
+    - [recovered, {}]
+    - [degraded, {cause.no_quorum: {connected: 3, total: 6, were_replaced: true}}]
+    - [not_recovered, {cause.tasks_not_replaced: {missing: 2}, cause.needs_resources: {cpus: null}}]
   scenario: |
     duration: 180s
     warmup: 5s
@@ -74,10 +74,10 @@ managers-replaced:
 fix-demote-first:
   asks: "Three new managers are added, then the three old machines are switched off without being demoted. Then a worker dies."
   ends:
-    - [recovered, ""]
-    - [recovered, ""]
-    - [recovered, ""]
-    - [recovered, ""]
+    - [recovered, {}]
+    - [recovered, {}]
+    - [recovered, {}]
+    - [recovered, {}]
   scenario: |
     duration: 180s
     warmup: 5s
@@ -104,7 +104,7 @@ scale-beyond-subnet:
   asks: "Seven small workers; a service on a default overlay is scaled to 300. How many run, and why not all?"
   source: "moby#26702"
   ends:
-    - [not_recovered, "55 tasks of page have no address: all 254 addresses of network front are taken"]
+    - [not_recovered, {cause.tasks_without_address: {tasks: 55}, cause.no_address: {addresses: 254}}]
   scenario: |
     duration: 200s
     warmup: 5s
@@ -122,7 +122,7 @@ frozen-vm:
   asks: "A virtual machine stands still for 25 s (snapshot, live migration). Do the managers take it for dead and start its tasks elsewhere?"
   source: "moby#38321, #36311"
   ends:
-    - [recovered, ""]
+    - [recovered, {}]
   scenario: |
     duration: 120s
     warmup: 5s
@@ -140,7 +140,7 @@ memory-reserved:
   asks: "Three nodes of 8 GiB, six tasks that reserve 3 GiB each. One node dies. Is there room for its two?"
   source: "moby#25069, #31555"
   ends:
-    - [not_recovered, "2 of 6 tasks of web were never replaced: no node has 3GiB of free memory"]
+    - [not_recovered, {cause.tasks_not_replaced: {missing: 2}, cause.needs_resources: {cpus: null}}]
   scenario: |
     duration: 90s
     warmup: 5s
@@ -155,7 +155,7 @@ reboot-on-failure:
   asks: "One node; the service is restarted on failure only. The node reboots in good order. Is the service there afterwards?"
   source: "offen/docker-volume-backup#327"
   ends:
-    - [not_recovered, "it ended with exit code 0, and restart_policy.condition is on-failure"]
+    - [not_recovered, {cause.not_restarted: {succeeded: true}}]
   scenario: |
     duration: 180s
     warmup: 5s
@@ -176,9 +176,9 @@ reboot-on-failure:
 autolock:
   asks: "The swarm is locked, and its three managers lose power together for a minute. Nobody is there to type the key."
   ends:
-    - [degraded, "manager-1 was not let back into the swarm: it is locked, and needs the key (docker swarm unlock)"]
-    - [degraded, "manager-2 was not let back into the swarm: it is locked"]
-    - [degraded, "none of 3 managers is left (3 are locked until somebody types the key)"]
+    - [degraded, {cause.rejoin_error: {error: locked}}]
+    - [degraded, {cause.rejoin_error: {error: locked}}]
+    - [degraded, {cause.no_quorum: {connected: 0, total: 3, locked: 3}}]
     - [not_recovered, "2 of 4 tasks of web were never replaced: none of 3 managers is left"]
   scenario: |
     duration: 300s
@@ -198,7 +198,7 @@ autolock:
 one-replica-big-image:
   asks: "One replica, a new image of 2 GB, the default order. Is the service away while the node pulls?"
   ends:
-    - [recovered, ""]
+    - [recovered, {}]
   scenario: |
     duration: 120s
     warmup: 5s
@@ -221,7 +221,7 @@ one-replica-big-image:
 fix-start-first:
   asks: "One replica, a new image of 2 GB, the default order. Is the service away while the node pulls?"
   ends:
-    - [recovered, ""]
+    - [recovered, {}]
   scenario: |
     duration: 120s
     warmup: 5s
@@ -245,7 +245,7 @@ fix-start-first:
 long-requests-update:
   asks: "Requests of a minute, two replicas, a rolling update with the default grace of 10 s. Are the open requests lost?"
   ends:
-    - [recovered, "slow loses open requests: SIGKILL comes 10 s after SIGTERM"]
+    - [recovered, {cause.drops_requests: {service: slow}, cause.grace_period: {grace_period_s: 10}}]
   scenario: |
     duration: 240s
     warmup: 70s
@@ -268,7 +268,7 @@ long-requests-update:
 fix-grace:
   asks: "Requests of a minute, two replicas, a rolling update with the default grace of 10 s. Are the open requests lost?"
   ends:
-    - [recovered, ""]
+    - [recovered, {}]
   scenario: |
     duration: 240s
     warmup: 70s
@@ -292,8 +292,8 @@ fix-grace:
 drain-after-drain:
   asks: "Two workers are patched one after the other: drain, come back, then the other. All replicas are on the second by then."
   ends:
-    - [recovered, ""]
-    - [recovered, ""]
+    - [recovered, {}]
+    - [recovered, {}]
   scenario: |
     duration: 180s
     warmup: 5s
@@ -319,9 +319,9 @@ drain-after-drain:
 fix-update-between:
   asks: "Two workers are patched one after the other: drain, come back, then the other. All replicas are on the second by then."
   ends:
-    - [recovered, ""]
-    - [recovered, ""]
-    - [recovered, ""]
+    - [recovered, {}]
+    - [recovered, {}]
+    - [recovered, {}]
   scenario: |
     duration: 180s
     warmup: 5s

@@ -62,7 +62,7 @@ def names_back(engine: str, fault: str, dark_s: int, count: int) -> np.ndarray:
         world.env.run(until=world.scenario.duration)
         first = [
             c
-            for c in world.journal.changes
+            for c in world.journal.commands
             if c.what == What.BACKEND_ADD and c.subject.count(".") == 1
         ]
         known = np.zeros(len(world.scenario.node_names()))  # of who lost none
@@ -79,14 +79,14 @@ def stops(engine: str, count: int) -> tuple[list[float], list[float]]:
     for number in range(count):
         world = swarm(scenario, replication=number)
         world.env.run(until=12 * S)
-        (gone,) = (c for c in world.journal.changes if c.what == What.TASK_GONE)
-        (weight,) = (c for c in world.journal.changes if c.what == What.BACKEND_WEIGHT)
+        (gone,) = (c for c in world.journal.commands if c.what == What.TASK_GONE)
+        (weight,) = (c for c in world.journal.commands if c.what == What.BACKEND_WEIGHT)
         early += [(gone.at_ps - at) / S for at in weight.times_ps]
         world = swarm(
             on(engine, "faults: [{at: 1s, kill_task: web.3}]\n", "5s"), replication=number
         )
         world.env.run(until=5 * S)
-        (removed,) = (c for c in world.journal.changes if c.what == What.BACKEND_REMOVE)
+        (removed,) = (c for c in world.journal.commands if c.what == What.BACKEND_REMOVE)
         late += [at / S - 1 for at in removed.times_ps]
     return early, late
 

@@ -19,8 +19,8 @@ from netsim.network.model.swarm_constants import (
     swarm_table,
 )
 from netsim.results.records.run_record import RunRecord
-from netsim.simulation.controlplane.simulate import build, simulate
-from netsim.simulation.controlplane.swarm import Swarm
+from netsim.simulation.controlplane.simulate import build_swarm, simulate_control_plane
+from netsim.simulation.controlplane.swarm import SwarmCluster
 
 S = 10**12
 Found = TypeVar("Found")
@@ -56,7 +56,7 @@ def text(
 def records(scenario: str, count: int, seed: int = 1) -> list[RunRecord]:
     """So many replications from begin to end."""
     model = build_model(loads(scenario))
-    return [simulate(model.scenario, model, seed, k) for k in range(count)]
+    return [simulate_control_plane(model.scenario, model, seed, k) for k in range(count)]
 
 
 @dataclass(frozen=True)
@@ -70,41 +70,43 @@ class Lab:
 
     def table(self) -> SwarmTable:
         table = swarm_table()
-        return table if self.other_work is None else replace(table, other_work=self.other_work)
+        return (
+            table if self.other_work is None else replace(table, background_threads=self.other_work)
+        )
 
     def engine(self, release: str) -> DockerdBehavior:
         found = dockerd_behavior(release)
         return replace(found, start_work_ps=round(self.start_work * found.start_work_ps))
 
 
-def worlds(scenario: str, count: int, lab: Lab = Lab(), gossip: bool = True) -> list[Swarm]:  # noqa: B008
+def worlds(scenario: str, count: int, lab: Lab = Lab(), gossip: bool = True) -> list[SwarmCluster]:  # noqa: B008
     """So many replications as far as somebody has asked of them (see `until`), on the machine of a series."""
     return _worlds(scenario, count, lab, gossip)
 
 
 @lru_cache(maxsize=4)
-def _worlds(scenario: str, count: int, lab: Lab, gossip: bool) -> list[Swarm]:
+def _worlds(scenario: str, count: int, lab: Lab, gossip: bool) -> list[SwarmCluster]:
     model, table = build_model(loads(scenario)), lab.table()
     with (
         patch("netsim.simulation.controlplane.swarm.swarm_table", lambda: table),
-        patch("netsim.simulation.controlplane.swarm.engine", lab.engine),
+        patch("netsim.simulation.controlplane.context.dockerd_behavior", lab.engine),
     ):
-        found = [build(model, 1, lab.first + k) for k in range(count)]
+        found = [build_swarm(model, 1, lab.first + k) for k in range(count)]
     return found if gossip else [silent(world) for world in found]
 
 
-def view(world: Swarm) -> np.ndarray:
+def view(world: SwarmCluster) -> np.ndarray:
     """What each node (row) thinks of each other one."""
-    return world.members.beliefs(np.arange(len(world.nodes)))["state"].T
+    return world.members.get_beliefs(np.arange(len(world.store.nodes)))["state"].T
 
 
-def silent(world: Swarm) -> Swarm:
+def silent(world: SwarmCluster) -> SwarmCluster:
     """The same without gossip: it counts as awake already, so nothing begins it."""
-    world.members.awake = True
+    world.membership.is_running = True
     return world
 
 
-def until(world: Swarm, told: Callable[[], Found | None]) -> Found | None:
+def until(world: SwarmCluster, told: Callable[[], Found | None]) -> Found | None:
     """What is told as soon as there is something to tell; None if a run ends without."""
     end_ps = world.scenario.duration
     while (found := told()) is None and world.env.now < end_ps:
@@ -112,13 +114,15 @@ def until(world: Swarm, told: Callable[[], Found | None]) -> Found | None:
     return found
 
 
-def number_of(world: Swarm, number: str, fault: int) -> float | None:
+def number_of(world: SwarmCluster, number: str, fault: int) -> float | None:
     """One of a fault. The first time counts, so nothing that would come later changes it."""
-    marks = world.clock.marks
-    return until(world, lambda: marks[fault].times_s.get(number) if len(marks) > fault else None)
+    marks = world.failovers.records
+    return until(
+        world, lambda: marks[fault].milestones_s.get(number) if len(marks) > fault else None
+    )
 
 
-def seen(world: Swarm, what: str, after_s: float = -1e9) -> float | None:
+def seen(world: SwarmCluster, what: str, after_s: float = -1e9) -> float | None:
     """When a word stands in the timeline for the first time after a moment (s)."""
 
     def told() -> float | None:
@@ -142,6 +146,6 @@ def samples(
     return [x for x in found if x is not None]
 
 
-def swarm(scenario: str, seed: int = 1, replication: int = 0) -> Swarm:
+def swarm(scenario: str, seed: int = 1, replication: int = 0) -> SwarmCluster:
     """A swarm before its clock starts."""
-    return build(build_model(loads(scenario)), seed, replication)
+    return build_swarm(build_model(loads(scenario)), seed, replication)

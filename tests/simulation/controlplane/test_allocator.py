@@ -11,9 +11,9 @@ from hypothesis import strategies as st
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.network.drivers.ipam import int_to_address
-from netsim.simulation.controlplane.managers.store import State
-from netsim.simulation.controlplane.simulate import build
-from netsim.simulation.controlplane.swarm import Swarm
+from netsim.simulation.controlplane.managers.store import TaskState
+from netsim.simulation.controlplane.simulate import build_swarm
+from netsim.simulation.controlplane.swarm import SwarmCluster
 from tests.simulation.controlplane.swarms import swarm, text
 
 S = 10**12
@@ -31,7 +31,7 @@ def services(mask: int = 28, web: int = 3) -> str:
     return SERVICES.format(mask=mask, web=web)
 
 
-def held_once(world: Swarm) -> None:
+def held_once(world: SwarmCluster) -> None:
     """On every network, of all who have an address for the managers, and of all containers."""
     allocator, model = world.allocator, world.model
     for name, plan in model.networks.items():
@@ -39,30 +39,40 @@ def held_once(world: Swarm) -> None:
             continue
         fixed = [plan.gateway, *plan.vips.values()]
         of_tasks = [
-            int_to_address(found[name]) for found in allocator.held.values() if name in found
+            int_to_address(found[name])
+            for found in allocator.swarm_addresses.values()
+            if name in found
         ]
         of_nodes = [
-            int_to_address(a) for (network, _), a in allocator.balancers.items() if network == name
+            int_to_address(a)
+            for (network, _), a in allocator.balancer_addresses.items()
+            if network == name
         ]
         if plan.driver.scope == "swarm":
             all_of_them = [*fixed, *of_tasks, *of_nodes]
             assert len(set(all_of_them)) == len(all_of_them), name
             assert set(all_of_them) == {
-                int_to_address(number) for number in allocator._pool((name, "")).taken
+                int_to_address(number) for number in allocator._get_pool(name).taken
             }
-        for (network, node), count in allocator._tasks.items():
+        for (network, node), count in allocator._balancer_users.items():
             mine = [
                 t
-                for t in allocator.held
-                if t in allocator._placed and t.node == node and network in allocator.held[t]
+                for t in allocator.swarm_addresses
+                if t in allocator._scheduled_tasks
+                and t.node == node
+                and network in allocator.swarm_addresses[t]
             ]
             assert network != name or count == len(mine)
-    on_nodes = [item for found in allocator.here.values() for item in found.items()]
+    on_nodes = [item for found in allocator.local_addresses.values() for item in found.items()]
     assert len(set(on_nodes)) == len(on_nodes)
     for found in world.agents.containers:
         for task, container in found.items():
-            if container.joined and task.state <= State.RUNNING and task.service != "agent":
-                assert {"shop", "docker_gwbridge"} <= set(allocator.addresses(task))
+            if (
+                container.is_attached
+                and task.state <= TaskState.RUNNING
+                and task.service != "agent"
+            ):
+                assert {"shop", "docker_gwbridge"} <= set(allocator.format_addresses(task))
 
 
 FAULT = st.tuples(
@@ -90,10 +100,12 @@ def test_every_address_is_held_once_at_each_time(
     while world.env.now < 199 * S:
         world.env.run(until=world.env.now + S // 2)
         held_once(world)
-    assert not world.allocator.waiting
-    running = Counter(t.service for s in world.services.values() for t in s.tasks if t.runnable)
+    assert not world.allocator.waiting_tasks
+    running = Counter(
+        t.service for s in world.store.services.values() for t in s.tasks if t.is_runnable
+    )
     assert running == {"web": 3, "db": 2, "agent": 5}
-    assert world.views_agree()
+    assert world.has_converged()
 
 
 def test_an_address_comes_again_when_the_subnet_is_at_its_end() -> None:
@@ -103,13 +115,13 @@ def test_an_address_comes_again_when_the_subnet_is_at_its_end() -> None:
     base = "networks: {shop: {subnet: 10.5.0.0/28}}\nservices:\n  db: {replicas: 2, networks: [shop], restart_policy: {delay: 200ms}, placement: {constraints: [node.role == manager]}}\n"
     world = swarm(text(f"{base}faults: [{kills}]\n", managers=1, workers=1, duration="60s"))
     world.env.run(until=59 * S)
-    taken = [int(new.addresses["shop"].rpartition(".")[2]) for new in world.journal.later]
+    taken = [int(new.addresses["shop"].rpartition(".")[2]) for new in world.journal.runtime_tasks]
     # .1 gateway, .2 virtual, .3 the node's balancer, .4 and .5 the tasks'; 14 is the last.
     assert taken == [6, 7, 8, 9, 10, 11, 12, 13, 14]
     more = ", ".join(f"{{at: {1 + 4 * k}s, kill_task: db.1}}" for k in range(12))
     world = swarm(text(f"{base}faults: [{more}]\n", managers=1, workers=1, duration="60s"))
     world.env.run(until=59 * S)
-    taken = [int(new.addresses["shop"].rpartition(".")[2]) for new in world.journal.later]
+    taken = [int(new.addresses["shop"].rpartition(".")[2]) for new in world.journal.runtime_tasks]
     assert taken == [6, 7, 8, 9, 10, 11, 12, 13, 14, 4, 6, 7]
 
 
@@ -122,18 +134,20 @@ def test_the_tasks_of_a_node_that_is_down_keep_their_addresses_until_it_is_back(
             f"{base}faults: [{{at: 1s, link_down: worker-2, for: 60s}}, {kills}]\n", duration="120s"
         )
     )
-    gone = list(world.nodes[4].tasks)
+    gone = list(world.store.nodes[4].tasks)
     assert gone
-    addresses = {int_to_address(world.allocator.held[task]["shop"]) for task in gone}
+    addresses = {int_to_address(world.allocator.swarm_addresses[task]["shop"]) for task in gone}
     world.env.run(until=60 * S)
-    assert world.nodes[4].state == "down"
-    assert addresses == {int_to_address(world.allocator.held[task]["shop"]) for task in gone}
-    early = [new for new in world.journal.later if new.addresses["shop"] in addresses]
+    assert world.store.nodes[4].state == "down"
+    assert addresses == {
+        int_to_address(world.allocator.swarm_addresses[task]["shop"]) for task in gone
+    }
+    early = [new for new in world.journal.runtime_tasks if new.addresses["shop"] in addresses]
     assert not early
-    assert len(world.journal.later) > 8
+    assert len(world.journal.runtime_tasks) > 8
     world.env.run(until=119 * S)
-    assert not set(gone) & set(world.allocator.held)
-    assert addresses & {new.addresses["shop"] for new in world.journal.later}
+    assert not set(gone) & set(world.allocator.swarm_addresses)
+    assert addresses & {new.addresses["shop"] for new in world.journal.runtime_tasks}
 
 
 def test_tasks_without_an_address_wait_until_one_comes_free() -> None:
@@ -147,9 +161,9 @@ def test_tasks_without_an_address_wait_until_one_comes_free() -> None:
     )
     world = swarm(text(base + acts, duration="60s"))
     world.env.run(until=29 * S)
-    (waiting,) = world.allocator.waiting
-    assert (waiting.service, waiting.state, waiting.node) == ("web", State.NEW, None)
-    assert world.services["web"].running() == 4
+    (waiting,) = world.allocator.waiting_tasks
+    assert (waiting.service, waiting.state, waiting.node) == ("web", TaskState.NEW, None)
+    assert len(world.store.services["web"].running_tasks) == 4
     world.env.run(until=59 * S)
     ended = [float(row["t_s"]) for row in world.timeline if row["what"] == "shutdown"]
     began = [
@@ -159,8 +173,8 @@ def test_tasks_without_an_address_wait_until_one_comes_free() -> None:
     ]
     assert len(ended) == len(began) == 1
     assert 0 < began[0] - ended[0] < 1.5
-    assert not world.allocator.waiting
-    assert world.services["web"].running() == 5
+    assert not world.allocator.waiting_tasks
+    assert len(world.store.services["web"].running_tasks) == 5
 
 
 def test_who_does_not_fit_at_first_runs_when_others_have_gone() -> None:
@@ -174,11 +188,11 @@ def test_who_does_not_fit_at_first_runs_when_others_have_gone() -> None:
     scenario.ignore_limits()
     model = build_model(scenario)
     assert set(model.tasks_without_address) == {"db.1", "db.2"}
-    world = build(model, 1, 0)
+    world = build_swarm(model, 1, 0)
     world.env.run(until=4 * S)
-    assert len(world.allocator.waiting) == 2
+    assert len(world.allocator.waiting_tasks) == 2
     world.env.run(until=39 * S)
-    assert not world.allocator.waiting
+    assert not world.allocator.waiting_tasks
 
 
 def test_a_node_whose_balancer_finds_no_address_rejects_its_tasks_after_half_a_minute() -> None:

@@ -14,7 +14,7 @@ from unittest.mock import patch
 import pytest
 
 from netsim.network.model.swarm_constants import swarm_table
-from netsim.simulation.controlplane.swarm import Swarm
+from netsim.simulation.controlplane.swarm import SwarmCluster
 from tests.helpers import S
 from tests.simulation.controlplane.swarms import swarm, text
 from tests.simulation.controlplane.test_loaded import failed, record
@@ -22,7 +22,9 @@ from tests.simulation.controlplane.test_loaded import failed, record
 SLACK = 0.5  # s: more than a start of 0.31 core seconds takes on a machine at rest
 
 
-def world(policy: str, faults: str = "", duration: str = "200s", live: bool = False) -> Swarm:
+def world(
+    policy: str, faults: str = "", duration: str = "200s", live: bool = False
+) -> SwarmCluster:
     box = f"containers: {{site: {{node: worker-1, restart: {policy}}}}}\n"
     written = text(
         box + (f"faults: [{faults}]" if faults else ""), managers=1, workers=2, duration=duration
@@ -31,12 +33,12 @@ def world(policy: str, faults: str = "", duration: str = "200s", live: bool = Fa
         written = written.replace("count: 2, cores: 2}", "count: 2, cores: 2, live_restore: true}")
     with patch(
         "netsim.simulation.controlplane.swarm.swarm_table",
-        lambda: replace(swarm_table(), other_work=0.0),
+        lambda: replace(swarm_table(), background_threads=0.0),
     ):
         return swarm(written)
 
 
-def times(found: Swarm, what: str) -> list[float]:
+def times(found: SwarmCluster, what: str) -> list[float]:
     return [
         float(str(row["t_s"]))
         for row in found.timeline
@@ -44,13 +46,13 @@ def times(found: Swarm, what: str) -> list[float]:
     ]
 
 
-def killed_at_once(found: Swarm, count: int) -> list[float]:
+def killed_at_once(found: SwarmCluster, count: int) -> list[float]:
     """Its process ends as soon as it runs, so often: what lies between an end and the next start."""
-    one = found.alone.by_name["site"]
+    one = found.standalone.by_name["site"]
     found.env.run(until=0)
     for _ in range(count):
-        found.alone.kill("site")
-        while not one.runs:
+        found.standalone.kill("site")
+        while not one.is_running:
             found.env.step()
     return [
         start - end
@@ -98,7 +100,7 @@ def test_when_dockerd_or_the_node_is_back(fault: str, policy: str, back: bool) -
     found.env.run(until=60 * S)
     starts = times(found, "started again")
     assert len(starts) == back
-    assert found.alone.by_name["site"].runs == back
+    assert found.standalone.by_name["site"].is_running == back
     if back:
         boot = 30.0 if fault == "crash" else 0.0
         assert 4 + boot < starts[0] < 4 + boot + SLACK
@@ -110,7 +112,7 @@ def test_live_restore_keeps_what_runs_and_starts_what_ended_meanwhile() -> None:
         found.env.run(until=30 * S)
         again = times(found, "started again")
         assert len(again) == starts
-        assert found.alone.by_name["site"].runs
+        assert found.standalone.by_name["site"].is_running
         assert all(4 < at < 5 for at in again)
 
 

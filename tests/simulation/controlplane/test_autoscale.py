@@ -10,8 +10,11 @@ import pytest
 from netsim.network.build import build_model
 from netsim.results.records.run_record import RunRecord
 from netsim.scenario.schema.services import Autoscale
-from netsim.simulation.controlplane.managers.autoscale import Decision, wanted
-from netsim.simulation.coupling.fixed_point import Passes
+from netsim.simulation.controlplane.managers.autoscale import (
+    ScalingDecision,
+    compute_desired_replicas,
+)
+from netsim.simulation.coupling.fixed_point import FixedPointIteration
 from netsim.simulation.dataplane.engine import DataPlane, drain
 from tests.helpers import S, scenario_from
 from tests.simulation.controlplane.test_loaded import record
@@ -51,7 +54,7 @@ def text(
 def steps(found: RunRecord) -> list[tuple[float, str]]:
     """When a rule scaled, and from what to what."""
     return [
-        (float(str(row["t_s"])), str(row["detail"]).partition(":")[0])
+        (float(str(row["t_s"])), "{before} to {after}".format(**row["detail"].params))
         for row in found.timeline
         if row["what"] == "autoscale"
     ]
@@ -78,15 +81,15 @@ def rule(**words: object) -> Autoscale:
 def test_the_rule(total: float, replicas: int, count: int) -> None:
     """desired = ceil(current x value / target), unless the ratio is within 0.1 of 1 (Kubernetes docs, Horizontal Pod
     Autoscaling, algorithm details)."""
-    assert wanted(rule(), total, replicas) == count
+    assert compute_desired_replicas(rule(), total, replicas) == count
 
 
 def test_a_constant_load_is_met_in_one_step(tmp_path: Path) -> None:
     """100 requests/s and 20/s a task: 5 tasks from the first look on, and no other step."""
     found = record(text(), tmp_path)
     assert steps(found) == [(5.0, "2 to 5")]
-    assert [row["detail"] for row in found.timeline if row["what"] == "autoscale"] == [
-        "2 to 5: 50 requests/s a task"
+    assert [row["detail"].params for row in found.timeline if row["what"] == "autoscale"] == [
+        {"before": 2, "after": 5, "metric": "requests", "value": 50}
     ]
     assert sum(row["what"] == "running" for row in found.timeline) == 3
 
@@ -124,16 +127,18 @@ def test_what_comes_before_a_decision_is_the_same_in_every_pass(tmp_path: Path) 
     scenario = scenario_from(text(arrivals="{poisson: 150/s}", duration=20), tmp_path)
     model = build_model(scenario)
 
-    def run(decisions: list[Decision]) -> RunRecord | Decision:
-        passes = Passes(DataPlane, model, 3, 0, lambda now_ps: False, True)
+    def run(decisions: list[ScalingDecision]) -> RunRecord | ScalingDecision:
+        passes = FixedPointIteration(
+            DataPlane, model, 3, 0, lambda now_ps: False, keep_requests=True
+        )
         passes.reactions = [*decisions]
-        plane, *_, decision = passes.one_pass(passes.managed())
+        plane, *_, decision = passes.run_data_plane(passes.run_control_plane())
         return decision or drain(plane)
 
     first = run([])
-    assert isinstance(first, Decision)
-    assert (first.at_ps, first.before) == (5 * S, 2)
-    found = [run([Decision(15 * S, "web", 2, count, "")]) for count in (2, 12)]
+    assert isinstance(first, ScalingDecision)
+    assert (first.at_ps, first.detail.params["before"]) == (5 * S, 2)
+    found = [run([ScalingDecision(15 * S, "web", count)]) for count in (2, 12)]
     logs = [run.workloads["users"].log for run in found if isinstance(run, RunRecord)]
     early = logs[0].finish_ps < 15 * S
     assert early.sum() > 1500

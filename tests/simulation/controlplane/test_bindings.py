@@ -31,7 +31,7 @@ networks: {{shared: {{subnet: 10.20.0.0/20}}}}
 services:
   late: {{replicas: 0, networks: [shared], placement: {{constraints: [node.role == worker]}}}}
 {"".join(f"  app-{k}: {{networks: [shared], endpoint_mode: MODE, placement: {{constraints: [node.role == manager]}}}}{chr(10)}" for k in range(SERVICES))}
-operations: [{{at: 1s, scale: {{reorder: 1}}}}]
+operations: [{{at: 1s, scale: {{late: 1}}}}]
 """
 
 
@@ -98,10 +98,10 @@ def test_a_node_that_is_new_on_a_network_learns_its_services_one_after_the_other
 def test_names_come_in_turn() -> None:
     world = swarm(crowded("20.10"))
     known = []
-    tasks = [world.services[f"app-{k}"].tasks[0] for k in range(SERVICES)]
+    tasks = [world.store.services[f"app-{k}"].tasks[0] for k in range(SERVICES)]
     for second in (1, 4, 6, 19):
         world.env.run(until=second * S)
-        known.append(sum(world.journal.has(task, 1) for task in tasks))
+        known.append(sum(world.views.has_backend(1, task) for task in tasks))
     assert known[0] == known[3] == SERVICES
     assert 0 < known[1] < known[2] < SERVICES
 

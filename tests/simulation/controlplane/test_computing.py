@@ -7,8 +7,8 @@ import pytest
 
 from netsim.analysis.loading import loads
 from netsim.scenario.schema.services import ServiceSpec
-from netsim.simulation.controlplane.agents.cpu_bound_tasks import Computing
-from netsim.simulation.controlplane.environment import Environment
+from netsim.simulation.controlplane.agents.cpu_bound_tasks import BusyThreadCpu
+from netsim.simulation.controlplane.environment import PicosecondEnvironment
 from tests.helpers import S
 from tests.simulation.controlplane.swarms import swarm, text
 
@@ -24,8 +24,8 @@ def ends(
     cores: float, jobs: list[tuple[float, int, ServiceSpec, float | None]], nodes: dict[int, int]
 ) -> list[float]:
     """When (s) jobs end that begin at a time (s) on a node; each thread needs so much (s, None: for ever)."""
-    env, found = Environment(), [float("inf")] * len(jobs)
-    machine = Computing(env, cores, nodes)
+    env, found = PicosecondEnvironment(), [float("inf")] * len(jobs)
+    machine = BusyThreadCpu(env, cores, nodes)
 
     def one(k: int, at: float, node: int, spec: ServiceSpec, run: float | None):  # type: ignore[no-untyped-def]
         yield env.timeout(round(at * S))
@@ -33,7 +33,7 @@ def ends(
         def done() -> None:
             found[k] = env.now / S
 
-        machine.begin(node, spec, None if run is None else round(run * S), done)
+        machine.start_threads(node, spec, None if run is None else round(run * S), done)
 
     for k, job in enumerate(jobs):
         env.process(one(k, *job))

@@ -5,20 +5,20 @@ from __future__ import annotations
 import numpy as np
 import pytest
 
-from netsim.simulation.controlplane.agents.dockerd_cpu import Cores, OtherWork
-from netsim.simulation.controlplane.agents.fair_share import level
-from netsim.simulation.controlplane.environment import Environment
+from netsim.simulation.controlplane.agents.dockerd_cpu import BackgroundThreads, DockerdCpu
+from netsim.simulation.controlplane.agents.fair_share import compute_fair_share
+from netsim.simulation.controlplane.environment import PicosecondEnvironment
 
 S = 10**12
 
 
 def ends(cores: float, jobs: list[tuple[int, float, float]]) -> list[float]:
     """When jobs (node, core seconds, width) end that begin together (s)."""
-    env, found = Environment(), [0.0] * len(jobs)
-    machine = Cores(env, cores)
+    env, found = PicosecondEnvironment(), [0.0] * len(jobs)
+    machine = DockerdCpu(env, cores)
 
     def run(k: int, node: int, amount: float, width: float):  # type: ignore[no-untyped-def]
-        yield from machine.work(node, round(amount * S), width)
+        yield from machine.run_work(node, round(amount * S), width)
         found[k] = env.now / S
 
     for k, job in enumerate(jobs):
@@ -34,7 +34,7 @@ def test_shares_are_max_min_fair(seed: int) -> None:
     luck = np.random.default_rng(seed)
     weight, most = luck.uniform(0.1, 3, 8), luck.uniform(0.1, 3, 8)
     capacity = luck.uniform(0.5, 15)
-    share = np.minimum(weight * level(capacity, zip(weight, most, strict=True)), most)
+    share = np.minimum(weight * compute_fair_share(capacity, zip(weight, most, strict=True)), most)
     assert share.sum() == pytest.approx(min(capacity, most.sum()))
     for k in np.flatnonzero(share < most - 1e-9):
         assert share[k] / weight[k] == pytest.approx((share / weight).max())
@@ -58,8 +58,8 @@ def test_cores_are_not_idle_while_somebody_waits() -> None:
 
 def test_other_work_is_the_queue_that_theory_knows() -> None:
     """M/M/inf: Poisson at any time, with a correlation of exp(-t / stay)."""
-    work = OtherWork(lambda: np.random.default_rng(1), 2.0, 10 * S, 0)
-    seen = np.array([work.running(k * 5 * S) for k in range(1, 40001)])
+    work = BackgroundThreads(lambda: np.random.default_rng(1), 2.0, 10 * S, 0)
+    seen = np.array([work.sample_count(k * 5 * S) for k in range(1, 40001)])
     assert seen.mean() == pytest.approx(2.0, abs=0.05)
     assert seen.var() == pytest.approx(2.0, abs=0.1)
     assert np.corrcoef(seen[:-1], seen[1:])[0, 1] == pytest.approx(np.exp(-0.5), abs=0.02)

@@ -10,8 +10,11 @@ import pytest
 
 from netsim.network.model.gossip_load import push_pull_interval_ps
 from netsim.network.model.swarm_constants import swarm_table
-from netsim.simulation.controlplane.gossip.broadcasts import retransmits
-from netsim.simulation.controlplane.gossip.suspicion import suspicion_left, suspicion_ps
+from netsim.simulation.controlplane.gossip.broadcasts import compute_retransmit_limit
+from netsim.simulation.controlplane.gossip.suspicion import (
+    compute_timeout_ps,
+    compute_timeout_range_ps,
+)
 from tests.simulation.controlplane.swarms import records, samples, swarm, text, view, worlds
 
 S = 10**12
@@ -62,22 +65,22 @@ def test_a_lost_leader_is_replaced_as_the_election_rule_says() -> None:
     [(2, 4.0), (10, 4.0), (20, 5.2), (50, 6.8), (100, 8.0), (200, 9.2), (500, 10.8), (1000, 12.0)],
 )
 def test_suspicion_table(members: int, shortest: float) -> None:
-    least, longest = suspicion_ps(4, 6, members, S)
+    least, longest = compute_timeout_range_ps(4, 6, members, S)
     assert least / S == pytest.approx(shortest, abs=0.01)
     assert longest == 6 * least
 
 
 def test_confirmations_shorten_suspicion() -> None:
-    left = [suspicion_left(4 * S, 24 * S, confirmations, 2) / S for confirmations in range(3)]
+    left = [compute_timeout_ps(4 * S, 24 * S, confirmations, 2) / S for confirmations in range(3)]
     assert left == pytest.approx([24.0, 11.38, 4.0], abs=0.01)
-    assert suspicion_left(4 * S, 24 * S, 0, 0) == 4 * S
+    assert compute_timeout_ps(4 * S, 24 * S, 0, 0) == 4 * S
 
 
 @pytest.mark.parametrize(
     ("members", "times"), [(3, 4), (9, 4), (10, 8), (99, 8), (100, 12), (999, 12)]
 )
 def test_retransmissions(members: int, times: int) -> None:
-    assert retransmits(4, members) == times
+    assert compute_retransmit_limit(4, members) == times
 
 
 def test_gossip_drops_a_dead_node_in_5_to_9_s() -> None:
@@ -91,14 +94,14 @@ def test_gossip_drops_a_dead_node_in_5_to_9_s() -> None:
 def test_gossip_rests_while_a_node_is_dead_and_takes_it_back() -> None:
     """Once all who run agree on the dead nothing is simulated until it starts again; then everybody learns of it."""
     world = swarm(text("faults: [{at: 3s, crash: worker-2, for: 600s}]", workers=5))
-    members, dead = world.members, world.underlay.index["worker-2"]
+    membership, dead = world.membership, world.underlay.index["worker-2"]
     world.env.run(until=5 * S)
-    assert members.awake
+    assert membership.is_running
     world.env.run(until=120 * S)
-    assert not members.awake
+    assert not membership.is_running
     assert (np.delete(view(world)[:, dead], dead) != 0).all()
     world.env.run(until=660 * S)
-    assert not members.awake
+    assert not membership.is_running
     assert (view(world) == 0).all()
 
 
@@ -121,7 +124,9 @@ def test_a_longer_heartbeat_notices_later_and_cries_wolf_less() -> None:
         scenario = text(f"swarm: {{dispatcher_heartbeat: {period}s}}\n{faults}", duration="70s")
         noticed.append(np.mean(samples(scenario, "node_down_s", 15, fault=1)))
         runs = worlds(scenario, 15, gossip=False)
-        alarms.append(sum("node_down_s" in world.clock.marks[0].times_s for world in runs))
+        alarms.append(
+            sum("node_down_s" in world.failovers.records[0].milestones_s for world in runs)
+        )
     assert alarms[0] == 15 > alarms[1] > alarms[2] == 0
     for period, mean, sd in zip((1, 5, 8), noticed, (0.9, 0.3, 0.3), strict=True):
         assert abs(mean / period - 2.5 * (1 + 1 / (12 * period**2))) < 4 * sd / 15**0.5
@@ -171,7 +176,7 @@ def wrongly_buried(fault: str, spells: float = 100, seed: int = 1, **constants: 
         nonlocal count
         count += 0 if node in ill else len(set(observers.tolist()) - ill)
 
-    with patch.object(world, "buried", buried):
+    with patch.object(world.membership, "on_member_dead", buried):
         world.env.run(until=120 * S - 1)
     return count
 
@@ -193,7 +198,7 @@ def test_suspicion_and_awareness_spare_the_healthy(fault: str, spells: float, ti
     suspicion are lost, and with them the gain; a process that stands still keeps them. Of a false death nearly all members
     hear, so a single one more is 40 more: three seeds."""
     found = sum(wrongly_buried(fault, spells, seed) for seed in (1, 2, 3))
-    plain = 3 * wrongly_buried(fault, spells, 1, awareness_most=1, suspicion_multiplier=0)
+    plain = 3 * wrongly_buried(fault, spells, 1, awareness_max=1, suspicion_multiplier=0)
     assert plain > 3000
     assert plain > times * found
 
@@ -203,7 +208,7 @@ def test_the_shortest_suspicion_alone_spares_fewer() -> None:
     """Packets held back for 8 s, with 2 s between: longer than the shortest suspicion of 50 members, 6.8 s."""
     found = wrongly_buried("link: NODE, delay: 8s", 8)
     suspicion = wrongly_buried(
-        "link: NODE, delay: 8s", 8, 1, awareness_most=1, suspicion_most_multiplier=1
+        "link: NODE, delay: 8s", 8, 1, awareness_max=1, suspicion_most_multiplier=1
     )
     assert suspicion > 100
     assert suspicion > 3 * found
@@ -214,16 +219,16 @@ def test_a_late_answer_counts_for_those_who_wait() -> None:
     world = swarm(text("faults: [{at: 1s, link: worker-1, delay: 750ms, for: 60s}]\n"))
     members, score, slow = (
         world.members,
-        world.members.nodes["score"],
+        world.members.nodes["awareness"],
         world.underlay.index["worker-1"],
     )
     world.env.run(until=40 * S)
     # A round trip to it takes 1.5 s both ways: nobody else gets an answer in time, and it learns that it is ill itself.
     assert score[slow] >= 1
-    assert members.beliefs(slow)["incarnation"][slow] >= 1
+    assert members.get_beliefs(slow)["incarnation"][slow] >= 1
     assert score.max() == score[slow]
     world.env.run(until=100 * S)
-    members.wake()
+    world.membership.wake()
     assert (view(world) == 0).all()
     assert (score == 0).all()
 

@@ -7,6 +7,8 @@ import pytest
 from netsim.analysis.loading import loads
 from netsim.results.records.run_record import RunRecord
 from netsim.scenario import ScenarioError
+from netsim.simulation.controlplane.faults.power import NodePower
+from tests.simulation.controlplane.messages import assert_contains_message
 from tests.simulation.controlplane.swarms import records, swarm
 
 HEAD = "netsim: 1\nduration: {duration}\nwarmup: 1s\nnetworks: {{app: {{}}}}\n"
@@ -17,11 +19,7 @@ def run(text: str, duration: str, count: int = 1) -> list[RunRecord]:
 
 
 def told(record: RunRecord, what: str) -> list[str]:
-    return [
-        f"{line['who']} {line['detail']}".strip()
-        for line in record.timeline
-        if line["what"] == what
-    ]
+    return [str(line["who"]) for line in record.timeline if line["what"] == what]
 
 
 REBOOT = """
@@ -72,9 +70,8 @@ def test_exit_code_0_with_on_failure_stays_away(image: str, condition: str, stat
     if state == "not_recovered":
         assert found.cause is not None
         assert found.cause.code == "exit_code"
-        assert found.cause.text == (
-            "web was never replaced: it ended with exit code 0, and restart_policy.condition is on-failure"
-        )
+        assert_contains_message(found.cause, "cause.not_restarted", succeeded=True)
+        assert_contains_message(found.cause, "swarm.restart_policy", value="on-failure")
 
 
 LOCKED = """
@@ -96,9 +93,7 @@ def test_locked_managers_wait_for_their_key() -> None:
     assert last.state == "not_recovered"
     assert last.cause is not None
     assert last.cause.code == "no_majority"
-    assert last.cause.text.endswith(
-        "none of 3 managers is left (3 are locked until somebody types the key)"
-    )
+    assert_contains_message(last.cause, "cause.no_quorum", connected=0, total=3, locked=3)
     for text in (LOCKED.replace("AUTOLOCK", "false"), LOCKED.replace("AUTOLOCK", "true") + UNLOCK):
         (record,) = run(text, "160s")
         assert record.outcomes[-1].state == "recovered"
@@ -113,9 +108,8 @@ def test_a_single_locked_manager_is_missed_though_nothing_else_fails() -> None:
     (found,) = record.outcomes
     assert found.state == "degraded"
     assert found.cause is not None
-    assert found.cause.text == (
-        "manager-3 was not let back into the swarm: it is locked, and needs the key (docker swarm unlock)"
-    )
+    assert_contains_message(found.cause, "cause.not_rejoined", nodes=("manager-3",))
+    assert_contains_message(found.cause, "cause.rejoin_error", error="locked")
 
 
 EXPIRED = """
@@ -128,17 +122,13 @@ faults: [{at: 10s, crash: worker-1, for: 61m}]
 
 def test_a_node_whose_certificate_ended_meanwhile_is_kept_out() -> None:
     (record,) = run(EXPIRED.replace("EXPIRY", "1h"), "64m")
-    assert told(record, "kept out") == [
-        "worker-1 its certificate has expired (leave the swarm and join again)"
-    ]
+    assert told(record, "kept out") == ["worker-1"]
     assert not told(record, "node ready")
     (found,) = record.outcomes
     assert found.state == "degraded"
     assert found.cause is not None
     assert found.cause.code == "kept_out"
-    assert found.cause.text.startswith(
-        "worker-1 was not let back into the swarm: its certificate has expired"
-    )
+    assert_contains_message(found.cause, "cause.rejoin_error", error="expired")
     (record,) = run(EXPIRED.replace("EXPIRY", "90d"), "64m")
     assert told(record, "node ready") == ["worker-1"]
 
@@ -146,13 +136,16 @@ def test_a_node_whose_certificate_ended_meanwhile_is_kept_out() -> None:
 def test_certificates_are_renewed_between_half_and_four_fifths_of_their_validity() -> None:
     """With 10 h, backdated by 1 h: after 4.5 to 7.8 h, so one that ends now is at most so old."""
     world = swarm(HEAD.format(duration="20s") + EXPIRED.replace("EXPIRY", "10h"))
-    left = [(world.power._certified(0) - world.env.now) / 3.6e15 for _ in range(2000)]
+    left = [
+        (NodePower(world)._draw_certificate_expiry_ps(0) - world.env.now) / 3.6e15
+        for _ in range(2000)
+    ]
     assert 2.2 < min(left) < 2.6
     assert 9.9 < max(left) < 10
 
 
 def test_a_validity_below_an_hour_is_refused() -> None:
-    with pytest.raises(ScenarioError, match="expected a validity of at least 1h"):
+    with pytest.raises(ScenarioError, match="OUT_OF_RANGE swarm.cert_expiry"):
         loads(HEAD.format(duration="1s") + EXPIRED.replace("EXPIRY", "59m"))
 
 
@@ -173,13 +166,12 @@ def test_a_snapshot_has_the_tasks_of_the_history(limit: int, attempts: int, kept
     )
     world = swarm(text)
     for slot in list(range(1, 11)) * 7:
-        world.create(world.services["web"], slot)
+        world.tasks.create(world.store.services["web"], slot)
     for _ in range(2000):
-        world.raft.snapshots.entry()
+        world.raft.snapshots.on_entry_committed()
     found = [line["detail"] for line in world.timeline if line["what"] == "snapshot"]
     assert len(found) == 2
-    assert str(found[0]).startswith(f"{kept} tasks, ")
-    assert str(found[0]).endswith("; 2 older ones kept")
+    assert_contains_message(found[0], "swarm.snapshot", tasks=kept, retained=2)
 
 
 @pytest.mark.parametrize(("missed", "sent"), [(400, False), (2000, True)])
@@ -190,9 +182,9 @@ def test_a_manager_that_missed_more_than_the_log_has_gets_the_store(
     text = HEAD.format(duration="1s") + SNAPSHOTS.replace("LIMIT", "5").replace("ATTEMPTS", "0")
     world = swarm(text)
     away = next(node for node in world.raft.peers if node != world.raft.leader)
-    world.power.off(away)
+    NodePower(world).power_off(away)
     for _ in range(missed):
-        world.raft.snapshots.entry()
-    world.raft.came_back(away)
+        world.raft.snapshots.on_entry_committed()
+    world.raft.on_daemon_start(away)
     assert any(line["what"] == "snapshot sent" for line in world.timeline) == sent
-    assert world.raft.snapshots.counts(away) != sent
+    assert world.raft.snapshots.is_caught_up(away) != sent

@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 
 from netsim.results.records.run_record import RunRecord
-from netsim.simulation.controlplane.swarm import Swarm
+from netsim.simulation.controlplane.swarm import SwarmCluster
 from tests.helpers import S
 from tests.simulation.controlplane.swarms import samples, seen, swarm, text, worlds
 from tests.simulation.controlplane.test_loaded import events, failed, record
@@ -17,7 +17,7 @@ CHECK = "healthcheck: {interval: 4s, timeout: 3s, retries: 3}"
 WEB = f"networks: {{shop: {{}}}}\nservices: {{web: {{replicas: 3, networks: [shop], image: {{shutdown_time: 1s}}, {CHECK}}}}}\n"
 
 
-def told(found: RunRecord | Swarm, what: str) -> list[float]:
+def told(found: RunRecord | SwarmCluster, what: str) -> list[float]:
     """When a word stands in the timeline (s)."""
     return [float(str(row["t_s"])) for row in found.timeline if row["what"] == what]
 
@@ -52,7 +52,8 @@ def test_a_task_that_recovers_in_time_is_left_alone() -> None:
         assert told(found, "unhealthy") == []
         assert len(told(found, "healthy again")) == 2
         assert [
-            {"exit_detected_s", "recovered_s"} & set(mark.times_s) for mark in found.clock.marks
+            {"exit_detected_s", "recovered_s"} & set(mark.milestones_s)
+            for mark in found.failovers.records
         ] == [{"recovered_s"}] * 2
 
 
@@ -61,7 +62,7 @@ def test_on_its_way_out_an_unhealthy_task_is_not_replaced_twice() -> None:
     acts = "operations: [{at: 12s, update: {web: {image: {name: two, shutdown_time: 1s}}}}]\n"
     world = swarm(text(WEB + acts + "faults: [{at: 1s, unhealthy: web.1}]", duration="120s"))
     world.env.run(until=119 * S)
-    alive = [task for task in world.services["web"].tasks if task.runnable]
+    alive = [task for task in world.store.services["web"].tasks if task.is_runnable]
     assert sorted(task.slot for task in alive) == [1, 2, 3]
     assert {task.spec.image.name for task in alive} == {"two"}
 
@@ -82,10 +83,10 @@ def test_a_process_that_starts_slower_than_its_checks_allow_never_runs(
     sick = [row for row in world.timeline if row["what"] == "unhealthy"]
     if runs:
         assert sick == []
-        assert 15 < world.clock.marks[0].times_s["replaced_s"] < 28
+        assert 15 < world.failovers.records[0].milestones_s["replaced_s"] < 28
     else:
         assert len(sick) >= 3
-        assert "replaced_s" not in world.clock.marks[0].times_s
+        assert "replaced_s" not in world.failovers.records[0].milestones_s
 
 
 def test_no_request_is_lost_by_a_failed_check(tmp_path: Path) -> None:

@@ -9,8 +9,8 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from netsim.simulation.controlplane.managers.store import State
-from netsim.simulation.controlplane.swarm import Swarm
+from netsim.simulation.controlplane.managers.store import TaskState
+from netsim.simulation.controlplane.swarm import SwarmCluster
 from tests.helpers import S
 from tests.simulation.controlplane.swarms import records, samples, swarm, text
 from tests.simulation.controlplane.test_loaded import events, failed, record
@@ -27,29 +27,29 @@ def job(
     )
 
 
-def ran(scenario: str, until: int = 119) -> Swarm:
+def ran(scenario: str, until: int = 119) -> SwarmCluster:
     world = swarm(scenario)
     world.env.run(until=until * S)
     return world
 
 
-def states(world: Swarm) -> Counter[State]:
-    return Counter(task.state for task in world.services["job"].tasks)
+def states(world: SwarmCluster) -> Counter[TaskState]:
+    return Counter(task.state for task in world.store.services["job"].tasks)
 
 
-def times(world: Swarm, what: str) -> list[float]:
+def times(world: SwarmCluster, what: str) -> list[float]:
     return [float(str(row["t_s"])) for row in world.timeline if row["what"] == what]
 
 
 def test_tasks_that_succeed_are_counted_and_not_started_again() -> None:
     """They run from the beginning of the warm-up, 20 s before 0."""
     world = ran(job(6, "image: {job_duration: 30s}"))
-    assert states(world) == {State.COMPLETE: 6}
-    assert world.jobs.done(world.services["job"]) == 6
+    assert states(world) == {TaskState.COMPLETE: 6}
+    assert world.store.services["job"].job.completed == 6
     assert len(times(world, "running")) == 0
     assert all(10 <= at < 13 for at in times(world, "complete"))
     (row,) = [row for row in world.timeline if row["what"] == "job completed"]
-    assert row["detail"] == "6 tasks"
+    assert row["detail"].params == {"tasks": 6}
     assert row["t_s"] == max(times(world, "complete"))
 
 
@@ -60,12 +60,12 @@ def test_no_more_run_at_once_than_allowed() -> None:
     most, alive = 0, 0
     while world.env.now < 60 * S:
         world.env.run(until=world.env.now + S // 10)
-        alive = sum(c.alive for found in world.agents.containers for c in found.values())
+        alive = sum(c.is_alive for found in world.agents.containers for c in found.values())
         most = max(most, alive)
     assert most == 3
     assert alive == 0
-    assert states(world) == {State.COMPLETE: 10}
-    assert sorted(task.slot for task in world.services["job"].tasks) == list(range(1, 11))
+    assert states(world) == {TaskState.COMPLETE: 10}
+    assert sorted(task.slot for task in world.store.services["job"].tasks) == list(range(1, 11))
 
 
 def test_work_in_rounds_takes_as_long_as_the_rounds() -> None:
@@ -84,12 +84,12 @@ def test_work_in_rounds_takes_as_long_as_the_rounds() -> None:
 def test_what_fails_is_restarted_after_the_delay_and_counts_once() -> None:
     kill = "faults: [{at: 1s, kill_task: job.2}]"
     world = ran(job(3, "restart_policy: {delay: 4s}, image: {job_duration: 40s}", kill))
-    assert states(world)[State.COMPLETE] == 3
-    assert states(world)[State.FAILED] == 1
+    assert states(world)[TaskState.COMPLETE] == 3
+    assert states(world)[TaskState.FAILED] == 1
     (began,) = times(world, "running")
     assert 5 < began < 7
     assert 45 < max(times(world, "complete")) < 48
-    assert 4 < float(str(world.clock.marks[0].times_s["replaced_s"])) < 6
+    assert 4 < float(str(world.failovers.records[0].milestones_s["replaced_s"])) < 6
 
 
 @pytest.mark.parametrize(
@@ -110,28 +110,28 @@ def test_tasks_on_a_dead_node_are_not_moved_and_fail_when_it_is_back() -> None:
     hit = "faults: [{at: 1s, crash: worker-1, for: 60s}]"
     spec = "placement: {constraints: [node.role == worker]}, image: {job_duration: 50s}"
     world = ran(job(4, spec, hit, duration="250s"), until=88)
-    assert states(world) == {State.COMPLETE: 2, State.RUNNING: 2}
+    assert states(world) == {TaskState.COMPLETE: 2, TaskState.RUNNING: 2}
     assert times(world, "running") == []
     world.env.run(until=249 * S)
     # Power again at 61 s, 30 s of boot, then the restart delay of 5 s and their 50 s once more.
-    assert states(world) == {State.COMPLETE: 4, State.FAILED: 2}
+    assert states(world) == {TaskState.COMPLETE: 4, TaskState.FAILED: 2}
     assert min(times(world, "running")) > 96
     assert 146 < max(times(world, "complete")) < 160
 
 
 def test_a_drained_node_goes_on_with_its_job() -> None:
     world = ran(job(4, "image: {job_duration: 40s}", "operations: [{at: 1s, drain: worker-1}]"))
-    assert states(world) == {State.COMPLETE: 4}
+    assert states(world) == {TaskState.COMPLETE: 4}
     assert times(world, "running") == []
 
 
 def test_an_update_runs_it_once_more() -> None:
     acts = "operations: [{at: 5s, update: {job: {image: {name: two, job_duration: 20s}}}}]"
     world = ran(job(3, "image: {job_duration: 60s, shutdown_time: 1s}", acts))
-    found = Counter((task.version, task.state) for task in world.services["job"].tasks)
-    assert found[1, State.COMPLETE] == 3
-    assert found[0, State.COMPLETE] == 0
-    assert 20 < float(str(world.clock.marks[0].times_s["replaced_s"])) < 23
+    found = Counter((task.version, task.state) for task in world.store.services["job"].tasks)
+    assert found[1, TaskState.COMPLETE] == 3
+    assert found[0, TaskState.COMPLETE] == 0
+    assert 20 < float(str(world.failovers.records[0].milestones_s["replaced_s"])) < 23
 
 
 def test_a_task_that_fails_as_the_job_begins_anew_is_not_restarted() -> None:
@@ -143,23 +143,25 @@ def test_a_task_that_fails_as_the_job_begins_anew_is_not_restarted() -> None:
             "faults: [{at: 1s, kill_task: job.2}]",
         )
     )
-    service = world.services["job"]
-    while not states(world)[State.FAILED]:
+    service = world.store.services["job"]
+    while not states(world)[TaskState.FAILED]:
         world.env.step()
-    world.jobs.again(service, service.spec)
+    world.jobs.start_iteration(service, service.spec)
     world.env.run(until=119 * S)
     found = Counter((task.version, task.state) for task in service.tasks)
     assert (
-        found[1, State.COMPLETE] == len([task for task in service.tasks if task.version == 1]) == 3
+        found[1, TaskState.COMPLETE]
+        == len([task for task in service.tasks if task.version == 1])
+        == 3
     )
-    assert world.jobs.over(service)
+    assert world.store.is_job_complete(service)
 
 
 def test_a_global_job_runs_once_on_each_node() -> None:
     spec = "services: {job: {mode: global-job, image: {job_duration: 25s}}}\n"
     acts = "operations: [{at: 8s, drain: worker-2}, {at: 60s, activate: worker-2}]"
     world = ran(text(spec + acts, workers=3, duration="120s"))
-    tasks = [task for task in world.services["job"].tasks if task.state == State.COMPLETE]
+    tasks = [task for task in world.store.services["job"].tasks if task.state == TaskState.COMPLETE]
     assert sorted(task.slot for task in tasks) == list(range(6))
     assert {task.slot == task.node for task in tasks} == {True}
     assert len(times(world, "job completed")) == 1

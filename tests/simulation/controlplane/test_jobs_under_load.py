@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 
 from netsim.network.build import build_model
-from netsim.simulation.coupling.fixed_point import simulate
+from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
 from netsim.simulation.dataplane.engine import DataPlane
 from tests.helpers import S, scenario_from
 
@@ -30,7 +30,9 @@ operations: [{at: 4s, scale: {job: 1}}]
 
 def test_requests_take_longer_while_a_job_computes(tmp_path: Path) -> None:
     scenario = scenario_from(TEXT, tmp_path)
-    record = simulate(DataPlane, scenario, build_model(scenario), 3, 0, keep_requests=True)
+    record = simulate_with_control_plane(
+        DataPlane, scenario, build_model(scenario), 3, 0, keep_requests=True
+    )
     log = record.workloads["users"].log
     took = (log.finish_ps - log.start_ps) / 1e12
 

@@ -20,7 +20,7 @@ from netsim.network.model.swarm_constants import swarm_table
 from tests.simulation.controlplane.swarms import swarm, text
 
 S = 10**12
-SWIM = {"suspicion_most_multiplier": 1, "awareness_most": 1}
+SWIM = {"suspicion_max_multiplier": 1, "awareness_max": 1}
 
 
 def false_deaths(count: int, stands_s: float, runs_s: float, **constants: int) -> int:
@@ -40,19 +40,19 @@ def false_deaths(count: int, stands_s: float, runs_s: float, **constants: int) -
         while True:
             begin, end = world.env.now, world.env.now + round(stands_s * S)
             while world.env.now < end:
-                underlay.delay_ps[:, ill] = end - world.env.now
-                underlay.look()
+                underlay.link_delay_ps[:, ill] = end - world.env.now
+                underlay.refresh()
                 # A probe on its way is judged at the end, and there is no other before.
-                asks = ill[(probes["asked"][ill] >= 0) & (probes["decided_ps"][ill] > begin)]
-                probes["decided_ps"][asks] = np.maximum(probes["decided_ps"][asks], end + 1)
-                members.wake()
+                asks = ill[(probes["target"][ill] >= 0) & (probes["deadline_ps"][ill] > begin)]
+                probes["deadline_ps"][asks] = np.maximum(probes["deadline_ps"][asks], end + 1)
+                world.membership.wake()
                 yield world.env.timeout(min(end - world.env.now, table.gossip_step_ps))
-            underlay.delay_ps[:, ill] = 0
-            underlay.look()
+            underlay.link_delay_ps[:, ill] = 0
+            underlay.refresh()
             yield world.env.timeout(round(runs_s * S))
 
     world.env.process(stand())
-    with patch.object(world, "buried", buried):
+    with patch.object(world.membership, "on_member_dead", buried):
         world.env.run(until=90 * S - 1)
     return found
 

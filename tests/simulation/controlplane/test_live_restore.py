@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 
 from netsim.results.assumptions import list_assumptions
-from netsim.simulation.controlplane.managers.store import State
-from netsim.simulation.controlplane.swarm import Swarm
+from netsim.simulation.controlplane.managers.store import TaskState
+from netsim.simulation.controlplane.swarm import SwarmCluster
 from tests.helpers import S
 from tests.simulation.controlplane.swarms import swarm, text
 from tests.simulation.controlplane.test_loaded import events, failed, record
@@ -16,7 +16,9 @@ from tests.simulation.controlplane.test_loaded import events, failed, record
 SERVICES = "networks: {shop: {}}\nservices: {web: {replicas: 8, networks: [shop], image: {shutdown_time: 1s}}}\n"
 
 
-def world(faults: str, live: bool, services: str = SERVICES, duration: str = "120s") -> Swarm:
+def world(
+    faults: str, live: bool, services: str = SERVICES, duration: str = "120s"
+) -> SwarmCluster:
     scenario = text(f"{services}faults: [{faults}]", duration=duration)
     return swarm(
         scenario.replace("count: 2, cores: 2}", "count: 2, cores: 2, live_restore: true}")
@@ -25,11 +27,11 @@ def world(faults: str, live: bool, services: str = SERVICES, duration: str = "12
     )
 
 
-def alive(found: Swarm) -> int:
-    return sum(c.alive for containers in found.agents.containers for c in containers.values())
+def alive(found: SwarmCluster) -> int:
+    return sum(c.is_alive for containers in found.agents.containers for c in containers.values())
 
 
-def seen(found: Swarm, what: str) -> int:
+def seen(found: SwarmCluster, what: str) -> int:
     return sum(row["what"] == what for row in found.timeline)
 
 
@@ -38,13 +40,15 @@ def test_a_short_absence_is_noticed_by_nobody_only_with_live_restore(live: bool)
     """2 s: neither heartbeats nor gossip miss it. Of 8 replicas on 5 nodes, worker-1 has one or two."""
     found = world("{at: 1s, kill_daemon: worker-1, for: 2s}", live)
     before = {
-        task for task in found.running("web") if task.node == found.underlay.index["worker-1"]
+        task
+        for task in found.store.services["web"].running_tasks
+        if task.node == found.underlay.index["worker-1"]
     }
     found.env.run(until=60 * S)
     assert alive(found) == 8
-    assert found.views_agree()
+    assert found.has_converged()
     assert seen(found, "node down") == 0
-    assert (before <= found.running("web")) == live
+    assert (before <= found.store.services["web"].running_tasks) == live
     assert seen(found, "failed") == seen(found, "running") == (0 if live else len(before))
 
 
@@ -52,15 +56,17 @@ def test_after_a_long_absence_what_was_replaced_is_stopped() -> None:
     """The managers give the node up and replace its tasks while they run on: more run than wanted, until it is back."""
     found = world("{at: 1s, kill_daemon: worker-1, for: 60s}", live=True)
     before = {
-        task for task in found.running("web") if task.node == found.underlay.index["worker-1"]
+        task
+        for task in found.store.services["web"].running_tasks
+        if task.node == found.underlay.index["worker-1"]
     }
     found.env.run(until=60 * S)
     assert alive(found) == 8 + len(before)
     assert seen(found, "node down") == 1
     found.env.run(until=110 * S)
     assert alive(found) == 8
-    assert found.views_agree()
-    assert {task.state for task in before} == {State.SHUTDOWN}
+    assert found.has_converged()
+    assert {task.state for task in before} == {TaskState.SHUTDOWN}
 
 
 @pytest.mark.parametrize("live", [True, False])
@@ -68,7 +74,7 @@ def test_a_task_that_ends_meanwhile_is_told_as_what_it_was(live: bool) -> None:
     job = "services: {job: {mode: replicated-job, replicas: 5, image: {job_duration: 30s}}}\n"
     found = world("{at: 1s, kill_daemon: worker-1, for: 12s}", live, job)
     found.env.run(until=60 * S)
-    assert found.jobs.done(found.services["job"]) == 5
+    assert found.store.services["job"].job.completed == 5
     assert seen(found, "failed") == 0
 
 

@@ -14,10 +14,10 @@ import pytest
 from netsim.network.build import build_model, with_runtime_tasks
 from netsim.results.metrics.failovers import compute_failover_metrics
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog, RunRecord
-from netsim.simulation.controlplane.faults.lb_health_checks import entry_checks
-from netsim.simulation.controlplane.managers.store import State
-from netsim.simulation.controlplane.simulate import build
-from netsim.simulation.coupling.fixed_point import simulate
+from netsim.simulation.controlplane.faults.lb_health_checks import build_node_check_commands
+from netsim.simulation.controlplane.managers.store import TaskState
+from netsim.simulation.controlplane.simulate import build_swarm
+from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
 from netsim.simulation.dataplane.commands import Change, What
 from netsim.simulation.dataplane.engine import DataPlane
 from tests.helpers import S, scenario_from
@@ -46,7 +46,9 @@ def events(faults: str = "", operations: str = "", duration: int = 20, rate: int
 
 def record(text: str, folder: Path, replication: int = 0) -> RunRecord:
     scenario = scenario_from(text, folder)
-    return simulate(DataPlane, scenario, build_model(scenario), 3, replication, keep_requests=True)
+    return simulate_with_control_plane(
+        DataPlane, scenario, build_model(scenario), 3, replication, keep_requests=True
+    )
 
 
 def log(text: str, folder: Path) -> RequestLog:
@@ -120,12 +122,10 @@ def test_a_killed_task_refuses_until_its_row_is_gone_and_its_replacement_serves(
     assert min(wrong) >= 4.5
     assert 10 < max(wrong) < 13
     (row,) = compute_failover_metrics([found])
-    budget, outage = row["error_budget_min"], row["outage_s"]
-    assert isinstance(budget, dict)
-    assert isinstance(outage, dict)
+    budget, outage = row.error_budget_min, row.outage_s
     # All requests fail for the whole time, so the budget is the outage; merged buckets add up to 0.8 s.
-    assert 60 * budget["value"] == pytest.approx(outage["value"], abs=0.9)
-    assert budget["value"] > 5 / 60
+    assert 60 * budget.value == pytest.approx(outage.value, abs=0.9)
+    assert budget.value > 5 / 60
 
 
 def test_a_node_whose_cable_returns_soon_serves_again_and_nothing_is_moved(tmp_path: Path) -> None:
@@ -220,10 +220,12 @@ def test_an_update_attaches_a_service_to_a_second_network(tmp_path: Path) -> Non
     act = "{at: 2s, update: {web: {networks: [shop, more], update_config: {order: start-first, parallelism: 4}}}}"
     text = events(operations=act, duration=30)
     scenario = scenario_from(text, tmp_path)
-    swarm = build(build_model(scenario), 3, 0)
+    swarm = build_swarm(build_model(scenario), 3, 0)
     swarm.env.run(until=29 * S)
-    slots = swarm.services["web"].slots()
-    running = [task for tasks in slots.values() for task in tasks if task.state == State.RUNNING]
+    slots = swarm.store.services["web"].group_by_slot()
+    running = [
+        task for tasks in slots.values() for task in tasks if task.state == TaskState.RUNNING
+    ]
     assert len(running) == 8
     assert {task.spec.networks for task in running} == {("shop", "more")}
     found = record(text, tmp_path)
@@ -279,9 +281,9 @@ def checked(faults: str, folder: Path, until: int = 40) -> list[tuple[What, str,
     )
     scenario = scenario_from(text, folder)
     model = build_model(scenario)
-    swarm = build(model, 3, 0)
+    swarm = build_swarm(model, 3, 0)
     swarm.env.run(until=until * S)
-    found: list[Change] = list(entry_checks(scenario, model, swarm.journal.changes))
+    found: list[Change] = list(build_node_check_commands(model, swarm.journal.commands))
     return [(c.what, c.subject, c.at_ps / S) for c in found]
 
 
@@ -336,7 +338,9 @@ def joining(networks: str, operations: str) -> str:
 def test_a_container_joins_a_network_and_leaves_it(tmp_path: Path) -> None:
     text = joining("bridge", "{at: 5s, connect: {box: shop}}, {at: 12s, disconnect: {box: shop}}")
     found = record(text, tmp_path)
-    assert [(row["what"], row["who"], row["detail"]) for row in found.timeline] == [
+    assert [
+        (row["what"], row["who"], row["detail"].params["network"]) for row in found.timeline
+    ] == [
         ("connected", "box", "shop"),
         ("disconnected", "box", "shop"),
     ]
@@ -360,11 +364,11 @@ def test_addresses_of_tasks_that_come_and_go_do_not_run_out(tmp_path: Path) -> N
     acts = "{at: 1s, scale: {web: 1}}, {at: 12s, scale: {web: 240}}"
     text = events(operations=acts, duration=50, rate=20).replace("replicas: 8", "replicas: 240")
     scenario = scenario_from(text, tmp_path)
-    swarm = build(build_model(scenario), 3, 0)
+    swarm = build_swarm(build_model(scenario), 3, 0)
     swarm.env.run(until=50 * S)  # sixty starts on each node, beside other work
-    assert len(swarm.journal.later) == 239
+    assert len(swarm.journal.runtime_tasks) == 239
     plain = build_model(scenario)
-    model = with_runtime_tasks(plain, swarm.journal.later)
+    model = with_runtime_tasks(plain, swarm.journal.runtime_tasks)
     running = [name for name in model.tasks if name.count(".") == 2 or name == "web.1"]
     held = [model.tasks[name].addresses["shop"] for name in running]
     assert len(set(held)) == len(held) == 240

@@ -9,6 +9,7 @@ from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.network.model.problems import ModelError
 from netsim.results.records.run_record import RunRecord
+from tests.simulation.controlplane.messages import assert_contains_message
 from tests.simulation.controlplane.swarms import records
 
 HEAD = "netsim: 1\nduration: {duration}\nwarmup: 1s\nnetworks: {{app: {{}}}}\n"
@@ -31,10 +32,8 @@ def test_tasks_of_a_lost_node_stay_pending_without_room_for_what_they_reserve() 
     assert found.state == "not_recovered"
     assert found.cause is not None
     assert found.cause.code == "no_room"
-    assert found.cause.text == (
-        '2 of 6 tasks of web were never replaced: no node has 3GiB of free memory ("no suitable node '
-        '(insufficient resources on 2 nodes; 1 node not available for new tasks)")'
-    )
+    assert_contains_message(found.cause, "cause.tasks_not_replaced", missing=2, desired=6)
+    assert_contains_message(found.cause, "cause.needs_resources", cpus=None, memory_bytes=3 * 2**30)
     (found,) = run(RESERVED.replace("8GiB", "9GiB")).outcomes
     assert found.state == "recovered"
 
@@ -60,9 +59,8 @@ def test_a_process_beyond_its_limit_is_killed_each_time() -> None:
     assert found.state == "not_recovered"
     assert found.cause is not None
     assert found.cause.code == "memory"
-    assert (
-        found.cause.text
-        == "web was never replaced: its process takes 300MiB, and its limit is 256MiB (exit code 137)"
+    assert_contains_message(
+        found.cause, "cause.memory_limit", used_bytes=300 * 2**20, limit_bytes=256 * 2**20
     )
     kills = [float(str(line["t_s"])) for line in record.timeline if line["what"] == "oom_kill"]
     assert kills[0] == 0
@@ -96,9 +94,12 @@ services:
     (found,) = record.outcomes
     assert found.state == "not_recovered"
     assert found.cause is not None
-    assert (
-        "the processes on worker-1 take 1.17GiB, it has 1GiB, and this one had most"
-        in found.cause.text
+    assert_contains_message(
+        found.cause,
+        "cause.node_memory",
+        node="worker-1",
+        used_bytes=1200 * 2**20,
+        memory_bytes=2**30,
     )
 
 
@@ -123,7 +124,8 @@ def test_requests_take_memory() -> None:
     kills = [line for line in found["timeline"] if line["what"] == "oom_kill"]
     assert kills
     assert all(10 < line["t_s"] < 16 for line in kills)
-    assert "with its requests, and its limit is 256MiB" in kills[0]["detail"]
+    assert kills[0]["detail"]["code"] == "cause.memory_limit"
+    assert kills[0]["detail"]["params"]["under_load"]
     assert found["failovers"][0]["cause"]["code"] in ("memory", "run_ended")
     calm = netsim.run(loads(text.replace("LIMIT", "350M")), runs=1, advice="none").to_dict()
     assert not calm["timeline"]

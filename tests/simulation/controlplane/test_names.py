@@ -13,9 +13,9 @@ import pytest
 from netsim.network.build import build_model
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog, RunRecord
 from netsim.scenario.schema.ingress import LoadBalancerHealthcheck
-from netsim.simulation.controlplane.faults.lb_health_checks import verdicts
-from netsim.simulation.coupling.fixed_point import simulate
-from netsim.simulation.coupling.host_ports import Place, _rows
+from netsim.simulation.controlplane.faults.lb_health_checks import run_health_checks
+from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
+from netsim.simulation.coupling.host_ports import HostPortTarget, _build_listing_commands
 from netsim.simulation.dataplane.commands import Change, What
 from netsim.simulation.dataplane.engine import DataPlane
 from tests.helpers import S, scenario_from
@@ -50,7 +50,9 @@ EVERY_2_S = "{interval: 2s, failures: 3, timeout: 1s}"
 
 def record(text: str, folder: Path, rate: int = 50, seed: int = 3) -> RunRecord:
     scenario = scenario_from(text.replace("RATE", str(rate)), folder)
-    return simulate(DataPlane, scenario, build_model(scenario), seed, 0, keep_requests=True)
+    return simulate_with_control_plane(
+        DataPlane, scenario, build_model(scenario), seed, 0, keep_requests=True
+    )
 
 
 def ports(event: str, replicas: int = 3, check: str = EVERY_2_S) -> str:
@@ -227,26 +229,28 @@ def test_a_new_task_waits_for_its_nodes_port(order: str, tmp_path: Path) -> None
 
 def test_the_entrys_checks_of_a_port() -> None:
     """A task listens for 10 s, its successor from 20 s on; the node is not reached from 30 to 31 and from 40 s on."""
-    place = Place(
+    place = HostPortTarget(
         tasks=[(0, "old"), (20 * S, "new")],
-        listens=[(0, 10 * S), (20 * S, 10**9 * S)],
-        away=[(30 * S, 31 * S), (40 * S, 10**9 * S)],
-        listed=True,
+        listening_periods=[(0, 10 * S), (20 * S, 10**9 * S)],
+        outage_periods=[(30 * S, 31 * S), (40 * S, 10**9 * S)],
+        is_initially_listed=True,
     )
     check = LoadBalancerHealthcheck.model_validate(
         {"interval": "2s", "failures": 3, "timeout": "1s"}
     )
-    told = list(verdicts(place, check, S // 1000, 0, 60 * S))
+    told = list(run_health_checks(place, check, S // 1000, 0, 60 * S))
     # Refusals come back after a round trip (checks at 10, 12, 14 s), silence after the time-out (40, 42, 44 s).
     assert told == [(14 * S + S // 1000, False), (20 * S + S // 1000, True), (45 * S, False)]
-    rows = [(row.what, row.subject, row.at_ps) for row in _rows(place, told, 0)]
+    rows = [(row.what, row.subject, row.at_ps) for row in _build_listing_commands(place, told, 0)]
     assert rows == [
         (What.PORT_REMOVE, "new", 0),
         (What.PORT_REMOVE, "old", 14 * S + S // 1000),
         (What.PORT_ADD, "new", 20 * S + S // 1000),
         (What.PORT_REMOVE, "new", 45 * S),
     ]
-    (first, *swap) = _rows(Place(tasks=[(0, "old"), (20 * S, "new")], listed=True), [], 0)
+    (first, *swap) = _build_listing_commands(
+        HostPortTarget(tasks=[(0, "old"), (20 * S, "new")], is_initially_listed=True), [], 0
+    )
     assert first == Change(What.PORT_REMOVE, "new", 0)
     assert [(row.what, row.subject) for row in swap] == [
         (What.PORT_REMOVE, "old"),

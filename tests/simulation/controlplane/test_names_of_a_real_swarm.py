@@ -53,7 +53,7 @@ def changes(event: str, duration: str, number: int) -> list[list[Change]]:
     for replication in range(number):
         one = swarm(text(FOUR + event, managers=1, workers=3, duration=duration), 1, replication)
         one.env.run(until=one.scenario.duration)
-        found.append(one.journal.changes)
+        found.append(one.journal.commands)
     return found
 
 

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from netsim.network.build import build_model
-from netsim.simulation.controlplane.simulate import build
+from netsim.simulation.controlplane.simulate import build_swarm
 from tests.helpers import scenario_from
 
 TEXT = """netsim: 1
@@ -22,7 +22,7 @@ services: {web: {replicas: 4, networks: [net], update_config: {parallelism: 0}}}
 
 
 def swarm(folder: Path, rest: str) -> Any:
-    found = build(build_model(scenario_from(TEXT % rest, folder)), 1, 0)
+    found = build_swarm(build_model(scenario_from(TEXT % rest, folder)), 1, 0)
     found.env.run(until=60 * 10**12)
     return found
 
@@ -40,9 +40,9 @@ def test_a_new_count_in_an_update_scales_and_replaces_nothing(
     tmp_path: Path, words: str, count: int, replaced: bool
 ) -> None:
     found = swarm(tmp_path, f"operations: [{{at: 5s, update: {{web: {words}}}}}]")
-    running = found.running("web")
+    running = found.store.services["web"].running_tasks
     assert len(running) == count
-    first = [task for task in running if task.number <= 4]
+    first = [task for task in running if task.id <= 4]
     assert len(first) == (0 if replaced else min(4, count))
     assert {task.spec.image.name == "web:2" for task in running} == {replaced}
 

@@ -7,6 +7,7 @@ import pytest
 import netsim
 from netsim.analysis.loading import loads
 from netsim.results.records.run_record import RecoveryOutcome
+from tests.simulation.controlplane.messages import assert_contains_message
 from tests.simulation.controlplane.swarms import records
 
 HEAD = (
@@ -88,68 +89,97 @@ faults: [{at: 5s, registry_down: true}]
 
 
 @pytest.mark.parametrize(
-    ("scenario", "code", "where", "text", "remedy"),
+    ("scenario", "code", "where", "messages", "remedy"),
     [
         (
             TWO_MANAGERS,
             "no_majority",
             "managers",
-            "redis was never replaced: 1 of 2 managers is no majority",
+            {
+                "cause.services_not_replaced": {"services": ("redis",)},
+                "cause.no_quorum": {"connected": 1, "total": 2},
+            },
             ("manager, count: 2", "manager, count: 3"),
         ),
         (
             PINNED,
             "no_suitable_node",
             "db",
-            'db was never replaced: no other node meets node.hostname == worker-4 ("no suitable node (scheduling constraints not '
-            'satisfied on 4 nodes; 1 node not available for new tasks)")',
+            {
+                "cause.no_available_node": {
+                    "constraints": ("node.hostname == worker-4",),
+                    "any_node_matches": True,
+                    "docker_error": "no suitable node (scheduling constraints not satisfied on 4 nodes; "
+                    "1 node not available for new tasks)",
+                }
+            },
             ("hostname == worker-4", "role == worker"),
         ),
         (
             NO_ROOM,
             "no_room",
             "api",
-            'the update of api never ends: no node has 2 free cores and meets node.role == worker ("no suitable node (insufficient '
-            'resources on 2 nodes; scheduling constraints not satisfied on 1 node)")',
+            {
+                "cause.rollout_stuck": {"operation": "update", "services": ("api",)},
+                "cause.needs_resources": {"cpus": 2, "memory_bytes": None},
+                "cause.no_fitting_node": {
+                    "docker_error": "no suitable node (insufficient resources on 2 nodes; "
+                    "scheduling constraints not satisfied on 1 node)"
+                },
+            },
             ("worker: {count: 2", "worker: {count: 3"),
         ),
         (
             SLOW_START,
             "unhealthy",
             "api",
-            "the update of api never ends: its health check gives up 3 s after the start, and it answers after 8 s (start_period)",
+            {"cause.slow_startup": {"unhealthy_after_s": 3, "startup_s": 8}},
             ("retries: 3", "retries: 3, start_period: 9s"),
         ),
         (
             PORT,
             "port_taken",
             "web",
-            'the update of web never ends: no node has port 8080 free ("no suitable node (host-mode port already in use on 3 nodes)")',
+            {
+                "cause.needs_ports": {"ports": (8080,)},
+                "cause.no_fitting_node": {
+                    "docker_error": "no suitable node (host-mode port already in use on 3 nodes)"
+                },
+            },
             ("order: start-first", "order: stop-first"),
         ),
         (
             NOT_RESTARTED,
             "exit_code",
             "api",
-            "api was never replaced: it failed, and restart_policy.condition is none",
+            {
+                "cause.not_restarted": {"succeeded": False},
+                "swarm.restart_policy": {"key": "condition", "value": "none"},
+            },
             ("condition: none", "condition: on-failure"),
         ),
         (
             NO_REGISTRY,
             "no_image",
             "api",
-            "the update of api never ends: no registry answers that has api:2",
+            {"cause.no_image": {"image": "api:2"}},
             ("registry_down: true", "registry_down: true, for: 10s"),
         ),
     ],
 )
 def test_never_with_its_cause_and_mended_without_it(
-    scenario: str, code: str, where: str, text: str, remedy: tuple[str, str]
+    scenario: str,
+    code: str,
+    where: str,
+    messages: dict[str, dict[str, object]],
+    remedy: tuple[str, str],
 ) -> None:
     found = outcomes(scenario)[-1]
     assert found.state == "not_recovered"
     assert found.cause is not None
-    assert (found.cause.code, found.cause.where, found.cause.text) == (code, where, text)
+    assert (found.cause.code, found.cause.where) == (code, where)
+    for message_code, params in messages.items():
+        assert_contains_message(found.cause, message_code, **params)
     assert {"replaced_s", "recovered_s"} <= found.missed_milestones
     assert remedy[0] in scenario
     mended = outcomes(scenario.replace(*remedy), duration="90s")[-1]
@@ -157,22 +187,27 @@ def test_never_with_its_cause_and_mended_without_it(
 
 
 @pytest.mark.parametrize(
-    ("scenario", "text"),
+    ("scenario", "tasks", "held_by_down_node"),
     [
         # 30 addresses: a gateway, a virtual one, two balancers and 5 tasks, so 21 more find one; 35 are asked for.
-        (SCALED, "14 tasks of page have no address: all 30 addresses of network shop are taken"),
+        (SCALED, 14, False),
         # 24 are taken; 10 tasks are lost and keep theirs.
         (
             LOST_NODE,
-            "4 tasks of api have no address: all 30 addresses of network shop are taken (a lost node's tasks keep theirs)",
+            4,
+            True,
         ),
     ],
 )
-def test_never_for_want_of_addresses(scenario: str, text: str) -> None:
+def test_never_for_want_of_addresses(scenario: str, tasks: int, *, held_by_down_node: bool) -> None:
     (found,) = outcomes(scenario, mask=27)
     assert found.state == "not_recovered"
     assert found.cause is not None
-    assert (found.cause.code, found.cause.where, found.cause.text) == ("no_address", "shop", text)
+    assert (found.cause.code, found.cause.where) == ("no_address", "shop")
+    assert_contains_message(found.cause, "cause.tasks_without_address", tasks=tasks)
+    assert_contains_message(
+        found.cause, "cause.no_address", addresses=30, held_by_down_node=held_by_down_node
+    )
     (mended,) = outcomes(scenario, mask=26)
     assert (mended.state, mended.cause) == ("recovered", None)
 
@@ -180,12 +215,13 @@ def test_never_for_want_of_addresses(scenario: str, text: str) -> None:
 def test_the_timeline_says_each_cause_once_for_a_service() -> None:
     (record,) = records(HEAD.format(duration="60s", mask=27) + SCALED, 1)
     pending = [line for line in record.timeline if line["what"] == "pending"]
-    assert [(line["who"], line["detail"]) for line in pending] == [
-        ("page", "all 30 addresses of network shop are taken")
+    assert [(line["who"], line["detail"].code) for line in pending] == [
+        ("page", "cause.no_address")
     ]
     (record,) = records(HEAD.format(duration="60s", mask=24) + TWO_MANAGERS, 1)
     (line,) = [line for line in record.timeline if line["what"] == "no majority"]
-    assert (line["t_s"], line["detail"]) == (5, "1 of 2 managers is no majority")
+    assert line["t_s"] == 5
+    assert_contains_message(line["detail"], "cause.no_quorum", connected=1, total=2)
 
 
 MANAGERS_REPLACED = """
@@ -205,15 +241,18 @@ faults:
 
 def test_a_lost_majority_is_felt_by_who_comes_later() -> None:
     """Half of six managers are gone: nothing lacks until a worker dies."""
-    why = "3 of 6 managers are no majority (demote managers before they are taken away)"
     first, second, third, worker = outcomes(MANAGERS_REPLACED, duration="90s")
     assert (first.state, second.state) == ("recovered", "recovered")
     assert third.state == "degraded"
     assert third.cause is not None
-    assert third.cause.text == f"nothing is replaced or changed any more: {why}"
+    assert_contains_message(third.cause, "cause.swarm_frozen")
+    assert_contains_message(
+        third.cause, "cause.no_quorum", connected=3, total=6, were_replaced=True
+    )
     assert worker.state == "not_recovered"
     assert worker.cause is not None
-    assert worker.cause.text == f"2 of 6 tasks of web were never replaced: {why}"
+    assert_contains_message(worker.cause, "cause.tasks_not_replaced", missing=2, desired=6)
+    assert_contains_message(worker.cause, "cause.no_quorum", connected=3, total=6)
     demoted = "".join(f"  - {{at: {k + 3}s, demote: old-{k}}}\n" for k in (1, 2, 3))
     mended = outcomes(MANAGERS_REPLACED.replace("faults:", f"{demoted}faults:"), duration="90s")
     assert [found.state for found in mended] == ["recovered"] * 4
@@ -258,7 +297,9 @@ def test_a_run_that_ends_too_early_does_not_say_never() -> None:
     assert found.state is None
     assert found.cause is not None
     assert not found.is_permanent
-    assert found.cause.text == "web was not complete yet: the run ended 5 s after crash worker-1"
+    assert_contains_message(
+        found.cause, "cause.run_ended", services=("web",), event="crash worker-1", elapsed_s=5
+    )
 
 
 def test_a_rollback_without_a_previous_form_waits_for_nothing() -> None:
@@ -283,21 +324,20 @@ def test_a_job_waits_for_its_node() -> None:
     assert found.state == "not_recovered"
     assert found.cause is not None
     assert found.cause.code == "no_suitable_node"
-    assert found.cause.text.endswith(": tasks of a job wait for their node, and worker-1 is down")
+    assert_contains_message(found.cause, "cause.job_node_down", nodes=("worker-1",))
 
 
 def test_an_update_that_was_taken_back() -> None:
     rolls_back = SLOW_START.replace(
         "restart_policy:", "update_config: {failure_action: rollback}\n    restart_policy:"
     )
-    rolls_back = rolls_back.replace('"api:1", start: 8s', '"api:1"')
+    rolls_back = rolls_back.replace('"api:1", startup_time: 8s', '"api:1"')
     (found,) = outcomes(rolls_back)
     assert found.state == "degraded"
     assert found.cause is not None
     assert found.cause.code == "unhealthy"
-    assert found.cause.text.startswith(
-        "the update of api was taken back: its health check gives up 3 s after"
-    )
+    assert_contains_message(found.cause, "cause.rolled_back", service="api")
+    assert_contains_message(found.cause, "cause.slow_startup", unhealthy_after_s=3)
 
 
 def test_a_rollback_leaves_alone_what_the_update_had_not_reached() -> None:
@@ -334,4 +374,4 @@ def test_under_load_the_requests_are_counted_that_it_cost() -> None:
     assert row["outcome"] is None
     assert row["cause"]["code"] == "run_ended"
     assert row["failed_requests"] == pytest.approx(600, abs=5)
-    assert row["failed"] == pytest.approx(1200, abs=10)
+    assert row["total_failures"] == pytest.approx(1200, abs=10)

@@ -14,14 +14,21 @@ import pytest
 
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
+from netsim.network.model.resource_labels import resource_label
 from netsim.results.records.run_record import RunRecord
-from netsim.simulation.controlplane.link_feedback import ControlLinks, Load, Recorder
-from netsim.simulation.controlplane.simulate import build, failovers
-from netsim.simulation.controlplane.swarm import Swarm
-from netsim.simulation.coupling.fixed_point import Passes, first_difference, simulate
+from netsim.simulation.controlplane.link_feedback import LinkLoadRecorder, LinkLoadTrace
+from netsim.simulation.controlplane.simulate import build_swarm, collect_failovers
+from netsim.simulation.controlplane.swarm import SwarmCluster
+from netsim.simulation.controlplane.transmitters import TransmitterGroups
+from netsim.simulation.coupling.fixed_point import (
+    FixedPointIteration,
+    find_first_difference,
+    simulate_with_control_plane,
+)
 from netsim.simulation.dataplane.commands import What
 from netsim.simulation.dataplane.engine import DataPlane
 from tests.helpers import S, scenario_from
+from tests.simulation.controlplane.messages import assert_contains_message
 from tests.simulation.controlplane.swarms import swarm, text, view
 
 MS = S // 1000
@@ -30,21 +37,21 @@ TICK = 200 * MS
 
 def loaded(
     scenario: str, wait_ms: int, rows: slice | list[int], tenths: int = 0, replication: int = 0
-) -> Swarm:
+) -> SwarmCluster:
     """A swarm whose messages wait so long at each of these rows from the start on, and find it full so often."""
     model = build_model(loads(scenario))
-    count = len(ControlLinks(model).stations)
+    count = len(TransmitterGroups(model).resources)
     steps, full = np.zeros(count, np.int32), np.zeros(count, np.int8)
     steps[rows], full[rows] = wait_ms // 10, tenths
-    load = Load(10 * MS, TICK, [(-model.scenario.warmup_ps, steps, full)])
-    return build(model, 1, replication, load=load)
+    load = LinkLoadTrace(10 * MS, TICK, [(-model.scenario.warmup_ps, steps, full)])
+    return build_swarm(model, 1, replication, link_load=load)
 
 
-def arrives(world: Swarm, node: int) -> int:
+def arrives(world: SwarmCluster, node: int) -> int:
     """When the node's first heartbeat gets to its manager."""
-    session = world.dispatcher.sessions[node]
-    before = session.deadline
-    while session.deadline == before:
+    session = world.sessions.sessions[node]
+    before = session.deadline_ps
+    while session.deadline_ps == before:
         world.env.step()
     return world.env.now
 
@@ -66,8 +73,8 @@ def test_what_a_slow_link_holds_is_gone_soon_after_it_is_fast_again() -> None:
         (at * S, np.array([steps], np.int32), none)
         for at, steps in zip((0, 2, 3, 4), waits, strict=True)
     ]
-    found = Load(10 * MS, TICK, moments).over()
-    assert [int(steps[0]) for _, steps, _ in found.moments] == [301, 101, 1, 0]
+    found = LinkLoadTrace(10 * MS, TICK, moments).enforce_fifo_order()
+    assert [int(steps[0]) for _, steps, _ in found.changes] == [301, 101, 1, 0]
 
 
 def test_an_agent_gives_up_a_heartbeat_after_5_s() -> None:
@@ -87,13 +94,17 @@ def test_what_tcp_loses_comes_again_after_its_time_outs() -> None:
     2,000 draws, of which the mean is off by 5 standard errors once in a million."""
     world = loaded(text("", managers=1, workers=1), 0, [1], tenths=3)
     world.env.run(until=-19 * S)
-    assert world.underlay.lost(1, 0) == pytest.approx(0.3)
-    assert world.underlay.lost(0, 1) == 0
-    found = np.array([world.streams.late("test", 1, 0) for _ in range(2000)]) / S
+    assert world.underlay.get_loss_rate(1, 0) == pytest.approx(0.3)
+    assert world.underlay.get_loss_rate(0, 1) == 0
+    found = np.array([world.context.tcp.draw_extra_delay_ps("test", 1, 0) for _ in range(2000)]) / S
     wanted = sum(0.7 * 0.3**k * 0.2 * (2**k - 1) for k in range(7)) + 0.3**7 * 0.2 * 127
     assert np.mean(found) == pytest.approx(wanted, abs=5 * np.std(found) / 2000**0.5)
     assert {round(x, 9) for x in found} <= {round(0.2 * (2**k - 1), 9) for k in range(8)}
-    assert world.streams.late("test", 0, 1) == world.streams.late("test", 1, 1) == 0
+    assert (
+        world.context.tcp.draw_extra_delay_ps("test", 0, 1)
+        == world.context.tcp.draw_extra_delay_ps("test", 1, 1)
+        == 0
+    )
 
 
 @pytest.mark.slow
@@ -108,7 +119,7 @@ def test_more_load_never_lets_gossip_see_a_death_earlier() -> None:
         for replication in range(15):
             world = loaded(scenario, wait, slice(None), tenths, replication)
             world.env.run(until=40 * S)
-            removed = failovers(world)[0]["gossip_removed_s"]
+            removed = collect_failovers(world)[0]["gossip_removed_s"]
             found.append(37.0 if removed is None else float(removed))
         medians.append(np.median(found))
     assert medians == sorted(medians)
@@ -149,12 +160,14 @@ FAULT = "faults: [{at: 40s, kill_task: web.1}]\n"
 
 def record(written: str, folder: Path) -> RunRecord:
     scenario = scenario_from(written, folder)
-    return simulate(DataPlane, scenario, build_model(scenario), 3, 0, keep_requests=True)
+    return simulate_with_control_plane(
+        DataPlane, scenario, build_model(scenario), 3, 0, keep_requests=True
+    )
 
 
-def passes(written: str, folder: Path) -> Passes:
+def passes(written: str, folder: Path) -> FixedPointIteration:
     model = build_model(scenario_from(written, folder))
-    return Passes(DataPlane, model, 3, 0, lambda now_ps: False, True)
+    return FixedPointIteration(DataPlane, model, 3, 0, lambda now_ps: False, keep_requests=True)
 
 
 def downs(found: RunRecord) -> list[object]:
@@ -167,14 +180,16 @@ def test_a_swarm_takes_a_node_behind_a_full_link_for_dead(fault: str, tmp_path: 
     opened within that. With a link of 10 Gbit/s nobody notices the same transfers."""
     found = record(TEXT.replace("RATE", "20Mbit") + UPLOAD + fault, tmp_path)
     assert downs(found) == ["edge-1"]
-    assert (
-        "wait behind data, at the link from the switch to edge-1 for up to 5 s"
-        in found.warnings[-1]
+    assert_contains_message(
+        found.warnings[-1],
+        "swarm.control_traffic_delayed",
+        resource=resource_label("switch/edge-1"),
+        delay_s=pytest.approx(5, abs=0.05),
     )
     if fault:
         fast = record(TEXT.replace("RATE", "10Gbit") + UPLOAD.replace("16", "1") + fault, tmp_path)
         assert downs(fast) == []
-        assert not [text for text in fast.warnings if "behind data" in text]
+        assert "swarm.control_traffic_delayed" not in [warning.code for warning in fast.warnings]
 
 
 def test_a_load_that_nobody_feels_changes_nothing(
@@ -184,7 +199,9 @@ def test_a_load_that_nobody_feels_changes_nothing(
         TEXT.replace("RATE", "10Gbit").replace("20/s", "300/s") + "faults: [{at: 5s, crash: w-2}]\n"
     )
     watched = record(written, tmp_path)
-    monkeypatch.setattr(Recorder, "advance", lambda self, plane, until_ps: plane.advance(until_ps))
+    monkeypatch.setattr(
+        LinkLoadRecorder, "advance", lambda self, plane, until_ps: plane.advance(until_ps)
+    )
     plain = record(written, tmp_path)
     assert watched.timeline == plain.timeline
     assert watched.failovers == plain.failovers
@@ -198,21 +215,23 @@ def test_a_load_that_nobody_feels_changes_nothing(
 def test_what_comes_before_the_first_other_change_is_final(tmp_path: Path) -> None:
     """The next pass does and sees the same up to there, and the last pass the same as the one before it."""
     run = passes(TEXT.replace("RATE", "20Mbit") + UPLOAD + FAULT, tmp_path)
-    first = run.managed()
-    plane, run.load, *_ = run.one_pass(first)
-    second = run.managed()
-    since = first_difference(first.changes, second.changes, -S, 45 * S)
+    first = run.run_control_plane()
+    plane, run.link_load, *_ = run.run_data_plane(first)
+    second = run.run_control_plane()
+    since = find_first_difference(first.commands, second.commands, -S, 45 * S)
     assert since is not None
     assert 5 * S < since < 40 * S
-    other, seen, *_ = run.one_pass(second)
-    early = [[moment for moment in load.moments if moment[0] <= since] for load in (run.load, seen)]
+    other, seen, *_ = run.run_data_plane(second)
+    early = [
+        [moment for moment in load.changes if moment[0] <= since] for load in (run.link_load, seen)
+    ]
     assert len(early[0]) == len(early[1]) > 10
     assert all((a[1] == b[1]).all() and (a[2] == b[2]).all() for a, b in zip(*early, strict=True))
     logs = [plane.world.tally for plane in (plane, other)]
     assert logs[0] is not logs[1]
-    run.load = seen
-    third = run.managed()
-    later = first_difference(second.changes, third.changes, -S, 45 * S)
+    run.link_load = seen
+    third = run.run_control_plane()
+    later = find_first_difference(second.commands, third.commands, -S, 45 * S)
     assert later is None or later > since
 
 
@@ -236,9 +255,11 @@ def test_pulls_and_data_share_a_link(size: str, least: float, most: float, tmp_p
     """100 MB are 8 s of 100 Mbit/s; beside 32 Mbit/s of requests (and headers of 4 %) 67 are left of it, and beside 96 the
     half, which the data have as well: they wait."""
     scenario = scenario_from(PULL.replace("SIZE", size), tmp_path)
-    run = Passes(DataPlane, build_model(scenario), 3, 0, lambda now_ps: False, True)
+    run = FixedPointIteration(
+        DataPlane, build_model(scenario), 3, 0, lambda now_ps: False, keep_requests=True
+    )
     found = run.run()
-    told = [change for change in run.managed().changes if change.what == What.BACKGROUND]
+    told = [change for change in run.run_control_plane().commands if change.what == What.BACKGROUND]
     shares = [change for change in told if change.at_ps > -S]
     gossip = {
         (c.subject, c.link.direction): c.value for c in told if c.at_ps == -S and c.link is not None

@@ -8,7 +8,7 @@ import pytest
 
 from netsim.core.jit.compiled import CompiledFunction
 from netsim.core.jit.interpreted import Interpreter
-from netsim.simulation.controlplane.simulate import failovers
+from netsim.simulation.controlplane.simulate import collect_failovers
 from tests.simulation.controlplane.swarms import S, swarm, text, view
 
 FAULTS = """
@@ -21,8 +21,8 @@ faults: [{at: 1s, crash: worker-2}, {at: 2s, link: worker-1, loss: 20%, delay: 3
 def found() -> tuple[object, ...]:
     world = swarm(text(FAULTS, workers=4, warmup="1s"))
     world.env.run(until=16 * S)
-    states = [one.queues.draws.drawn for one in (world.members.gossip, world.rows.table)]
-    return failovers(world), world.timeline, view(world).tolist(), states
+    states = [one.queues.rng.draw_count for one in (world.members.state, world.networkdb.table)]
+    return collect_failovers(world), world.timeline, view(world).tolist(), states
 
 
 def test_loops_give_what_plain_python_gives(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -8,8 +8,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from netsim.simulation.controlplane.managers.store import State
-from netsim.simulation.controlplane.swarm import Swarm
+from netsim.simulation.controlplane.managers.store import TaskState
+from netsim.simulation.controlplane.swarm import SwarmCluster
 from tests.simulation.controlplane.swarms import swarm, text, view
 
 SERVICES = """
@@ -33,19 +33,21 @@ ILL = st.tuples(
 )
 
 
-def converged(world: Swarm) -> None:
+def converged(world: SwarmCluster) -> None:
     """Every wanted replica once, on nodes that are there, known to all."""
-    assert world.raft.acting is not None
-    assert {row.state for row in world.nodes} == {"ready"}
-    for service in world.services.values():
-        alive = [t for t in service.tasks if t.runnable]
+    assert world.raft.active_leader is not None
+    assert {row.state for row in world.store.nodes} == {"ready"}
+    for service in world.store.services.values():
+        alive = [t for t in service.tasks if t.is_runnable]
         slots = Counter(t.slot for t in alive)
         assert set(slots.values()) == {1}
         assert len(slots) == (8 if service.name == "web" else 6)
-        assert all(t.state == State.RUNNING for t in alive)
-    on_nodes = [task for found in world.agents.containers for task, c in found.items() if c.alive]
+        assert all(t.state == TaskState.RUNNING for t in alive)
+    on_nodes = [
+        task for found in world.agents.containers for task, c in found.items() if c.is_alive
+    ]
     assert len(on_nodes) == len(set(on_nodes)) == 8 + 6
-    assert world.views_agree()
+    assert world.has_converged()
 
 
 @settings(max_examples=10, deadline=None, derandomize=True)
@@ -96,10 +98,10 @@ def test_a_job_completes_each_of_its_slots_once(
         scenario = scenario.replace("cores: 2}", "cores: 2, live_restore: true}")
     world = swarm(scenario)
     world.env.run(until=299 * 10**12)
-    tasks = world.services["job"].tasks
-    assert sorted(t.slot for t in tasks if t.state == State.COMPLETE) == list(range(1, 13))
-    assert all(t.state > State.RUNNING for t in tasks)
-    assert world.jobs.over(world.services["job"])
+    tasks = world.store.services["job"].tasks
+    assert sorted(t.slot for t in tasks if t.state == TaskState.COMPLETE) == list(range(1, 13))
+    assert all(t.state > TaskState.RUNNING for t in tasks)
+    assert world.store.is_job_complete(world.store.services["job"])
     assert len([row for row in world.timeline if row["what"] == "job completed"]) == 1
 
 
@@ -107,7 +109,7 @@ def test_a_partition_makes_duplicates_and_heals() -> None:
     faults = "faults: [{at: 1s, partition: [[worker-1, worker-2], [manager-1, manager-2, manager-3, worker-3]], for: 60s}]"
     world = swarm(text(SERVICES + faults, workers=3, duration="200s"))
     world.env.run(until=55 * 10**12)
-    alive = sum(c.alive for found in world.agents.containers for c in found.values())
+    alive = sum(c.is_alive for found in world.agents.containers for c in found.values())
     assert alive > 8 + 4  # both sides run tasks of the same slots
     assert (view(world)[0, 3:5] == 2).all()
     assert view(world)[3, 4] == 0
@@ -119,7 +121,7 @@ def test_without_quorum_nothing_is_repaired_and_gossip_goes_on() -> None:
     faults = "faults: [{at: 1s, crash: manager-1}, {at: 1s, crash: manager-2}, {at: 5s, crash: worker-3}]"
     world = swarm(text(SERVICES + faults, workers=3, duration="120s"))
     world.env.run(until=119 * 10**12)
-    assert world.raft.acting is None
+    assert world.raft.active_leader is None
     assert not [row for row in world.timeline if row["what"] in ("node down", "running")]
     assert (view(world)[3, [0, 1, 5]] == 2).all()
 
@@ -150,10 +152,12 @@ def test_an_update_goes_slot_by_slot(order: str) -> None:
     fewest, most = 4, 4
     while world.env.now < 89 * 10**12:
         world.env.run(until=world.env.now + 10**11)
-        alive = sum(c.alive for found in world.agents.containers for c in found.values())
+        alive = sum(c.is_alive for found in world.agents.containers for c in found.values())
         fewest, most = min(fewest, alive), max(most, alive)
     assert (fewest, most) == ((3, 4) if order == "stop-first" else (4, 5))
-    assert {t.spec.image.name for t in world.services["web"].tasks if t.runnable} == {"two"}
+    assert {t.spec.image.name for t in world.store.services["web"].tasks if t.is_runnable} == {
+        "two"
+    }
     assert "update completed" in [row["what"] for row in world.timeline]
 
 
@@ -162,5 +166,5 @@ def test_a_health_check_delays_running_by_its_first_interval() -> None:
     service = f"services: {{web: {{replicas: 2, {check}}}}}\n"
     world = swarm(text(service + "faults: [{at: 1s, kill_task: web.1}]", duration="30s"))
     world.env.run(until=29 * 10**12)
-    replaced = world.clock.marks[0].times_s["replaced_s"]
+    replaced = world.failovers.records[0].milestones_s["replaced_s"]
     assert 11.0 < replaced < 13.0

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from netsim.simulation.controlplane.agents.pulls import Pulls
+from netsim.simulation.controlplane.agents.pulls import ImagePulls
 from tests.simulation.controlplane.swarms import swarm, text
 
 S, MB = 10**12, 10**6
@@ -13,7 +13,7 @@ S, MB = 10**12, 10**6
 def times(wanted: list[tuple[int, str, int]], nic: str = "10Gbit") -> list[float]:
     """When pulls (node, image, bytes) that begin together are over (s after that)."""
     world = swarm(text("", workers=4).replace("cores: 2}", f"cores: 2, nic: {{rate: {nic}}}}}"))
-    pulls, found, began = Pulls(world), [0.0] * len(wanted), world.env.now
+    pulls, found, began = ImagePulls(world.context), [0.0] * len(wanted), world.env.now
 
     def run(k: int, node: int, image: str, size: int):  # type: ignore[no-untyped-def]
         yield from pulls.pull(node, image, size)
@@ -55,7 +55,7 @@ def test_an_image_comes_to_a_node_once() -> None:
 def test_a_pull_on_a_bad_link_takes_longer() -> None:
     """What a fault leaves of a link counts from then on, and no longer when it is over."""
     world = swarm(text("faults: [{at: 1s, link: worker-1, rate: 100Mbit, for: 5s}]\n"))
-    pulls, ends = Pulls(world), []
+    pulls, ends = ImagePulls(world.context), []
     world.agents.pulls = pulls
 
     def run():  # type: ignore[no-untyped-def]

@@ -25,15 +25,15 @@ def test_nobody_leads_whose_log_is_behind_those_of_a_majority(replication: int) 
 
     def look(leader: int | None) -> None:
         if leader is not None:
-            term, number = world.raft.peers[leader].log
+            term, number = world.raft.peers[leader].last_log
             before = (term - 1, number - 1)  # its own first entry is the newest of all
-            logs = [peer.log for peer in world.raft.peers.values() if peer.node != leader]
+            logs = [peer.last_log for peer in world.raft.peers.values() if peer.node != leader]
             elected.append(sum(log[1] <= before[1] or log[0] < term for log in logs) + 1)
 
-    world.raft.on_leader.append(look)
+    world.raft.on_leader_change.append(look)
     world.env.run(until=200 * S)
     assert len(elected) >= 3
-    assert min(elected) >= world.raft.majority
+    assert min(elected) >= world.raft.quorum
 
 
 def test_an_entry_that_only_the_old_leader_has_keeps_others_from_leading() -> None:
@@ -41,13 +41,13 @@ def test_an_entry_that_only_the_old_leader_has_keeps_others_from_leading() -> No
     world.env.run(until=5 * S)
     old = world.raft.peers[world.raft.leader]  # type: ignore[index]
     one, other = (peer for peer in world.raft.peers.values() if peer is not old)
-    assert one.log == other.log == old.log
-    old.log = (old.term, old.log[1] + 1)
-    old.become("follower", old.term, None)
-    other.elapsed = world.table.election_ticks  # it hears no leader any more
+    assert one.last_log == other.last_log == old.last_log
+    old.last_log = (old.term, old.last_log[1] + 1)
+    old.change_role("follower", old.term, None)
+    other.elapsed_ticks = world.constants.election_ticks  # it hears no leader any more
     world.raft._campaign(one)
     world.env.run(until=world.env.now + S // 10)
-    assert old.voted != one.node
+    assert old.voted_for != one.node
     assert old.term == one.term
     assert one.role == "leader"  # the other one's vote is a majority with its own
 
@@ -55,20 +55,20 @@ def test_an_entry_that_only_the_old_leader_has_keeps_others_from_leading() -> No
 def test_what_was_sent_while_a_cable_was_out_arrives_when_it_is_back() -> None:
     """A node whose own link is down tries every half second, the others at most every 8 s and a fifth."""
     world = swarm(text("faults: [{at: 1s, link_down: manager-3, for: 60s}]\n", duration="120s"))
-    links, out = world.raft.links, world.underlay.index["manager-3"]
+    links, out = world.raft.transport, world.underlay.index["manager-3"]
     got: list[tuple[str, float]] = []
     world.env.run(until=30 * S)
     links.send(out, 0, lambda: got.append(("its", world.env.now / S)))
     links.send(0, out, lambda: got.append(("theirs", world.env.now / S)))
     world.env.run(until=61 * S)
     assert not got
-    assert (out, 0) in links.broken
-    assert (0, out) in links.broken
+    assert (out, 0) in links.backlogs
+    assert (0, out) in links.backlogs
     world.env.run(until=75 * S)
     when = dict(got)
     assert 61 < when["its"] < 61.6
     assert 61 < when["theirs"] < 71
-    assert not links.broken
+    assert not links.backlogs
 
 
 def test_an_old_leader_makes_the_new_one_step_down() -> None:

@@ -4,23 +4,23 @@ from __future__ import annotations
 
 from collections import Counter
 
-from netsim.simulation.controlplane.managers.store import State
+from netsim.simulation.controlplane.managers.store import TaskState
 from tests.simulation.controlplane.swarms import swarm, text
 
 
 def test_nodes_where_a_service_failed_five_times_go_last() -> None:
     world = swarm(text("services: {web: {replicas: 5}}\n"))
-    service, here = world.services["web"], world.scheduler.here["web"]
+    service, here = world.store.services["web"], world.scheduler.replicas_by_node["web"]
     allowed = world.scheduler.ranking.allowed(service.spec)
     best = world.scheduler.ranking.best(allowed, allowed, service.spec, here)[0]
-    service.failures[(best.index, 0)] = [world.env.now] * 4
-    assert world.scheduler._failing(service, 0) == {}
-    service.failures[(best.index, 0)].append(world.env.now)
-    failing = world.scheduler._failing(service, 0)
+    service.failure_times_ps[(best.index, 0)] = [world.env.now] * 4
+    assert world.scheduler._find_faulty_nodes(service, 0) == {}
+    service.failure_times_ps[(best.index, 0)].append(world.env.now)
+    failing = world.scheduler._find_faulty_nodes(service, 0)
     assert failing == {best.name: 5}
     assert best not in world.scheduler.ranking.best(allowed, allowed, service.spec, here, failing)
-    service.failures[(best.index, 0)] = [world.env.now - 301 * 10**12] * 9
-    assert world.scheduler._failing(service, 0) == {}
+    service.failure_times_ps[(best.index, 0)] = [world.env.now - 301 * 10**12] * 9
+    assert world.scheduler._find_faulty_nodes(service, 0) == {}
 
 
 def test_scaling_spreads_and_scaling_down_takes_from_the_fullest() -> None:
@@ -31,9 +31,11 @@ def test_scaling_spreads_and_scaling_down_takes_from_the_fullest() -> None:
         )
     )
     world.env.run(until=29 * 10**12)
-    assert Counter(t.node for t in world.running("web")) == dict.fromkeys(range(5), 4)
+    assert Counter(t.node for t in world.store.services["web"].running_tasks) == dict.fromkeys(
+        range(5), 4
+    )
     world.env.run(until=59 * 10**12)
-    counts = Counter(t.node for t in world.running("web"))
+    counts = Counter(t.node for t in world.store.services["web"].running_tasks)
     assert sum(counts.values()) == 7
     assert max(counts.values()) - min(counts.values()) <= 1
 
@@ -42,7 +44,7 @@ def test_paused_nodes_keep_their_tasks_and_get_no_new_ones() -> None:
     rest = "services: {web: {replicas: 5}}\noperations:\n  - {at: 1s, pause: worker-2}\n  - {at: 3s, scale: {web: 13}}\n"
     world = swarm(text(rest, duration="40s"))
     world.env.run(until=39 * 10**12)
-    counts = Counter(t.node for t in world.running("web"))
+    counts = Counter(t.node for t in world.store.services["web"].running_tasks)
     assert counts[4] == 1
     assert [counts[k] for k in range(4)] == [3, 3, 3, 3]
 
@@ -57,9 +59,9 @@ def test_a_drained_node_is_empty_and_takes_tasks_after_activate() -> None:
     )
     world.env.run(until=19 * 10**12)
     assert not world.agents.containers[4]
-    assert len(world.running("web")) == 5
+    assert len(world.store.services["web"].running_tasks) == 5
     world.env.run(until=39 * 10**12)
-    assert Counter(t.node for t in world.running("web"))[4] == 1
+    assert Counter(t.node for t in world.store.services["web"].running_tasks)[4] == 1
 
 
 def test_a_restart_policy_gives_up_after_its_attempts() -> None:
@@ -70,5 +72,7 @@ def test_a_restart_policy_gives_up_after_its_attempts() -> None:
     )
     world.env.run(until=59 * 10**12)
     assert [row["what"] for row in world.timeline].count("running") == 2
-    assert not world.running("web")
-    assert all(t.state > State.RUNNING for t in world.services["web"].tasks if t.node is not None)
+    assert not world.store.services["web"].running_tasks
+    assert all(
+        t.state > TaskState.RUNNING for t in world.store.services["web"].tasks if t.node is not None
+    )

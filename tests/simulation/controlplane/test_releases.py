@@ -73,9 +73,9 @@ def nodes_without_names(engine: str, number: int) -> int:
         on(engine, "faults: [{at: 1s, link_down: worker-2, for: 8s}]\n", "13s"), replication=number
     )
     world.env.run(until=12 * S)
-    tasks = [task for service in world.services.values() for task in service.tasks]
+    tasks = [task for service in world.store.services.values() for task in service.tasks]
     return sum(
-        not all(world.journal.has(task, node) for task in tasks)
+        not all(world.views.has_backend(node, task) for task in tasks)
         for node in range(len(world.underlay.names))
     )
 
@@ -131,7 +131,7 @@ def test_a_switch_that_is_dark_for_10_s_costs_no_name(engine: str) -> None:
     for number in range(4):
         world = swarm(scenario, replication=number)
         world.env.run(until=12 * S)
-        assert not [c for c in world.journal.changes if c.what == What.BACKEND_REMOVE]
+        assert not [c for c in world.journal.commands if c.what == What.BACKEND_REMOVE]
 
 
 @pytest.mark.slow
@@ -188,8 +188,8 @@ faults: [{at: 5s, crash: disk-1, for: 15s}]
     late = 0
     for world in worlds(scenario, 12):
         world.env.run(until=52 * S)
-        (task,) = world.running("db")
-        late += not all(world.journal.has(task, node) for node in range(4))
+        (task,) = world.store.services["db"].running_tasks
+        late += not all(world.views.has_backend(node, task) for node in range(4))
         world.env.run(until=80 * S)
-        assert all(world.journal.has(task, node) for node in range(4))
+        assert all(world.views.has_backend(node, task) for node in range(4))
     assert late  # or this has shown nothing

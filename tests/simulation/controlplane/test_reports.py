@@ -12,6 +12,7 @@ import netsim
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.network.limits import check_limits
+from tests.simulation.controlplane.messages import assert_contains_message
 from tests.simulation.controlplane.swarms import records
 
 REPORTS: dict[str, dict[str, Any]] = yaml.safe_load(
@@ -26,11 +27,12 @@ def scenario(name: str) -> str:
 @pytest.mark.parametrize("name", REPORTS)
 def test_it_comes_out_as_reported(name: str) -> None:
     (record,) = records(scenario(name), 1)
-    found = [(one.state, one.cause.text if one.cause else "") for one in record.outcomes]
-    assert [state for state, _ in found] == [state for state, _ in REPORTS[name]["ends"]]
-    for (_, told), (_, words) in zip(found, REPORTS[name]["ends"], strict=True):
-        assert words in told
-        assert bool(words) == bool(told)
+    expected = REPORTS[name]["ends"]
+    assert [outcome.state for outcome in record.outcomes] == [state for state, _ in expected]
+    for outcome, (_, messages) in zip(record.outcomes, expected, strict=True):
+        assert (outcome.cause is None) == (not messages)
+        for code, params in messages.items():
+            assert_contains_message(outcome.cause, code, **params)
 
 
 def test_an_expectation_on_what_never_ends_fails_and_says_why() -> None:
@@ -40,7 +42,7 @@ def test_an_expectation_on_what_never_ends_fails_and_says_why() -> None:
     result = netsim.run(loads(text), runs=1, advice="none").to_dict()
     (found,) = result["thresholds"]
     assert found["status"] == "fail"
-    assert REPORTS[name]["ends"][0][1] in str(result["failovers"][0]["cause"])
+    assert result["failovers"][0]["cause"]["code"] == "no_room"
 
 
 def test_a_service_is_away_while_its_only_task_pulls_unless_the_new_one_starts_first() -> None:

@@ -16,13 +16,13 @@ SIX = "services: {web: {replicas: 16}}\nfaults: [CUTS]\n".replace(
 def made(scenario: str, replication: int) -> dict[int, list[int]]:
     """When the tasks of each slot were made (ps)."""
     world, found = silent(swarm(scenario, replication=replication)), defaultdict(list)
-    create = world.create
+    create = world.tasks.create
 
     def noted(service, slot, *rest, **words):  # type: ignore[no-untyped-def]
         found[slot].append(world.env.now)
         return create(service, slot, *rest, **words)
 
-    with patch.object(world, "create", noted):
+    with patch.object(world.tasks, "create", noted):
         world.env.run(until=24 * S)
     return found
 
@@ -48,5 +48,5 @@ def test_equal_nodes_get_tasks_by_lot() -> None:
     for replication in range(30):
         world = silent(swarm(scenario, replication=replication))
         world.env.run(until=3 * S)
-        seen |= {task.node for task in world.services["web"].tasks if task.slot == 2}
+        seen |= {task.node for task in world.store.services["web"].tasks if task.slot == 2}
     assert len(seen) >= 5

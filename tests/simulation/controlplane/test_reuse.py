@@ -17,9 +17,9 @@ from netsim.analysis.loading import loads
 from netsim.network.build import RuntimeTask, build_model, with_runtime_tasks
 from netsim.network.model.entities import Model
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog, RunRecord
-from netsim.simulation.coupling.address_reuse import given_again
-from netsim.simulation.coupling.control_events import managed
-from netsim.simulation.coupling.fixed_point import simulate
+from netsim.simulation.coupling.address_reuse import apply_address_reuse
+from netsim.simulation.coupling.control_events import run_control_plane
+from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
 from netsim.simulation.dataplane.commands import NEVER_PS, Change, Holder, What
 from netsim.simulation.dataplane.engine import DataPlane
 from tests.helpers import S, scenario_from
@@ -48,14 +48,16 @@ def record(
     folder: Path,
 ) -> RunRecord:
     scenario = scenario_from(text, folder)
-    return simulate(DataPlane, scenario, build_model(scenario), 3, 0, keep_requests=True)
+    return simulate_with_control_plane(
+        DataPlane, scenario, build_model(scenario), 3, 0, keep_requests=True
+    )
 
 
 def tenures(text: str, folder: Path) -> list[tuple[str, str, float, float]]:
     """Tasks that begin while the clock runs: name, the last part of the address, begin and end (s)."""
     scenario = scenario_from(text, folder)
-    found = managed(build_model(scenario), 3, 0)
-    times = {(c.what, c.subject): c.at_ps / S for c in found.changes if c.times_ps is None}
+    found = run_control_plane(build_model(scenario), 3, 0)
+    times = {(c.what, c.subject): c.at_ps / S for c in found.commands if c.times_ps is None}
     return [
         (
             new.name,
@@ -63,7 +65,7 @@ def tenures(text: str, folder: Path) -> list[tuple[str, str, float, float]]:
             times[What.TASK_LISTENS, new.name],
             times.get((What.SANDBOX_GONE, new.name), 1e9),
         )
-        for new in found.later
+        for new in found.runtime_tasks
     ]
 
 
@@ -163,13 +165,13 @@ def told(
 
 def test_who_heard_of_the_end_in_time_sees_nothing_of_it() -> None:
     model, changes = story("db", "m-2", (5.5, 5.2, 6), (2, 3, 4.9))
-    assert list(given_again(model, changes, 0)) == changes
+    assert list(apply_address_reuse(model, changes, 0)) == changes
 
 
 def test_an_older_row_leads_to_its_node_until_it_goes() -> None:
     """m-3 hears of the new task of db at 6 s, of web's end at 8 s: between them what it sends for db goes to m-1."""
     model, changes = story("db", "m-2", (5.5, 5.2, 6), (2, 3, 8))
-    found = list(given_again(model, changes, 0))
+    found = list(apply_address_reuse(model, changes, 0))
     assert told(found, What.HOLDER) == [
         ("db.1.9", Holder.NOBODY, (), [-1, -1, 5]),
         ("db.1.9", Holder.TASK, (("db.1.9",),), [-1, -1, 8]),
@@ -179,7 +181,7 @@ def test_an_older_row_leads_to_its_node_until_it_goes() -> None:
 
 def test_on_the_same_node_the_old_row_leads_to_the_new_task() -> None:
     model, changes = story("db", "m-1", (5.2, 5.5, 6), (2, 3, 8))
-    assert told(list(given_again(model, changes, 0)), What.HOLDER) == [
+    assert told(list(apply_address_reuse(model, changes, 0)), What.HOLDER) == [
         ("web.1", Holder.STRANGER, (), [-1, -1, 5]),
     ]
 
@@ -189,7 +191,7 @@ def test_a_list_has_an_address_of_one_service_once(node: str) -> None:
     """The new task of web gets its own place when the old row goes; until then what goes to the old one's place is served on the
     same node, and lost on another."""
     model, changes = story("web", node, (5.5, 5.2, 6), (2, 3, 8))
-    found = list(given_again(model, changes, 0))
+    found = list(apply_address_reuse(model, changes, 0))
     places = told([change for change in found if change.network == "shop"], What.BACKEND_ADD)
     assert [times for *_, times in places] == [[5.5, 5.2, 8]]
     holders = told(found, What.HOLDER)
@@ -210,6 +212,6 @@ def test_who_keeps_what_dns_said_asks_for_the_address_when_the_row_has_gone() ->
     model = with_runtime_tasks(
         build_model(scenario), [RuntimeTask("db", "db.1.9", 1, "m-2", scenario.services["db"], old)]
     )
-    assert told(list(given_again(model, changes, 0)), What.HOLDER) == [
+    assert told(list(apply_address_reuse(model, changes, 0)), What.HOLDER) == [
         ("web.1", Holder.STRANGER, (), [5.5, 5.2, 6]),
     ]

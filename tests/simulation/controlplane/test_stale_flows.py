@@ -14,7 +14,7 @@ import pytest
 
 from netsim.network.build import build_model
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog, RunRecord
-from netsim.simulation.coupling.fixed_point import simulate
+from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
 from netsim.simulation.dataplane.commands import Change, What
 from netsim.simulation.dataplane.engine import DataPlane, run_out
 from netsim.simulation.dataplane.setup.world import World
@@ -39,7 +39,9 @@ load:
 
 def record(event: str, folder: Path, text: str = TEXT) -> RunRecord:
     scenario = scenario_from(text + event, folder)
-    return simulate(DataPlane, scenario, build_model(scenario), 3, 0, keep_requests=True)
+    return simulate_with_control_plane(
+        DataPlane, scenario, build_model(scenario), 3, 0, keep_requests=True
+    )
 
 
 def losses(log: RequestLog, since: float = 0, until: float = 1e9) -> Counter[str]:

@@ -35,16 +35,16 @@ def test_tasks_of_a_machine_that_stood_still_run_twice_until_it_is_back(share: s
         assert record.outcomes[0].state == "recovered"
         ends = [line for line in record.timeline if line["what"] == "shutdown"]
         assert len(ends) == 2
-        assert all(str(line["detail"]) == "on worker-1" for line in ends)
+        assert all(line["detail"].params == {"node": "worker-1"} for line in ends)
     world = swarm(scenario(share=share))
     world.env.run(until=34 * S)
     runs = Counter(
-        c.task.slot for here in world.agents.containers for c in here.values() if c.alive
+        c.task.slot for here in world.agents.containers for c in here.values() if c.is_alive
     )
     assert sorted(runs.values()) == [1, 1, 1, 1, 2, 2]
     world.env.run(until=89 * S)
     runs = Counter(
-        c.task.slot for here in world.agents.containers for c in here.values() if c.alive
+        c.task.slot for here in world.agents.containers for c in here.values() if c.is_alive
     )
     assert sorted(runs.values()) == [1] * 6
 
@@ -131,9 +131,9 @@ def test_a_dockerd_that_starts_many_containers_answers_late() -> None:
     thousand gossip gets no answer within half a second."""
     text = ALONE.replace("cores: 4", "cores: 2").replace("TIME", "1s")
     world = swarm(text)
-    world.agents.cores[0].others = None
-    started = [world.env.process(world.agents.starts(0, 0)) for _ in range(200)]
+    world.cpus.dockerd[0].background = None
+    started = [world.env.process(world.cpus.start_container(0, 0)) for _ in range(200)]
     world.env.run(until=world.env.now + 1)
-    assert world.underlay.daemon_ps[0] == S // 10
+    assert world.underlay.daemon_delay_ps[0] == S // 10
     world.env.run(until=world.env.all_of(started))
-    assert world.underlay.daemon_ps[0] == 0
+    assert world.underlay.daemon_delay_ps[0] == 0

@@ -11,7 +11,7 @@ import pytest
 
 from netsim.network.build import build_model
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RunRecord
-from netsim.simulation.coupling.fixed_point import simulate
+from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
 from netsim.simulation.dataplane.engine import DataPlane
 from tests.helpers import scenario_from
 
@@ -73,7 +73,9 @@ def ran(
     if more:
         text = text.replace("    replicas: 4\n", f"    replicas: 4\n    update_config: {more}\n")
     scenario = scenario_from(text + what, folder)
-    return simulate(DataPlane, scenario, build_model(scenario), 1, replication, keep_requests=True)
+    return simulate_with_control_plane(
+        DataPlane, scenario, build_model(scenario), 1, replication, keep_requests=True
+    )
 
 
 @pytest.mark.parametrize("name", CASES)

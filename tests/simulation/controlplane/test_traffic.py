@@ -18,8 +18,8 @@ from netsim.network.build import build_model
 from netsim.network.model.fabric import WAN, fabric_port_name
 from netsim.network.model.gossip_load import steady_gossip_bps
 from netsim.network.model.swarm_constants import swarm_table
-from netsim.simulation.controlplane.gossip.traffic import at_rest, row_rates
-from netsim.simulation.controlplane.link_feedback import ControlLinks
+from netsim.simulation.controlplane.gossip.traffic import build_idle_gossip_commands
+from netsim.simulation.controlplane.transmitters import TransmitterGroups
 from netsim.simulation.dataplane.commands import Change, What
 from netsim.simulation.dataplane.engine import DataPlane
 from netsim.simulation.dataplane.setup.world import World
@@ -85,13 +85,13 @@ nodes:
 def test_what_leaves_nodes_comes_to_others_and_a_part_of_it_crosses_the_sites() -> None:
     """Five of seven others are on the other site for each of the three, three of seven for each of the five."""
     model = build_model(loads(SITED + SITES))
-    lines = ControlLinks(model)
+    lines = TransmitterGroups(model)
     sends = np.arange(1.0, 9.0)
     receives = (sends.sum() - sends) / 7
-    found = row_rates(lines, sends, receives)
+    found = lines.compute_group_rates(sends, receives)
     assert found[:8] == pytest.approx(sends)
     assert found[8:16] == pytest.approx(receives)
-    out = {names[0]: found[row] for row, names in enumerate(lines.stations) if row >= 16 and names}
+    out = {names[0]: found[row] for row, names in enumerate(lines.resources) if row >= 16 and names}
     assert out[fabric_port_name("a", WAN)] == pytest.approx((1 + 2 + 3) * 5 / 7)
     assert out[fabric_port_name("b", WAN)] == pytest.approx((4 + 5 + 6 + 7 + 8) * 3 / 7)
 
@@ -99,12 +99,12 @@ def test_what_leaves_nodes_comes_to_others_and_a_part_of_it_crosses_the_sites() 
 def test_links_have_so_much_less_for_the_load() -> None:
     """Of cards, of ports and of the lines between sites."""
     model = build_model(loads(SITED + SITES))
-    lines = ControlLinks(model)
+    lines = TransmitterGroups(model)
     plane = DataPlane(World(model.scenario, model, 1, 0))
-    plane.apply(list(at_rest(model, lines, TABLE, plane.now_ps)))
+    plane.apply(list(build_idle_gossip_commands(model, lines, TABLE, plane.now_ps)))
     steady = steady_gossip_bps(model, TABLE)
-    rates = row_rates(lines, steady, steady)
-    for row, names in enumerate(lines.stations):
+    rates = lines.compute_group_rates(steady, steady)
+    for row, names in enumerate(lines.resources):
         for name in names:
             whole = lines.rates_bps[row] / len(names)
             assert plane.wiring.rate_bps(name) == pytest.approx(
@@ -115,7 +115,7 @@ def test_links_have_so_much_less_for_the_load() -> None:
 def told(world: object, subject: str, direction: str) -> list[tuple[int, int]]:
     return [
         (change.at_ps, change.value)
-        for change in world.journal.changes  # type: ignore[attr-defined]
+        for change in world.journal.commands  # type: ignore[attr-defined]
         if isinstance(change, Change)
         and change.what == What.BACKGROUND
         and change.subject == subject

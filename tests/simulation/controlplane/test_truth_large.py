@@ -72,7 +72,7 @@ def burials(nodes: int) -> np.ndarray:
         ) -> None:  # type: ignore[no-untyped-def]
             when += [env.now - S] * len(observers) * (node == dead)
 
-        with patch.object(world, "buried", buried):
+        with patch.object(world.membership, "on_member_dead", buried):
             while len(when) < nodes - 1:
                 world.env.run(until=world.env.now + S)
         found.append(when)

@@ -13,11 +13,11 @@ import numpy as np
 import pytest
 
 from netsim.network.build import build_model
-from netsim.simulation.controlplane.cpu_feedback import Left, Observer, Use
-from netsim.simulation.controlplane.link_feedback import Load
-from netsim.simulation.controlplane.managers.autoscale import Decision
-from netsim.simulation.coupling.control_events import Managed
-from netsim.simulation.coupling.fixed_point import Passes
+from netsim.simulation.controlplane.cpu_feedback import CpuUsageRecorder, CpuUsageTrace, SpareCpu
+from netsim.simulation.controlplane.link_feedback import LinkLoadTrace
+from netsim.simulation.controlplane.managers.autoscale import ScalingDecision
+from netsim.simulation.coupling.control_events import ControlPlaneTrace
+from netsim.simulation.coupling.fixed_point import FixedPointIteration
 from netsim.simulation.dataplane.engine import DataPlane
 from tests.helpers import S, scenario_from
 
@@ -40,24 +40,26 @@ def text(load: str, workers: int = 16) -> str:
     return TEXT.replace("LOAD", load).replace("workers: 16", f"workers: {workers}")
 
 
-class Counted(Passes):
+class Counted(FixedPointIteration):
     """Passes that count themselves."""
 
     count = 0
 
-    def one_pass(self, found: Managed) -> tuple[DataPlane, Load, Observer, Decision | None]:
+    def run_data_plane(
+        self, found: ControlPlaneTrace
+    ) -> tuple[DataPlane, LinkLoadTrace, CpuUsageRecorder, ScalingDecision | None]:
         self.count += 1
-        return super().one_pass(found)
+        return super().run_data_plane(found)
 
 
 def passes(written: str, folder: Path, replication: int = 0) -> Counted:
     model = build_model(scenario_from(written, folder))
-    return Counted(DataPlane, model, 3, replication, lambda now_ps: False, True)
+    return Counted(DataPlane, model, 3, replication, lambda now_ps: False, keep_requests=True)
 
 
-def took(run: Passes) -> float:
+def took(run: FixedPointIteration) -> float:
     """How long the job computed (s), by what is known at the end."""
-    (run_ps,) = run.managed().machines[1][1].runs
+    (run_ps,) = run.run_control_plane().machines[1][1].run_periods_ps
     return (run_ps[1] - run_ps[0]) / S
 
 
@@ -68,8 +70,8 @@ def test_a_job_has_what_requests_leave(rate: int, tmp_path: Path) -> None:
     run = passes(text(f"rate: {{poisson: {rate}/s}}"), tmp_path)
     run.run()
     assert took(run) == pytest.approx(16 / (2 - 0.004 * rate), rel=0.06)
-    *_, cores, _ = run.one_pass(run.managed())
-    assert cores.looks[-1][1, 1] / S == pytest.approx(
+    *_, cores, _ = run.run_data_plane(run.run_control_plane())
+    assert cores.samples[-1][1, 1] / S == pytest.approx(
         16, rel=0.03
     )  # what its threads had in the data plane
     assert run.count - 1 <= 3
@@ -78,7 +80,9 @@ def test_a_job_has_what_requests_leave(rate: int, tmp_path: Path) -> None:
 def test_on_a_full_node_a_job_has_its_share_by_threads(tmp_path: Path) -> None:
     """Two threads beside six workers that always want a core have a quarter of two cores: 6 core seconds take
     12 s."""
-    run = passes(text("users: 200", workers=6).replace("run: 8s", "run: 3s"), tmp_path)
+    run = passes(
+        text("users: 200", workers=6).replace("job_duration: 8s", "job_duration: 3s"), tmp_path
+    )
     run.run()
     assert took(run) == pytest.approx(12, rel=0.05)
     assert run.count <= 3
@@ -87,7 +91,10 @@ def test_on_a_full_node_a_job_has_its_share_by_threads(tmp_path: Path) -> None:
 def test_more_load_never_ends_a_job_earlier(tmp_path: Path) -> None:
     found = []
     for rate in (20, 220, 420):
-        run = passes(text(f"rate: {{poisson: {rate}/s}}").replace("run: 8s", "run: 4s"), tmp_path)
+        run = passes(
+            text(f"rate: {{poisson: {rate}/s}}").replace("job_duration: 8s", "job_duration: 4s"),
+            tmp_path,
+        )
         run.run()
         found.append(took(run))
     assert found == sorted(found)
@@ -97,7 +104,7 @@ def test_more_load_never_ends_a_job_earlier(tmp_path: Path) -> None:
 def test_jobs_one_after_the_other_are_each_as_late(tmp_path: Path) -> None:
     """Four of 4 core seconds at 1.2 cores: each 3.3 s, though none but the first was where it is when the
     load was seen first."""
-    written = text("rate: {poisson: 200/s}").replace("run: 8s", "run: 2s")
+    written = text("rate: {poisson: 200/s}").replace("job_duration: 8s", "job_duration: 2s")
     run = passes(
         written.replace("replicas: 0,", "replicas: 0, max_concurrent: 1,").replace(
             "job: 1}", "job: 4}"
@@ -105,7 +112,9 @@ def test_jobs_one_after_the_other_are_each_as_late(tmp_path: Path) -> None:
         tmp_path,
     )
     run.run()
-    runs = [(end - begin) / S for begin, end in run.managed().machines[1][1].runs]
+    runs = [
+        (end - begin) / S for begin, end in run.run_control_plane().machines[1][1].run_periods_ps
+    ]
     assert len(runs) == 4
     assert sum(runs) == pytest.approx(16 / 1.2, rel=0.05)
     assert run.count <= 4
@@ -122,7 +131,7 @@ def test_nothing_runs_again_where_cores_are_not_short(
     run = passes(written, tmp_path)
     found = run.run()
     assert run.count == 1
-    monkeypatch.setattr(Observer, "delays", lambda self, machines: False)
+    monkeypatch.setattr(CpuUsageRecorder, "has_significant_effect", lambda self, machines: False)
     plain = passes(written, tmp_path).run()
     assert found.timeline == plain.timeline
     assert found.failovers == plain.failovers
@@ -156,18 +165,18 @@ def test_a_replacement_starts_later_on_a_full_node(tmp_path: Path) -> None:
 def test_what_is_left_by_hand() -> None:
     """Four cores: half of them free in the first second, none in the next, in which six threads wait;
     computing threads had 0.8 there."""
-    use = Use(
+    use = CpuUsageTrace(
         [0, S, 2 * S],
         np.array([[0.5], [0.0]]),
         np.array([[1.0], [6.0]]),
         np.array([[np.nan], [0.8]]),
     )
-    left = Left(use, 0, 4)
-    assert left.spared(0, 1) == left.spared(0, 2) == 1
-    assert left.spared(0, 4) == 0.5
-    assert left.spared(S, 2) == pytest.approx(2 / 8 * 4 / 2)
-    assert left.spared(9 * S, 2) == left.spared(S, 2)
-    assert left.got(0, 4) == 0.5
-    assert left.got(S, 4) == 0.8
-    assert left.lasts(S // 4) == 0.75 * S
-    assert left.lasts(2 * S) == float("inf")
+    left = SpareCpu(use, 0, 4)
+    assert left.get_available_fraction(0, 1) == left.get_available_fraction(0, 2) == 1
+    assert left.get_available_fraction(0, 4) == 0.5
+    assert left.get_available_fraction(S, 2) == pytest.approx(2 / 8 * 4 / 2)
+    assert left.get_available_fraction(9 * S, 2) == left.get_available_fraction(S, 2)
+    assert left.get_job_fraction(0, 4) == 0.5
+    assert left.get_job_fraction(S, 4) == 0.8
+    assert left.get_time_to_change_ps(S // 4) == 0.75 * S
+    assert left.get_time_to_change_ps(2 * S) == float("inf")

@@ -18,9 +18,13 @@ from netsim.core.data_files import extract_values, load_data_table
 from netsim.network.build import build_model
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RunRecord
 from netsim.scenario.schema.ingress import DEFAULT_PRIORITY, TrackScript, VrrpSpec
-from netsim.simulation.controlplane.faults.vrrp import State, master_down_ps, skew_ps
-from netsim.simulation.controlplane.faults.vrrp import Vrrp as Instances
-from netsim.simulation.coupling.fixed_point import simulate
+from netsim.simulation.controlplane.faults.vrrp import VrrpGroup as Instances
+from netsim.simulation.controlplane.faults.vrrp import (
+    VrrpState,
+    compute_master_down_ps,
+    compute_skew_ps,
+)
+from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
 from netsim.simulation.dataplane.engine import DataPlane
 from tests.helpers import S, scenario_from
 from tests.simulation.controlplane.swarms import samples, silent, swarm, text
@@ -44,7 +48,7 @@ def holders(scenario: str, replication: int = 0, until: int = 30) -> list[tuple[
     """Who has the address from when on (s), after the clock's start; gossip has no say in it."""
     found = silent(swarm(scenario, replication=replication))
     found.env.run(until=until * S)
-    return [(at / S, name) for at, name in found.journal.addresses if at >= 0]
+    return [(at / S, name) for at, name in found.journal.vip_holders if at >= 0]
 
 
 def moves(scenario: str, replication: int = 0, until: int = 30) -> list[tuple[float, str]]:
@@ -72,11 +76,11 @@ def fits(real: np.ndarray, simulated: np.ndarray) -> None:
 def test_the_intervals_are_those_of_the_rfcs() -> None:
     """RFC 5798, 6.1; RFC 3768, 6.1, whose skew is in seconds whatever the interval."""
     two, three = VrrpSpec(advert_int="2s"), VrrpSpec(version=3, advert_int="200ms")  # type: ignore[arg-type]
-    assert skew_ps(two, 100) == (256 - 100) * S // 256
-    assert skew_ps(three, 100) == (256 - 100) * S // 5 // 256
-    assert master_down_ps(two, 254) == 6 * S + 2 * S // 256
-    assert master_down_ps(three, 1) == 3 * S // 5 + 255 * S // 5 // 256
-    assert skew_ps(two, 255) < skew_ps(two, 254)
+    assert compute_skew_ps(two, 100) == (256 - 100) * S // 256
+    assert compute_skew_ps(three, 100) == (256 - 100) * S // 5 // 256
+    assert compute_master_down_ps(two, 254) == 6 * S + 2 * S // 256
+    assert compute_master_down_ps(three, 1) == 3 * S // 5 + 255 * S // 5 // 256
+    assert compute_skew_ps(two, 255) < compute_skew_ps(two, 254)
 
 
 def test_defaults_are_the_tables() -> None:
@@ -113,7 +117,7 @@ def test_a_failed_script_against_a_real_one(name: str) -> None:
     fits(measured(name, "script", "takeover_s"), np.array(samples(scenario, "takeover_s", COUNT)))
     real = measured(name, "script", "takeover_s") - measured(name, "script", "zero_s")
     skew = (
-        skew_ps(
+        compute_skew_ps(
             VrrpSpec(version=2) if name == "v2" else VrrpSpec(version=3, advert_int="200ms"), 100
         )
         / S
@@ -197,8 +201,8 @@ def test_a_manager_without_quorum_gives_the_address_up() -> None:
         found = swarm(scenario)
         found.env.run(until=44 * S)
         assert found.vrrp is not None
-        states[name] = found.vrrp.routers[0].state
-    assert states == {"usual": State.MASTER, "quorum": State.FAULT}
+        states[name] = found.vrrp.instances[0].state
+    assert states == {"usual": VrrpState.MASTER, "quorum": VrrpState.FAULT}
     assert usual[-1][0] < 46
     assert quorum[-1][0] > 45 + 3
 
@@ -212,18 +216,18 @@ def test_two_masters_of_a_partition_become_one_when_it_heals() -> None:
     states = {}
     for at in (4, 12, 18):
         found.env.run(until=at * S)
-        states[at] = [router.state for router in found.vrrp.routers]
-    one = [State.MASTER, State.BACKUP, State.BACKUP]
+        states[at] = [router.state for router in found.vrrp.instances]
+    one = [VrrpState.MASTER, VrrpState.BACKUP, VrrpState.BACKUP]
     assert states[4] == states[18] == one
     assert states[12] == [
-        State.MASTER,
-        State.MASTER,
-        State.BACKUP,
+        VrrpState.MASTER,
+        VrrpState.MASTER,
+        VrrpState.BACKUP,
     ]
     # The router in front believes whoever said so last.
-    said = [node for _, node in found.journal.addresses if node]
+    said = [node for _, node in found.journal.vip_holders if node]
     assert said == ["manager-1", "manager-2", "manager-1"]
-    assert found.clock.marks[0].times_s["takeover_s"] < 4
+    assert found.failovers.records[0].milestones_s["takeover_s"] < 4
 
 
 def test_the_highest_address_wins_between_equals_and_a_lone_holder_comes_back() -> None:
@@ -248,7 +252,7 @@ def test_what_is_not_simulated_while_all_is_well_changes_nothing() -> None:
     scenario = entry("track_script: [{script: dockerd, fall: 2}]", events, "120s")
     for replication in range(3):
         short = holders(scenario, replication, 120)
-        with patch.object(Instances, "_quiet", lambda self: False):
+        with patch.object(Instances, "_is_stable", lambda self: False):
             whole = holders(scenario, replication, 120)
         assert short == whole
         assert len(short) >= 6
@@ -263,11 +267,11 @@ def test_only_one_is_master_while_nothing_is_wrong(replication: int) -> None:
     well = seen = 0
     for at in range(600):
         found.env.run(until=at * S)
-        well = 0 if found.underlay.troubled else well + 1
+        well = well + 1 if found.underlay.is_ideal and found.underlay.live.all() else 0
         if well > 10:
             seen += 1
-            states = [router.state for router in found.vrrp.routers]
-            assert states == [State.MASTER, State.BACKUP, State.BACKUP]
+            states = [router.state for router in found.vrrp.instances]
+            assert states == [VrrpState.MASTER, VrrpState.BACKUP, VrrpState.BACKUP]
             assert found.vrrp.holder == 0
     assert seen > 50
 
@@ -295,7 +299,9 @@ faults: [FAULTS]
 
 def run(faults: str, folder: Path) -> RunRecord:
     scenario = scenario_from(LOADED.replace("FAULTS", faults), folder)
-    return simulate(DataPlane, scenario, build_model(scenario), 3, 0, keep_requests=True)
+    return simulate_with_control_plane(
+        DataPlane, scenario, build_model(scenario), 3, 0, keep_requests=True
+    )
 
 
 def fates(record: RunRecord, load: str, since: float, until: float) -> list[str]:
@@ -352,7 +358,9 @@ def test_datagrams_to_the_address_are_lost_while_nobody_has_it_and_then_balanced
     scenario = scenario_from(
         STREAM.replace("FAULTS", "{at: 5s, link_down: m-1, for: 12s}"), tmp_path
     )
-    found = simulate(DataPlane, scenario, build_model(scenario), 3, 0, keep_requests=True)
+    found = simulate_with_control_plane(
+        DataPlane, scenario, build_model(scenario), 3, 0, keep_requests=True
+    )
     took = float(found.failovers[0]["takeover_s"] or 0)
     log = found.workloads["logs"].log
     lost = log.start_ps[log.outcome != 0] / S

@@ -25,7 +25,7 @@ from netsim.network.model.entities import Model
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RunRecord, WorkloadRecord
 from netsim.scenario import Scenario
 from netsim.scenario.load_factor import scale_load
-from netsim.simulation.coupling.fixed_point import simulate as with_swarm
+from netsim.simulation.coupling.fixed_point import simulate_with_control_plane as with_swarm
 from netsim.simulation.dataplane.commands import NEVER_PS, Change, Holder, LinkState, What
 from netsim.simulation.dataplane.engine import DataPlane, run_out
 from netsim.simulation.dataplane.setup.world import World

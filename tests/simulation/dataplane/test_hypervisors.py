@@ -10,8 +10,8 @@ import pytest
 import netsim
 from netsim.network.build import build_model
 from netsim.results.records.run_record import RunRecord
-from netsim.simulation.controlplane.faults.targets import nodes_of
-from netsim.simulation.controlplane.swarm import Swarm
+from netsim.simulation.controlplane.faults.targets import resolve_nodes
+from netsim.simulation.controlplane.swarm import SwarmCluster
 from netsim.simulation.dataplane.commands import Change, What
 from netsim.simulation.dataplane.engine import DataPlane, run_out
 from netsim.simulation.dataplane.setup.world import World
@@ -92,6 +92,6 @@ def test_a_node_that_fails_leaves_its_core_to_the_others(tmp_path: Path) -> None
 def test_a_fault_of_the_machine_takes_all_of_its_nodes() -> None:
     scenario = netsim.load(Path(__file__).parents[3] / "scenarios" / "hypervisor.yaml")
     model = build_model(scenario)
-    swarm = Swarm(model, 1, 1)
-    names = [list(model.nodes)[k] for k in nodes_of(swarm, "hv-b")]
+    swarm = SwarmCluster(model, 1, 1)
+    names = [list(model.nodes)[k] for k in resolve_nodes(swarm, "hv-b")]
     assert names == ["manager-2", "worker-2", "worker-5", "worker-8"]

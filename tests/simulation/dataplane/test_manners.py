@@ -15,7 +15,7 @@ import pytest
 
 from netsim.network.build import build_model
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog
-from netsim.simulation.coupling.fixed_point import simulate
+from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
 from netsim.simulation.dataplane.commands import Change, What
 from netsim.simulation.dataplane.engine import DataPlane, run_out
 from netsim.simulation.dataplane.setup.world import World
@@ -128,7 +128,9 @@ load:
 operations: [{at: 3s, scale: {collector: 1}}]
 """
     scenario = scenario_from(text, tmp_path)
-    record = simulate(DataPlane, scenario, build_model(scenario), 1, 0, keep_requests=True)
+    record = simulate_with_control_plane(
+        DataPlane, scenario, build_model(scenario), 1, 0, keep_requests=True
+    )
     assert set(record.workloads["before"].log.outcome) == {REQUEST_OUTCOMES.index("no_backend")}
     assert set(record.workloads["behind"].log.outcome) == {0}
 

@@ -12,7 +12,7 @@ from netsim.network.build import build_model
 from netsim.results.records.run_record import RunRecord
 from netsim.scenario import Scenario
 from netsim.scenario.problems import ScenarioError
-from netsim.simulation.coupling.fixed_point import simulate
+from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
 from netsim.simulation.dataplane.engine import DataPlane
 from netsim.simulation.dataplane.engine import simulate as plain_run
 from tests.helpers import run, scenario_from
@@ -43,7 +43,7 @@ def waiting(rate: float, service_s: float, servers: int) -> float:
 
 def with_faults(text: str, folder: Path) -> RunRecord:
     scenario = scenario_from(text, folder)
-    return simulate(DataPlane, scenario, build_model(scenario), 1, 0)
+    return simulate_with_control_plane(DataPlane, scenario, build_model(scenario), 1, 0)
 
 
 def run_brief(scenario: Scenario, replication: int) -> RunRecord:

@@ -16,7 +16,7 @@ import numpy as np
 from netsim.network.build import build_model
 from netsim.network.path.network_choices import candidate_networks
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog, RunRecord
-from netsim.simulation.coupling.fixed_point import simulate
+from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
 from netsim.simulation.dataplane.engine import DataPlane
 from tests.helpers import S, scenario_from
 
@@ -52,7 +52,9 @@ CONNECT_KK, CONNECT_OV, LEAVE_KK, LEAVE_MM, LEAVE_OW = 0.5, 1.0, 1.5, 2.0, 2.5
 def ran(text: str = MOVING) -> RunRecord:
     with TemporaryDirectory() as folder:
         scenario = scenario_from(text, Path(folder))
-        return simulate(DataPlane, scenario, build_model(scenario), 3, 0, keep_requests=True)
+        return simulate_with_control_plane(
+            DataPlane, scenario, build_model(scenario), 3, 0, keep_requests=True
+        )
 
 
 def log(name: str) -> RequestLog:

@@ -13,7 +13,7 @@ from netsim.network.build import build_model
 from netsim.network.limits import check_limits
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RunRecord
 from netsim.scenario import Scenario
-from netsim.simulation.coupling.fixed_point import simulate
+from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
 from netsim.simulation.dataplane.engine import DataPlane
 from tests.helpers import ROOT, scenario_from
 
@@ -61,7 +61,7 @@ def test_it_comes_out_as_reported(name: str, variant: str, tmp_path: Path) -> No
     if right.keys() <= {"limits"}:
         return
     scenario.ignore_limits()
-    record = simulate(DataPlane, scenario, build_model(scenario), 1, 0)
+    record = simulate_with_control_plane(DataPlane, scenario, build_model(scenario), 1, 0)
     for load, causes in right.get("failed", {}).items():
         assert failed(record, load) == pytest.approx(causes, abs=0.06)
     for load, per_s in right.get("per_s", {}).items():

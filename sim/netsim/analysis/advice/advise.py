@@ -57,7 +57,7 @@ from netsim.results.schema.summary import (
     Summary,
 )
 from netsim.scenario.schema.root import Scenario
-from netsim.simulation.coupling.control_events import SameSwarm
+from netsim.simulation.coupling.control_events import ControlPlaneCache
 
 Level = Literal["none", "quick", "full"]
 LEVELS: tuple[Level, ...] = ("none", "quick", "full")
@@ -167,7 +167,7 @@ class _SummaryBuilder:
         ]
         node_failure = None
         if has_budget and not has_events and findings.search is not None:
-            engine, cache = f"{runner.engine}-swarm", SameSwarm()
+            engine, cache = f"{runner.engine}-swarm", ControlPlaneCache()
             node_failure = simulate_node_failure(
                 run.model,
                 run.records[0],

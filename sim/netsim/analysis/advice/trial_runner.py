@@ -14,7 +14,7 @@ from netsim.network.build import build_model
 from netsim.results.records.run_record import RunRecord
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
-from netsim.simulation.coupling.control_events import SameSwarm
+from netsim.simulation.coupling.control_events import ControlPlaneCache
 from netsim.simulation.runner.executor import WorkerPool
 from netsim.simulation.runner.run import SimulationJob, check_engine, get_simulator, simulate_batch
 
@@ -117,7 +117,11 @@ class TrialRunner:
         return outcome
 
     def simulate(
-        self, scenario: Scenario, engine: str, run_index: int, cache: SameSwarm | None = None
+        self,
+        scenario: Scenario,
+        engine: str,
+        run_index: int,
+        cache: ControlPlaneCache | None = None,
     ) -> RunRecord | None:
         """Simulate one run, including its faults and operations.
 

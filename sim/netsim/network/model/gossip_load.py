@@ -73,7 +73,9 @@ def steady_gossip_bps(model: Model, table: SwarmTable) -> npt.NDArray[np.float64
     if count < 2:
         return np.zeros(count)
     sizes = NetworkDbSizes(model, table)
-    probe_bps = BITS_PER_BYTE * (table.ping_bytes + table.ack_bytes) * PS_PER_S / table.probe_ps
+    probe_bps = (
+        BITS_PER_BYTE * (table.ping_bytes + table.ack_bytes) * PS_PER_S / table.probe_interval_ps
+    )
     bps = np.full(count, float(probe_bps))
     synced_bits = np.zeros(count)
     for name, members in sizes.nodes.items():
@@ -82,9 +84,9 @@ def steady_gossip_bps(model: Model, table: SwarmTable) -> npt.NDArray[np.float64
     memberships = float(sum(map(len, sizes.nodes.values())))
     state_bytes = count * table.member_state_bytes + memberships * table.network_entry_bytes
     exchange_bits = BITS_PER_BYTE * (table.stream_bytes + table.stream_compression * state_bytes)
-    bps += 2 * exchange_bits * PS_PER_S / push_pull_interval_ps(table.push_pull_ps, count)
+    bps += 2 * exchange_bits * PS_PER_S / push_pull_interval_ps(table.push_pull_interval_ps, count)
     # The request and the response of a bulk sync each use their own TCP connection.
     overhead_bits = 2 * BITS_PER_BYTE * table.stream_bytes
     sync_bits = np.where(synced_bits > 0, 2 * (synced_bits + overhead_bits), 0.0)
-    bps += sync_bits * PS_PER_S / table.bulk_sync_ps
+    bps += sync_bits * PS_PER_S / table.bulk_sync_interval_ps
     return bps

@@ -25,12 +25,12 @@ class SwarmTable:
     attach_poll_ps: int
     attach_timeout_ps: int
     rpc_timeout_ps: int
-    backoff_first_ps: int
-    backoff_most_ps: int
+    session_backoff_initial_ps: int
+    session_backoff_max_ps: int
     redial_ps: int
-    neighbour_ps: int
-    unreachable_ps: int
-    tick_ps: int
+    arp_expiry_ps: int
+    arp_unreachable_ps: int
+    raft_tick_ps: int
     election_ticks: int
     election_spread: int
     campaign_ticks: int
@@ -39,44 +39,43 @@ class SwarmTable:
     slow_follower_entries: int
     store_object_bytes: int
     scheduler_debounce_ps: int
-    scheduler_latest_ps: int
+    scheduler_max_latency_ps: int
     failure_window_ps: int
-    failures_to_avoid: int
+    max_node_failures: int
     old_task_wait_ps: int
     controller_retry_ps: int
     binding_drain_ps: int
     message_work_ps: int
     create_work_ps: int
-    start_width: float
+    start_cores: float
     attach_work_ps: int
     check_work_ps: int
     stop_work_ps: int
-    unbind_share: float
+    unbind_work_fraction: float
     network_removal_work_ps: int
     work_cv: float
-    other_work: float
-    other_work_stay_ps: int
+    background_threads: float
+    background_thread_lifetime_ps: int
     boot_ps: int
-    standstill_left: float
+    freeze_cpu_fraction: float
     stop_timeout_ps: int
     leave_timeout_ps: int
     cert_backdate_ps: int
-    cert_renewal_least: float
-    cert_renewal_most: float
-    restart_first_ps: int
-    restart_most_ps: int
-    restart_reset_ps: int
+    cert_renewal_min: float
+    cert_renewal_max: float
+    restart_backoff_initial_ps: int
+    restart_backoff_max_ps: int
+    restart_backoff_reset_ps: int
     autoscale_tolerance: float
     registry_rate_bps: int
-    registry_retry_ps: int
-    probe_ps: int
+    probe_interval_ps: int
     probe_timeout_ps: int
     indirect_checks: int
     suspicion_multiplier: int
-    suspicion_most_multiplier: int
+    suspicion_max_multiplier: int
     retransmit_multiplier: int
-    awareness_most: int
-    gossip_ps: int
+    awareness_max: int
+    gossip_interval_ps: int
     gossip_step_ps: int
     gossip_nodes: int
     member_packet_bytes: int
@@ -84,7 +83,7 @@ class SwarmTable:
     table_packet_bytes: int
     table_message_bytes: int
     gossip_to_dead_ps: int
-    push_pull_ps: int
+    push_pull_interval_ps: int
     stream_timeout_ps: int
     ping_bytes: int
     ack_bytes: int
@@ -94,27 +93,27 @@ class SwarmTable:
     member_state_bytes: int
     network_entry_bytes: int
     control_packet_bytes: int
-    heeded_wait_ps: int
-    heeded_share: float
-    heeded_start_ps: int
-    heeded_start: float
-    heeded_run_ps: int
-    heeded_run: float
-    pull_share: float
+    queue_delay_step_ps: int
+    min_link_fraction: float
+    start_tolerance_ps: int
+    start_tolerance_fraction: float
+    job_tolerance_ps: int
+    job_tolerance_fraction: float
+    pull_link_fraction: float
     stream_rto_ps: int
     stream_probe_ps: int
-    dial_most_ps: int
+    dial_backoff_max_ps: int
     dial_jitter: float
-    raft_send_ps: int
-    bulk_sync_ps: int
-    reconnect_ps: int
+    raft_send_timeout_ps: int
+    bulk_sync_interval_ps: int
+    reconnect_interval_ps: int
 
     def stands_still(self, stolen_fraction: float) -> bool:
         """Return whether a machine stalls completely if it loses this fraction of its CPU time.
 
         The remainder is rounded as in the data plane, so that 99% leaves exactly 1%.
         """
-        return round(1 - stolen_fraction, 6) <= self.standstill_left
+        return round(1 - stolen_fraction, 6) <= self.freeze_cpu_fraction
 
 
 @dataclass(frozen=True, slots=True)

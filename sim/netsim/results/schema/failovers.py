@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Literal
 
 from netsim.core.cause import Cause
+from netsim.core.messages import Message
 from netsim.core.stats.intervals import RoundedFloat
 from netsim.results.schema.base import ResultModel, SampledEstimate
 
@@ -73,5 +74,5 @@ class TimelineEvent(ResultModel):
     """The kind of event, such as `fault`, `node down` or `running`."""
     who: str
     """The node, task or service that the event is about."""
-    detail: str
-    """Further information, or an empty string."""
+    detail: Message | None
+    """Further information, if there is any."""

@@ -1,13 +1,20 @@
-"""The control plane: managers, agents, gossip, orchestration, and what breaks them. All of it meets in `swarm.Swarm`.
+"""The Swarm control plane as SimPy processes: managers, agents, gossip and fault injection.
 
-How a node's death passes through it:
+Start with `swarm`, which creates the components and connects them, and `context`, the state that
+they share. `simulate` runs a swarm without load. Under load, `netsim.simulation.coupling` passes
+the commands in the `journal` to the data plane.
 
-1. `faults` takes its power or its cable, so that the `underlay` lets nothing through; `failover_clock` notes the moment from which all times count.
-2. `gossip.probes` asks members in turn and suspects who does not answer; `gossip.memberlist` holds it for dead, at each observer in its own time.
-3. `coupling.journal` notes that this observer drops the rows of its tasks (`What.BACKEND_REMOVE`): from then on nothing new goes there from that node.
-4. `managers.dispatcher` misses its heartbeats, and the managers call the node down.
-5. `managers` make new tasks and find nodes for them, `agents` start them there, and their rows spread by gossip (`gossip.networkdb`).
-6. `outcomes` says whether all was whole again, or what stood in the way (`obstacles`).
+A node failure moves through the package in this order:
 
-`simulate` runs it without load; under load `coupling` hands what the journal has to the data plane. `kv` has overlays without swarm mode.
+1. `faults` cuts the node's power or link, so the `underlay` drops its packets.
+   `failover_timeline` starts timing the recovery.
+2. In `gossip`, the other nodes probe the node, suspect it and declare it dead. Each node then
+   stops sending new connections to the dead node's tasks.
+3. `managers.dispatcher` misses the node's heartbeats and marks it Down.
+4. The `managers` create and schedule replacement tasks, the `agents` start them, and gossip
+   announces them.
+5. `outcomes` reports whether the swarm recovered. If it did not, `pending_reasons` has the cause.
+
+`kv` replaces the managers with an external key-value store, for overlays without swarm mode.
+`link_feedback` and `cpu_feedback` measure how the load slows the control plane down.
 """

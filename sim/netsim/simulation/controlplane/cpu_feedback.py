@@ -1,10 +1,8 @@
-"""What the data's load takes of the machines' cores, and what it leaves of them for what the control plane
-has there: containers that start and stop (`netsim.simulation.controlplane.agents.dockerd_cpu`), and jobs that compute
-(`netsim.simulation.controlplane.agents.cpu_bound_tasks`).
+"""Measures how much CPU the load leaves for starting and stopping containers and for jobs.
 
-A data plane is looked at once a second. What requests and receive work take of a machine says how much is
-left for the short work of starting and stopping. What threads that compute have had there, of what they
-wanted, says how fast jobs go on: each keeps to a core, so together they have less than what is free.
+The data plane is sampled once per second. The CPU that requests leave idle is available for the
+short work of dockerd. The speed of jobs follows from the CPU time that their threads actually got
+in the data plane, which is less than the idle CPU because each thread stays on one core.
 """
 
 from __future__ import annotations
@@ -19,134 +17,145 @@ from netsim.core.arrays import Floats
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
 from netsim.network.model.swarm_constants import swarm_table
-from netsim.simulation.dataplane.engine import DataPlane, Looks
+from netsim.simulation.dataplane.engine import DataPlane
 
 if TYPE_CHECKING:
-    from netsim.simulation.controlplane.agents.cpu_bound_tasks import Computing
-    from netsim.simulation.controlplane.agents.dockerd_cpu import Cores
+    from netsim.simulation.controlplane.agents.cpu_bound_tasks import BusyThreadCpu
+    from netsim.simulation.controlplane.agents.dockerd_cpu import DockerdCpu
+
+#: Below this idle fraction, requests queue for the CPU, so it is shared by number of threads.
+SATURATED_IDLE_FRACTION = 0.05
+#: The number of recent samples used to extrapolate the speed of a job that runs longer.
+EXTRAPOLATION_SAMPLES = 10
+#: How often measured CPU usage is fed back, in addition to once per scaling decision or OOM kill.
+#: The second time already gives the completion times of jobs to within a few percent.
+MAX_CPU_FEEDBACK_PASSES = 3
+#: The smallest fraction of its CPU demand that any work gets, so that all work ends.
+MIN_CPU_FRACTION = 1e-3
 
 
-STEP_PS = PS_PER_S
-#: Where less than this share of the cores is free, requests wait for them and would take all: threads share them by their number.
-NARROW = 0.05
-#: So many seconds tell how fast computing threads go on where they last longer than was known.
-LATEST = 10
-#: How often what was seen is taken up at the most, besides once for each decision of a rule: the second time it tells the ends of jobs
-#: within a few percent.
-MAX_USES = 3
-#: The least share that anybody gets, so that all work has an end.
-MIN_SHARE = 1e-3
+class CpuUsageTrace(NamedTuple):
+    """CPU usage in one data plane pass. The arrays are indexed by interval and machine.
 
-
-class Use(NamedTuple):
-    """By time between two of ``edges_ps`` and by machine: ``free``: the share of its cores that the load
-    left; ``waiting``: how many of the load's threads wanted one; ``got``: of the cores that computing threads
-    wanted, the share that they had (nan: never any; see `_shares`)."""
+    Attributes:
+        edges_ps: The boundaries of the intervals.
+        idle_fraction: The fraction of the CPU that requests did not use.
+        runnable_threads: The number of request threads that wanted a core.
+        job_fraction: The fraction of their CPU demand that busy threads got; NaN without any.
+    """
 
     edges_ps: list[int]
-    free: Floats
-    waiting: Floats
-    got: Floats
+    idle_fraction: Floats
+    runnable_threads: Floats
+    job_fraction: Floats
 
 
-class Left:
-    """What the load leaves of one machine's ``cores``."""
+class SpareCpu:
+    """CPU capacity of one machine that request processing leaves unused, over time."""
 
-    def __init__(self, use: Use, machine: int, cores: float) -> None:
-        self.edges_ps, self.cores = use.edges_ps, cores
-        self._free: list[float] = use.free[:, machine].tolist()
-        self._waiting: list[float] = use.waiting[:, machine].tolist()
-        self._got: list[float] = use.got[:, machine].tolist()
+    def __init__(self, usage: CpuUsageTrace, machine: int, cores: float) -> None:
+        self.edges_ps, self.cores = usage.edges_ps, cores
+        self._idle_fraction: list[float] = usage.idle_fraction[:, machine].tolist()
+        self._runnable_threads: list[float] = usage.runnable_threads[:, machine].tolist()
+        self._job_fraction: list[float] = usage.job_fraction[:, machine].tolist()
 
-    def _at(self, now_ps: int) -> int:
-        return min(max(0, bisect_right(self.edges_ps, now_ps) - 1), len(self._free) - 1)
+    def _find_interval(self, now_ps: int) -> int:
+        return min(max(0, bisect_right(self.edges_ps, now_ps) - 1), len(self._idle_fraction) - 1)
 
-    def spared(self, now_ps: int, wanted: float) -> float:
-        """The share of as many cores as are ``wanted`` that is left: what is free, at least the fair
-        share."""
-        at = self._at(now_ps)
-        free = self._free[at]
-        if free < NARROW:
-            free = max(MIN_SHARE, free, wanted / (wanted + self._waiting[at]))
-        return min(1.0, free * self.cores / wanted)
+    def get_available_fraction(self, now_ps: int, demand_cores: float) -> float:
+        """Return the fraction of a demand that is met by idle CPU, or else by a fair share."""
+        interval = self._find_interval(now_ps)
+        idle = self._idle_fraction[interval]
+        if idle < SATURATED_IDLE_FRACTION:
+            fair_share = demand_cores / (demand_cores + self._runnable_threads[interval])
+            idle = max(MIN_CPU_FRACTION, idle, fair_share)
+        return min(1.0, idle * self.cores / demand_cores)
 
-    def got(self, now_ps: int, wanted: float) -> float:
-        """The share that computing threads get of as many cores as they want."""
-        share = self._got[self._at(now_ps)]
-        return self.spared(now_ps, wanted) if np.isnan(share) else max(MIN_SHARE, share)
+    def get_job_fraction(self, now_ps: int, demand_cores: float) -> float:
+        """Return the fraction of their CPU demand that busy threads get."""
+        fraction = self._job_fraction[self._find_interval(now_ps)]
+        if np.isnan(fraction):
+            return self.get_available_fraction(now_ps, demand_cores)
+        return max(MIN_CPU_FRACTION, fraction)
 
-    def lasts(self, now_ps: int) -> float:
-        """How long that is so (ps)."""
-        at = bisect_right(self.edges_ps, now_ps)
-        return float(self.edges_ps[at] - now_ps) if at < len(self.edges_ps) else float("inf")
+    def get_time_to_change_ps(self, now_ps: int) -> float:
+        """Return the time until the next interval starts; infinite after the last one."""
+        edge = bisect_right(self.edges_ps, now_ps)
+        return float(self.edges_ps[edge] - now_ps) if edge < len(self.edges_ps) else float("inf")
 
 
-class Observer:
-    """Looks at the cores of a data plane while it runs."""
+class CpuUsageRecorder:
+    """Samples the CPU usage of a running data plane once per second."""
 
     def __init__(self, model: Model, start_ps: int) -> None:
         machines = {node.machine: node.machine_cores for node in model.nodes.values()}
         self.cores = np.array(list(machines.values()))
         self.edges_ps = [start_ps]
-        self.looks: list[Looks] = [np.zeros((len(machines), 4), np.int64)]
+        # By machine: total CPU time, that of busy threads, that of dockerd, and runnable threads.
+        self.samples = [np.zeros((len(machines), 4), np.int64)]
 
     def advance(
-        self,
-        plane: DataPlane,
-        until_ps: int,
-        go: Callable[[DataPlane, int], object] = DataPlane.advance,
+        self, plane: DataPlane, until_ps: int, run_until: Callable[[DataPlane, int], None]
     ) -> None:
-        """Let a data plane run up to then (by ``go``), with a look in each second and at the end."""
+        """Run the data plane with `run_until`, sampling at every full second and at the end."""
         while not plane.stopped and plane.now_ps < until_ps:
-            go(plane, min((plane.now_ps // STEP_PS + 1) * STEP_PS, until_ps))
+            run_until(plane, min((plane.now_ps // PS_PER_S + 1) * PS_PER_S, until_ps))
             self.edges_ps.append(plane.now_ps)
-            self.looks.append(plane.use())
+            self.samples.append(plane.use())
 
-    def delays(self, machines: Sequence[tuple[Cores, Computing]]) -> bool:
-        """Whether containers would start or stop, or jobs end, at other times than these ``machines`` had it,
-        by more than is heeded."""
+    def has_significant_effect(self, machines: Sequence[tuple[DockerdCpu, BusyThreadCpu]]) -> bool:
+        """Return whether the measured usage would noticeably shift container starts or job ends."""
         if not machines:
             return False
-        use, table = self.use(machines), swarm_table()
-        had = self._had()
-        for place, (cores, jobs) in enumerate(machines):
-            for took, late in cores.late(Left(use, place, jobs.whole)):
-                if abs(late) > max(table.heeded_start_ps, table.heeded_start * took):
-                    return True
-            for took, late in jobs.late(self.edges_ps, had[place]):
-                if abs(late) > max(table.heeded_run_ps, table.heeded_run * took):
-                    return True
-        return False
-
-    def _had(self) -> Floats:
-        """What threads that compute had of each machine (rows) up to each edge (core ps)."""
-        return np.array([look[:, 1] for look in self.looks], np.float64).T
-
-    def use(self, machines: Sequence[tuple[Cores, Computing]]) -> Use:
-        """What has been seen, with what computing threads wanted of these ``machines``."""
-        looks, edges = np.array(self.looks), np.array(self.edges_ps)
-        lasted = np.diff(edges)[:, None].astype(np.float64)
-        taken = np.diff(looks[..., 0] - looks[..., 1] - looks[..., 2], axis=0) / (
-            lasted * self.cores
+        usage, limits, job_cpu_ps = (
+            self.build_trace(machines),
+            swarm_table(),
+            self._get_job_cpu_ps(),
         )
-        first = min(int(np.searchsorted(edges, 0)), len(taken) - 1)
-        taken[:first] = taken[first]  # stations count from 0 on
-        got, had = np.full(taken.shape, np.nan), self._had()
-        for place, (_, jobs) in enumerate(machines):
-            computes = any(cores for _, cores, _ in jobs.wants)  # on most machines nobody does
-            if computes and (asked := np.diff(jobs.wanted(self.edges_ps))).any():
-                got[:, place] = _shares(asked, np.diff(had[place]))
-        return Use(self.edges_ps, 1 - np.clip(taken, 0, 1), looks[1:, :, 3].astype(np.float64), got)
+        return any(
+            any(
+                abs(delay_ps)
+                > max(limits.start_tolerance_ps, limits.start_tolerance_fraction * busy_ps)
+                for busy_ps, delay_ps in dockerd.estimate_delays(
+                    SpareCpu(usage, machine, jobs.total_cores)
+                )
+            )
+            or any(
+                abs(delay_ps)
+                > max(limits.job_tolerance_ps, limits.job_tolerance_fraction * busy_ps)
+                for busy_ps, delay_ps in jobs.estimate_delays(self.edges_ps, job_cpu_ps[machine])
+            )
+            for machine, (dockerd, jobs) in enumerate(machines)
+        )
+
+    def _get_job_cpu_ps(self) -> Floats:
+        """Return the cumulative CPU time of busy threads, by machine and sample."""
+        return np.array([sample[:, 1] for sample in self.samples], np.float64).T
+
+    def build_trace(self, machines: Sequence[tuple[DockerdCpu, BusyThreadCpu]]) -> CpuUsageTrace:
+        """Convert the samples to a trace, given the CPU demand of jobs on each machine."""
+        samples, edges_ps = np.array(self.samples), np.array(self.edges_ps)
+        capacity_ps = np.diff(edges_ps)[:, None].astype(np.float64) * self.cores
+        used = np.diff(samples[..., 0] - samples[..., 1] - samples[..., 2], axis=0) / capacity_ps
+        first = min(int(np.searchsorted(edges_ps, 0)), len(used) - 1)
+        used[:first] = used[first]  # The data plane does not count CPU time during the warm-up.
+        job_fraction, job_cpu_ps = np.full(used.shape, np.nan), self._get_job_cpu_ps()
+        for machine, (_, jobs) in enumerate(machines):
+            has_jobs = any(cores for _, cores, _ in jobs.demand_history)
+            if has_jobs and (demand_ps := np.diff(jobs.integrate_demand(self.edges_ps))).any():
+                job_fraction[:, machine] = _compute_fractions(
+                    demand_ps, np.diff(job_cpu_ps[machine])
+                )
+        runnable = samples[1:, :, 3].astype(np.float64)
+        return CpuUsageTrace(self.edges_ps, 1 - np.clip(used, 0, 1), runnable, job_fraction)
 
 
-def _shares(asked: Floats, had: Floats) -> Floats:
-    """What was had of what was asked in each step; where nothing was, as in the `LATEST` steps before in
-    which something was, or the first ones."""
-    there = np.flatnonzero(asked > 0)
-    shares = np.empty(len(asked))
-    for k, behind in enumerate(
-        np.searchsorted(there, np.arange(len(asked)), side="right").tolist()
-    ):
-        like = [k] if asked[k] > 0 else there[max(0, behind - LATEST) : max(behind, LATEST)]
-        shares[k] = min(1.0, had[like].sum() / asked[like].sum())
-    return shares
+def _compute_fractions(demand_ps: Floats, received_ps: Floats) -> Floats:
+    """Divide received by demanded CPU time, using nearby intervals where there was no demand."""
+    active = np.flatnonzero(demand_ps > 0)
+    fractions = np.empty(len(demand_ps))
+    for k, end in enumerate(np.searchsorted(active, np.arange(len(demand_ps)), "right").tolist()):
+        nearby = active[max(0, end - EXTRAPOLATION_SAMPLES) : max(end, EXTRAPOLATION_SAMPLES)]
+        basis = [k] if demand_ps[k] > 0 else nearby
+        fractions[k] = min(1.0, received_ps[basis].sum() / demand_ps[basis].sum())
+    return fractions

@@ -1,31 +1,32 @@
-"""SimPy's clock in whole picoseconds."""
+"""A SimPy environment that counts time in integer picoseconds."""
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Generator
 from heapq import heappop
 
 import simpy
 from simpy.core import EmptySchedule
 
+#: The generator of a SimPy process that returns no value.
+ProcessSteps = Generator[simpy.Event, object, None]
 
-class Environment(simpy.Environment):
-    """An environment whose times are integers; every delay given to it must be one. ``now``: picoseconds on the scenario's clock."""
 
-    now: int = 0  # SimPy's is a property, and this is asked with every message
+class PicosecondEnvironment(simpy.Environment):
+    """A SimPy environment in which all times and delays are integer picoseconds."""
+
+    # A plain attribute is faster than SimPy's property, and it is read for every message.
+    now: int = 0
 
     def __init__(self, initial_time: int = 0) -> None:
         self.now = initial_time
         super().__init__(initial_time)
-        for name in (
-            "process",
-            "timeout",
-            "event",
-        ):  # SimPy does this for what stands in the class itself alone
+        # SimPy binds these factories early for speed, but not in subclasses.
+        for name in ("process", "timeout", "event"):
             setattr(self, name, getattr(self, name))
 
     def step(self) -> None:
-        """The next event."""
+        """Process the next event."""
         if not self._queue:
             raise EmptySchedule
         now, _, _, event = heappop(self._queue)
@@ -37,7 +38,7 @@ class Environment(simpy.Environment):
             raise event._value
 
     def run(self, until: int | simpy.Event | None = None) -> object:  # type: ignore[override]
-        """All that happens before a time (ps), or as SimPy says."""
+        """Process all events before the time `until` (ps). Other arguments work as in SimPy."""
         if not isinstance(until, int):
             return super().run(until)
         while self._queue and self._queue[0][0] < until:
@@ -45,8 +46,8 @@ class Environment(simpy.Environment):
         self.now = self._now = until
         return None
 
-    def later(self, delay_ps: int, act: Callable[[], None]) -> None:
-        """Something is done after a time: one event, where a process would take three."""
+    def call_later(self, delay_ps: int, callback: Callable[[], None]) -> None:
+        """Call a function after a delay. This takes one event, whereas a process takes three."""
         event = simpy.Timeout(self, delay_ps)
         assert event.callbacks is not None
-        event.callbacks.append(lambda _: act())
+        event.callbacks.append(lambda _: callback())

@@ -1,198 +1,223 @@
-"""The failover clock: for each fault or operation, when who knew, and when all was whole again."""
+"""Times the milestones of each failover, from the fault or operation to full recovery."""
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING
 
 import numpy as np
 
 from netsim.core.arrays import Ints
 from netsim.core.cause import Cause
 from netsim.core.time_units import PS_PER_S
-from netsim.simulation.controlplane.managers.store import TaskRow
+from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
+from netsim.simulation.controlplane.gossip.backend_views import BackendViews
+from netsim.simulation.controlplane.gossip.memberlist import Memberlist
+from netsim.simulation.controlplane.managers.store import StoredTask
 
-if TYPE_CHECKING:
-    from netsim.simulation.controlplane.swarm import Swarm
-
-MAX_WATCHED = 8
+#: Removal times by node are not tracked for events that end more tasks, such as large updates.
+MAX_TRACKED_TASKS = 8
 
 
 @dataclass(eq=False, slots=True)
-class Mark:
-    """One fault or operation. ``struck``: nodes it takes away; ``tasks``: what it ends; ``counts``: services whose
-    replicas are to be complete again."""
+class FailoverRecord:
+    """A fault or operation, and the progress of the recovery from it.
 
-    text: str
-    at: int
-    struck: frozenset[int] = frozenset()
-    tasks: tuple[TaskRow, ...] = ()
-    counts: tuple[str, ...] = ()
-    led: bool = False
-    away: frozenset[int] = frozenset()  # nodes whose tasks do not count although they run there
-    times_s: dict[str, float] = field(
-        default_factory=dict
-    )  # those of the failover that are known, by name
-    down: set[int] = field(default_factory=set)
-    back: set[int] = field(default_factory=set)
-    removed: bool = False
-    waits: bool = False  # for the store
-    refused: bool = False
-    finishes: bool = False  # whether a job's tasks have to complete, not only to run
-    missed: bool = False  # whether the managers have seen fewer than wanted since
-    made: int = 0  # tasks that had been made until then
-    lasts: bool = False  # whether the fault is not over yet
-    cause: Cause | None = None  # why it was refused, or taken back
-    views: dict[int, int] = field(
-        default_factory=dict
-    )  # node -> when it had dropped all rows of what is gone (ps)
+    Attributes:
+        label: The verb and target, such as `crash worker-1`.
+        at_ps: When the event happened.
+        failed_nodes: The nodes that the event took down.
+        ended_tasks: The tasks that the event ends.
+        services: The services that must get back to their desired number of replicas.
+        hit_leader: Whether the Raft leader is among the failed nodes.
+        drained_nodes: Nodes whose tasks do not count as replicas although they are running.
+        waits_for_completion: Whether a job's tasks must complete, rather than only start.
+        is_pending: Whether the operation is waiting for the key-value store.
+        is_refused: Whether the operation was refused.
+        is_active: Whether the fault has not ended yet.
+        cause: Why the operation was refused or rolled back, or what lasting damage it did.
+        last_task_id: The highest task ID before the event.
+        milestones_s: The time from the event to each milestone reached, by name.
+        nodes_marked_down: The failed nodes that the managers have marked Down.
+        nodes_returned: The nodes that were marked Down and are Ready again.
+        removed_at_ps: When each node stopped sending traffic to the lost tasks.
+    """
 
-    def note(self, number: str, now: int) -> None:
-        """The first time counts."""
-        self.times_s.setdefault(number, (now - self.at) / PS_PER_S)
-
-
-class FailoverClock:
-    """All marks of a replication, looked at after every change that can matter."""
-
-    def __init__(self, swarm: Swarm) -> None:
-        self.swarm = swarm
-        self.marks: list[Mark] = []
-        self.begun = swarm.env.event()  # fired as the next one happens
-        self._had: int | None = None  # who had the entry's address last
-
-    def begin(self, mark: Mark) -> Mark:
-        """A fault happens now."""
-        mark.made = self.swarm.tasks_made
-        self.marks.append(mark)
-        self.begun.succeed()
-        self.begun = self.swarm.env.event()
-        return mark
-
-    def out_of_memory(self, task: TaskRow) -> None:
-        """A process has been killed for its memory: an event of its own the first time in a service."""
-        text = f"oom_kill {task.service}"
-        if not any(mark.text == text for mark in self.marks):
-            self.begin(Mark(text, self.swarm.env.now, tasks=(task,), counts=(task.service,)))
-
-    def exit_seen(self, task: TaskRow) -> None:
-        """The managers know of a task's end."""
-        for mark in self.marks:
-            if task in mark.tasks and not mark.struck:
-                mark.note("exit_detected_s", self.swarm.env.now)
-                mark.missed = True
-
-    def node_down(self, node: int) -> None:
-        """The managers hold a node for down: the last one of those struck counts."""
-        for mark in self.marks:
-            if node in mark.struck:
-                mark.down.add(node)
-                if mark.down == mark.struck:
-                    mark.note("node_down_s", self.swarm.env.now)
-
-    def node_ready(self, node: int) -> None:
-        """A node that was down is ready again."""
-        for mark in self.marks:
-            if node in mark.down:
-                mark.back.add(node)
-                if mark.back == mark.struck:
-                    mark.note("node_back_s", self.swarm.env.now)
-
-    def elected(self) -> None:
-        """There is a new leader."""
-        for mark in self.marks:
-            if mark.led:
-                mark.note("leader_elected_s", self.swarm.env.now)
-
-    def address(self, before: int | None, holder: int | None) -> None:
-        """The entry's virtual address has come to another node, or is lost (None). Where it is again after it was lost or
-        moved ends the takeover of the fault that struck who had it, or else of the latest event."""
-        if before is not None:
-            self._had = before
-        if holder is not None:
-            for mark in [m for m in self.marks if self._had in m.struck] or self.marks[-1:]:
-                mark.note("takeover_s", self.swarm.env.now)
-
-    def dropped(self, observer: int, task: TaskRow) -> None:
-        """A node has dropped the row of a task: does it know of all that a mark ended? Of large services, as an update
-        replaces them, nobody asks."""
-        for mark in self.marks:
-            watched = task in mark.tasks and not mark.struck and len(mark.tasks) <= MAX_WATCHED
-            if watched and not any(self.swarm.journal.has(other, observer) for other in mark.tasks):
-                mark.views.setdefault(observer, self.swarm.env.now)
-
-    def buried(self, observers: Ints) -> None:
-        """Some have dropped the rows of a dead node: was the last one among them who reaches the managers?"""
-        for mark in self.marks:
-            if not self._with_rows(mark) or mark.removed:
-                continue
-            struck = np.array(list(self._with_rows(mark)))
-            know = self.swarm.members.dead(struck)
-            for observer in observers[know[observers]].tolist():
-                if observer not in mark.struck:
-                    mark.views.setdefault(observer, self.swarm.env.now)
-            others = self.swarm.underlay.live.copy()
-            others[struck] = False
-            if 0 < np.count_nonzero(others) == np.count_nonzero(know & others):
-                mark.removed = True
-                mark.note("gossip_removed_s", self.swarm.env.now)
-
-    def _with_rows(self, mark: Mark) -> frozenset[int]:
-        """Those struck whose rows the others have."""
-        return mark.struck - self.swarm.apart
-
-    def count(self) -> None:
-        """Running replicas against the wanted ones, after a change of tasks."""
-        now = self.swarm.env.now
-        for mark in self.marks:
-            if "replaced_s" in mark.times_s or not mark.counts or now <= mark.at:
-                continue
-            if all(self.complete(mark, name) for name in mark.counts):
-                mark.note("replaced_s", now)
-
-    def complete(self, mark: Mark, name: str) -> bool:
-        """Whether a service has all that is wanted, without what a mark takes away and has not given back."""
-        service = self.swarm.services[name]
-        if service.spec.is_job and mark.finishes:
-            return self.swarm.jobs.over(service)
-        gone = (mark.struck - mark.back) | mark.away
-        wanted = self.swarm.running(name)
-        if service.spec.is_job:
-            runs = sum(task.node not in gone and task not in mark.tasks for task in wanted)
-            return runs >= self.swarm.jobs.wanted(service)
-        if service.spec.mode == "replicated":
-            left_out = {t for node in gone for t in self.swarm.nodes[node].tasks if t in wanted}
-            running = len(wanted) - len(left_out | {t for t in mark.tasks if t in wanted})
-            return (
-                running >= service.replicas
-                if not mark.text.startswith("scale")
-                else running == service.replicas
-            )
-        return not any(t.runnable and t in mark.tasks for t in service.tasks) and all(
-            any(t.slot == k for t in wanted) for k in self.swarm.wanted_nodes(service) - gone
-        )
-
-    def whole(self) -> None:
-        """Replicas complete, all views agree and the managers can go on: asked once per gossip tick while something is open."""
-        if self.swarm.obstacles.majority_lost is not None:
-            return
-        for mark in self.marks:
-            if (
-                mark.refused
-                or mark.waits
-                or "recovered_s" in mark.times_s
-                or (mark.counts and "replaced_s" not in mark.times_s)
-            ):
-                continue
-            gone = self._with_rows(mark) and not (mark.removed or mark.back)
-            if (
-                not gone
-                and (not mark.led or "leader_elected_s" in mark.times_s)
-                and self.swarm.views_agree()
-            ):
-                mark.note("recovered_s", self.swarm.env.now)
+    label: str
+    at_ps: int
+    failed_nodes: frozenset[int] = frozenset()
+    ended_tasks: tuple[StoredTask, ...] = ()
+    services: tuple[str, ...] = ()
+    hit_leader: bool = False
+    drained_nodes: frozenset[int] = frozenset()
+    waits_for_completion: bool = False
+    is_pending: bool = False
+    is_refused: bool = False
+    is_active: bool = False
+    cause: Cause | None = None
+    last_task_id: int = 0
+    milestones_s: dict[str, float] = field(default_factory=dict)
+    nodes_marked_down: set[int] = field(default_factory=set)
+    nodes_returned: set[int] = field(default_factory=set)
+    removed_at_ps: dict[int, int] = field(default_factory=dict)
 
     @property
-    def open(self) -> bool:
-        """Whether some mark waits to be whole."""
-        return any("recovered_s" not in mark.times_s and not mark.refused for mark in self.marks)
+    def verb(self) -> str:
+        """The kind of fault or operation, such as `crash` or `update`."""
+        return self.label.partition(" ")[0]
+
+    @property
+    def is_open(self) -> bool:
+        """Whether the swarm has yet to recover from the event."""
+        return "recovered_s" not in self.milestones_s and not self.is_refused
+
+
+class FailoverTimeline(SwarmComponent):
+    """Keeps the failover records of a run and updates their milestones as events occur.
+
+    Attributes:
+        record_added: Triggers when the next record is added.
+    """
+
+    def __init__(self, context: SwarmContext, members: Memberlist, views: BackendViews) -> None:
+        super().__init__(context)
+        self.members = members
+        self.views = views
+        views.on_backend_removed.append(self._on_backend_removed)
+        self.records: list[FailoverRecord] = []
+        self.record_added = self.env.event()
+        self._last_vip_holder: int | None = None
+
+    def add(self, record: FailoverRecord) -> FailoverRecord:
+        """Start tracking a fault or operation that is happening now, and return its record."""
+        record.last_task_id = self.store.last_task_id
+        self.records.append(record)
+        self.record_added.succeed()
+        self.record_added = self.env.event()
+        return record
+
+    def has_open_records(self) -> bool:
+        """Return whether the swarm has yet to recover from any event."""
+        return any(record.is_open for record in self.records)
+
+    def _reach_milestone(self, record: FailoverRecord, milestone: str) -> None:
+        """Record the time of a milestone, unless it was reached before."""
+        record.milestones_s.setdefault(milestone, (self.env.now - record.at_ps) / PS_PER_S)
+
+    def on_oom_kill(self, task: StoredTask) -> None:
+        """Track the first out-of-memory kill in each service as a fault of its own."""
+        label = f"oom_kill {task.service}"
+        if not any(record.label == label for record in self.records):
+            self.add(
+                FailoverRecord(label, self.env.now, ended_tasks=(task,), services=(task.service,))
+            )
+
+    def on_task_exit(self, task: StoredTask) -> None:
+        """Record that the managers have learned of a task's exit."""
+        for record in self.records:
+            if task in record.ended_tasks and not record.failed_nodes:
+                self._reach_milestone(record, "exit_detected_s")
+
+    def on_node_down(self, node: int) -> None:
+        """Record that a node is marked Down. The last of a fault's nodes sets the milestone."""
+        for record in self.records:
+            if node in record.failed_nodes:
+                record.nodes_marked_down.add(node)
+                if record.nodes_marked_down == record.failed_nodes:
+                    self._reach_milestone(record, "node_down_s")
+
+    def on_node_ready(self, node: int) -> None:
+        """Record that a node which was marked Down is Ready again."""
+        for record in self.records:
+            if node in record.nodes_marked_down:
+                record.nodes_returned.add(node)
+                if record.nodes_returned == record.failed_nodes:
+                    self._reach_milestone(record, "node_back_s")
+
+    def on_leader_elected(self) -> None:
+        """Record an election for the faults that took down the previous leader."""
+        for record in self.records:
+            if record.hit_leader:
+                self._reach_milestone(record, "leader_elected_s")
+
+    def on_vip_moved(self, previous: int | None, holder: int | None) -> None:
+        """Attribute a VRRP takeover to the last holder's faults, or else to the latest event."""
+        if previous is not None:
+            self._last_vip_holder = previous
+        if holder is not None:
+            faults = [r for r in self.records if self._last_vip_holder in r.failed_nodes]
+            for record in faults or self.records[-1:]:
+                self._reach_milestone(record, "takeover_s")
+
+    def _on_backend_removed(self, node: int, task: StoredTask) -> None:
+        for record in self.records:
+            tasks = record.ended_tasks
+            is_tracked = (
+                task in tasks and not record.failed_nodes and len(tasks) <= MAX_TRACKED_TASKS
+            )
+            if is_tracked and not any(self.views.has_backend(node, other) for other in tasks):
+                record.removed_at_ps.setdefault(node, self.env.now)
+
+    def on_member_dead(self, observers: Ints) -> None:
+        """Record which nodes have now declared all of a fault's nodes dead."""
+        for record in self.records:
+            failed = list(record.failed_nodes - self.context.kv_nodes)
+            if not failed or "gossip_removed_s" in record.milestones_s:
+                continue
+            informed = self.members.find_observers_of_death(np.array(failed))
+            for observer in observers[informed[observers]].tolist():
+                if observer not in record.failed_nodes:
+                    record.removed_at_ps.setdefault(observer, self.env.now)
+            survivors = self.underlay.live.copy()
+            survivors[failed] = False
+            if 0 < np.count_nonzero(survivors) == np.count_nonzero(informed & survivors):
+                self._reach_milestone(record, "gossip_removed_s")
+
+    def check_replicas(self) -> None:
+        """Set the `replaced_s` milestone of the records whose services are complete again."""
+        for record in self.records:
+            if (
+                record.services
+                and "replaced_s" not in record.milestones_s
+                and self.env.now > record.at_ps
+                and all(self.has_all_replicas(record, name) for name in record.services)
+            ):
+                self._reach_milestone(record, "replaced_s")
+
+    def has_all_replicas(self, record: FailoverRecord, service_name: str) -> bool:
+        """Return whether a service is complete without the nodes and tasks that an event took."""
+        service, ended = self.store.services[service_name], record.ended_tasks
+        if service.spec.is_job and record.waits_for_completion:
+            return self.store.is_job_complete(service)
+        lost_nodes = (record.failed_nodes - record.nodes_returned) | record.drained_nodes
+        running = service.running_tasks
+        if service.spec.is_job:
+            count = sum(task.node not in lost_nodes and task not in ended for task in running)
+            return count >= service.job_concurrency
+        if service.spec.mode == "replicated":
+            lost = {task for node in lost_nodes for task in self.store.nodes[node].tasks}
+            count = len(running) - len(lost.union(ended) & running)
+            return (
+                count == service.replicas if record.verb == "scale" else count >= service.replicas
+            )
+        return not any(task.is_runnable and task in ended for task in service.tasks) and all(
+            any(task.slot == node for task in running)
+            for node in self.store.find_eligible_nodes(service) - lost_nodes
+        )
+
+    def check_recovery(self, has_converged: Callable[[], bool]) -> None:
+        """Set `recovered_s` once tasks are replaced, a leader exists and gossip has converged."""
+        for record in self.records:
+            reached = record.milestones_s
+            awaits_gossip = record.failed_nodes - self.context.kv_nodes and not (
+                "gossip_removed_s" in reached or record.nodes_returned
+            )
+            if (
+                record.is_open
+                and not record.is_pending
+                and not awaits_gossip
+                and (not record.services or "replaced_s" in reached)
+                and (not record.hit_leader or "leader_elected_s" in reached)
+                and has_converged()
+            ):
+                self._reach_milestone(record, "recovered_s")

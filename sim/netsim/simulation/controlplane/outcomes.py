@@ -1,234 +1,214 @@
-"""What had become of each fault and operation as a run ended, and what stood in the way."""
+"""Judges at the end of a run whether the swarm recovered from each fault and operation."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
-from typing import TYPE_CHECKING
+from collections.abc import Sequence
+from typing import Literal
 
 from netsim.core.cause import Cause
+from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.results.records.run_record import RecoveryOutcome
-from netsim.simulation.controlplane.failover_timeline import Mark
-from netsim.simulation.controlplane.managers.store import ServiceRow, State
+from netsim.simulation.controlplane.failover_timeline import FailoverRecord
+from netsim.simulation.controlplane.managers.store import TaskState
+from netsim.simulation.controlplane.pending_reasons import add_consequence
+from netsim.simulation.controlplane.swarm import SwarmCluster
 
-if TYPE_CHECKING:
-    from netsim.simulation.controlplane.swarm import Swarm
-
-#: Causes that stay until something else happens in the scenario; what fails otherwise is tried again.
-STANDING = ("no_majority", "no_suitable_node", "no_room", "no_address", "port_taken")
-MAX_NAMED = 2
-
-
-def outcomes(swarm: Swarm) -> list[RecoveryOutcome]:
-    """One for each mark of the failover clock, as things stand now."""
-    still = _still(swarm)
-    return [_outcome(swarm, mark, still) for mark in swarm.clock.marks]
+#: Causes that retries cannot remove. They persist until another fault or operation occurs.
+PERSISTENT_CAUSES = ("no_majority", "no_suitable_node", "no_room", "no_address", "port_taken")
+MAX_CAUSES_REPORTED = 2
 
 
-def _outcome(swarm: Swarm, mark: Mark, still: bool) -> RecoveryOutcome:
-    lacking = [
-        name
-        for name in mark.counts
-        if "replaced_s" not in mark.times_s and _lacks(swarm, mark, name)
-    ]
-    missed = {*_missed(swarm, mark), *(["replaced_s"] if lacking else [])}
-    state, cause = _state(swarm, mark, lacking, "leader_elected_s" in missed)
-    if state != "recovered" and "recovered_s" not in mark.times_s:
-        missed.add("recovered_s")
-    stands = still and cause is not None and cause.code in STANDING
-    return RecoveryOutcome(state, cause, frozenset(missed), stands)
+def evaluate_outcomes(swarm: SwarmCluster) -> list[RecoveryOutcome]:
+    """Return the current outcome of each fault and operation, in the order in which they began."""
+    is_settled, outcomes = _is_settled(swarm), []
+    for record in swarm.failovers.records:
+        incomplete = [
+            name
+            for name in record.services
+            if "replaced_s" not in record.milestones_s and _is_incomplete(swarm, record, name)
+        ]
+        is_leaderless = record.hit_leader and swarm.raft.active_leader is None
+        due = {
+            "exit_detected_s": record.ended_tasks and not record.failed_nodes,
+            "node_down_s": _has_unreachable_node(swarm, record.failed_nodes),
+            "gossip_removed_s": _has_unreachable_node(
+                swarm, record.failed_nodes - swarm.context.kv_nodes
+            ),
+            "leader_elected_s": is_leaderless,
+            "replaced_s": incomplete,
+        }
+        missed = {name for name, is_due in due.items() if is_due} - record.milestones_s.keys()
+        state, cause = _classify(
+            swarm, record, incomplete, awaits_leader="leader_elected_s" in missed
+        )
+        if state != "recovered" and "recovered_s" not in record.milestones_s:
+            missed.add("recovered_s")
+        is_permanent = is_settled and cause is not None and cause.code in PERSISTENT_CAUSES
+        outcomes.append(RecoveryOutcome(state, cause, frozenset(missed), is_permanent))
+    return outcomes
 
 
-def _state(
-    swarm: Swarm, mark: Mark, lacking: Sequence[str], leaderless: bool
-) -> tuple[str | None, Cause | None]:
-    """The state of an `Outcome` and its cause. ``lacking``: services that are not complete."""
-    cause = mark.cause if mark.refused else _why(swarm, mark, lacking)
-    if mark.refused or cause is not None:
+def _classify(
+    swarm: SwarmCluster, record: FailoverRecord, incomplete: Sequence[str], *, awaits_leader: bool
+) -> tuple[Literal["recovered", "degraded", "not_recovered"] | None, Cause | None]:
+    """Return the state and cause of an outcome. The state is None if recovery is in progress."""
+    cause = record.cause if record.is_refused else _explain_incomplete(swarm, record, incomplete)
+    if record.is_refused or cause is not None:
         return "not_recovered", cause
-    lost = swarm.obstacles.no_majority()
-    if lacking or (leaderless and lost is None):
-        what = (
-            f"{_names(lacking)} {_were(lacking)} not complete yet"
-            if lacking
-            else "there was no leader yet"
+    no_quorum = swarm.blockers.explain_lost_quorum()
+    if incomplete or (awaits_leader and no_quorum is None):
+        elapsed_s = (swarm.env.now - record.at_ps) / PS_PER_S
+        reason = message(
+            "cause.run_ended", services=incomplete, event=record.label, elapsed_s=elapsed_s
         )
-        ago = f"the run ended {(swarm.env.now - mark.at) / PS_PER_S:.3g} s after {mark.text}"
-        return None, Cause("run_ended", lacking[0] if lacking else swarm.voters, f"{what}: {ago}")
-    if lost is not None and _ended_majority(swarm, mark):
-        return "degraded", lost.of("nothing is replaced or changed any more")
-    if mark.cause is not None:
-        return "degraded", mark.cause
-    again = _killed_again(swarm, mark)
-    if again is not None:
-        return "degraded", again
-    out = [node for node in sorted(mark.struck) if node in swarm.power.kept_out]
-    if out:
-        return "degraded", _kept_out(swarm, out)
-    if mark.lasts and (mark.text.startswith("link ") or not (mark.struck or mark.counts)):
-        where = mark.text.split()[1:2] or ["registry"]
-        return "degraded", Cause(
-            "fault_lasts", where[0], f"{mark.text}: it lasts to the end of the run"
-        )
-    return "recovered", _cut_short(swarm, mark)
+        where = incomplete[0] if incomplete else swarm.context.raft_group
+        return None, Cause(code="run_ended", where=where, message=reason)
+    if no_quorum is not None and _has_cost_quorum(swarm, record):
+        return "degraded", add_consequence(no_quorum, message("cause.swarm_frozen"))
+    if cause := record.cause or _explain_degradation(swarm, record):
+        return "degraded", cause
+    for name in record.services:
+        kill = swarm.blockers.last_forced_kills.get(name)
+        if kill is not None and kill.at_ps >= record.at_ps:
+            consequence = message("cause.drops_requests", service=name)
+            return "recovered", add_consequence(kill.cause, consequence)
+    return "recovered", None
 
 
-def _why(swarm: Swarm, mark: Mark, lacking: Sequence[str]) -> Cause | None:
-    """The cause that keeps most services from being complete, with the others behind it; None if none is known."""
-    by_cause: dict[tuple[str, str], list[tuple[str, Cause]]] = {}
-    for name in lacking:
-        cause = swarm.obstacles.of(name, mark.at, mark.made)
-        if cause is not None:
-            by_cause.setdefault((cause.code, cause.text), []).append((name, cause))
-    if not by_cause:
-        return None
-    groups = sorted(by_cause.values(), key=len, reverse=True)
-    told = [
-        same[0][1].of(_never(swarm, mark, [name for name, _ in same], same[0][1].code))
-        for same in groups[:MAX_NAMED]
+def _explain_degradation(swarm: SwarmCluster, record: FailoverRecord) -> Cause | None:
+    """Return why the swarm is worse off than before an event, although all its tasks run."""
+    for name in record.services:
+        failure = swarm.blockers.last_failures.get(name)
+        if failure and failure.cause.code == "memory" and failure.task_id > record.last_task_id:
+            return add_consequence(failure.cause, message("cause.killed_repeatedly", service=name))
+    rejoin_errors = swarm.underlay.rejoin_errors
+    if excluded := sorted(record.failed_nodes & rejoin_errors.keys()):
+        names = [swarm.underlay.names[node] for node in excluded]
+        reason = message("cause.rejoin_error", error=rejoin_errors[excluded[0]])
+        cause = Cause(code="kept_out", where=names[0], message=reason)
+        return add_consequence(cause, message("cause.not_rejoined", nodes=names))
+    if record.is_active and (record.verb == "link" or not (record.failed_nodes or record.services)):
+        where = (record.label.split()[1:] or ["registry"])[0]
+        reason = message("cause.fault_lasts", event=record.label)
+        return Cause(code="fault_lasts", where=where, message=reason)
+    return None
+
+
+def _explain_incomplete(
+    swarm: SwarmCluster, record: FailoverRecord, incomplete: Sequence[str]
+) -> Cause | None:
+    """Return what blocks the incomplete services, starting with the most widespread cause."""
+    causes = {
+        name: cause
+        for name in incomplete
+        if (cause := swarm.blockers.explain_missing_tasks(name, record.at_ps, record.last_task_id))
+    }
+    services_by_reason: dict[Message, list[str]] = {}
+    for name, cause in causes.items():
+        services_by_reason.setdefault(cause.message, []).append(name)
+    groups = sorted(services_by_reason.values(), key=len, reverse=True)
+    explained = [
+        add_consequence(
+            causes[names[0]], _describe_consequence(swarm, record, names, causes[names[0]].code)
+        )
+        for names in groups[:MAX_CAUSES_REPORTED]
     ]
-    return Cause(told[0].code, told[0].where, "; ".join(cause.text for cause in told))
+    if len(explained) < 2:
+        return explained[0] if explained else None
+    combined = message("cause.several", causes=[cause.message for cause in explained])
+    return Cause(code=explained[0].code, where=explained[0].where, message=combined)
 
 
-def _never(swarm: Swarm, mark: Mark, names: Sequence[str], code: str) -> str:
-    """What does not happen."""
-    if code == "no_address":
-        count = sum(task.service in names for task in swarm.allocator.waiting)
-        if len(names) == 1 and swarm.services[names[0]].replicas == 1:
-            return f"{names[0]} has no address"
-        if count:
-            return f"{count:,} task{'' if count == 1 else 's'} of {_names(names)} {'has' if count == 1 else 'have'} no address"
-    verb = mark.text.partition(" ")[0]
-    if verb in ("update", "rollback"):
-        return f"the {verb} of {_names(names)} never ends"
-    if verb == "scale":
-        return f"{_names(names)} never has its {swarm.services[names[0]].replicas:,} tasks"
-    return _never_replaced(swarm, names)
+def _describe_consequence(
+    swarm: SwarmCluster, record: FailoverRecord, names: Sequence[str], cause_code: str
+) -> Message:
+    """Describe what did not happen to the named services because of one cause."""
+    services = swarm.store.services
+    if cause_code == "no_address":
+        if len(names) == 1 and services[names[0]].replicas == 1:
+            return message("cause.service_without_address", service=names[0])
+        if count := sum(task.service in names for task in swarm.allocator.waiting_tasks):
+            return message("cause.tasks_without_address", services=names, tasks=count)
+    if record.verb in ("update", "rollback"):
+        return message("cause.rollout_stuck", operation=record.verb, services=names)
+    if record.verb == "scale":
+        return message("cause.not_scaled", services=names, replicas=services[names[0]].replicas)
+    serving = {name: len(_list_serving_nodes(swarm, name)) for name in names}
+    if down := [name for name in names if not serving[name]]:
+        return message("cause.services_not_replaced", services=down)
+    desired = sum(max(services[name].replicas, serving[name] + 1) for name in names)
+    missing = desired - sum(serving.values())
+    return message("cause.tasks_not_replaced", services=names, missing=missing, desired=desired)
 
 
-def _never_replaced(swarm: Swarm, names: Sequence[str]) -> str:
-    """Services that are gone, if there are any, else how many tasks the others lack."""
-    left = {name: sum(1 for _ in _serving(swarm, swarm.services[name])) for name in names}
-    gone = [name for name in names if not left[name]]
-    if gone:
-        return f"{_names(gone)} {_were(gone)} never replaced"
-    wanted = sum(max(swarm.services[name].replicas, left[name] + 1) for name in names)
-    lost = wanted - sum(left.values())
-    return f"{lost:,} of {wanted:,} tasks of {_names(names)} {'was' if lost == 1 else 'were'} never replaced"
-
-
-def _lacks(swarm: Swarm, mark: Mark, name: str) -> bool:
-    """Whether a service has fewer tasks than wanted. After a fault of nodes those count that serve, wherever they are: a node may
-    have come back before anybody missed it, and then what is lacking belongs to what came later."""
-    service = swarm.services[name]
-    later = any(other.at > mark.at and name in other.counts for other in swarm.clock.marks)
+def _is_incomplete(swarm: SwarmCluster, record: FailoverRecord, name: str) -> bool:
+    """Return whether a service still has too few tasks because of an event."""
+    if not record.failed_nodes:
+        return not swarm.failovers.has_all_replicas(record, name)
+    # If the nodes came back before they were marked Down, missing tasks belong to a later event.
     if (
-        later
-        and mark.struck
-        and "node_down_s" not in mark.times_s
-        and not _away(swarm, mark.struck)
+        any(
+            later.at_ps > record.at_ps and name in later.services
+            for later in swarm.failovers.records
+        )
+        and "node_down_s" not in record.milestones_s
+        and not _has_unreachable_node(swarm, record.failed_nodes)
     ):
         return False
-    if not mark.struck:
-        return not swarm.clock.complete(mark, name)
-    serving = list(_serving(swarm, service))
+    service, serving = swarm.store.services[name], _list_serving_nodes(swarm, name)
     if service.spec.is_job:
-        return not swarm.jobs.over(service) and len(serving) < swarm.jobs.wanted(service)
+        return not swarm.store.is_job_complete(service) and len(serving) < service.job_concurrency
     if service.spec.is_global:
-        present = swarm.underlay.present(swarm.obstacles.centre)
-        return any(present[node] and node not in serving for node in swarm.wanted_nodes(service))
+        reachable, eligible = (
+            swarm.raft.find_reachable_nodes(),
+            swarm.store.find_eligible_nodes(service),
+        )
+        return any(reachable[node] and node not in serving for node in eligible)
     return len(serving) < service.replicas
 
 
-def _serving(swarm: Swarm, service: ServiceRow) -> Iterator[int]:
-    """The nodes of tasks that run, are healthy and can be reached."""
-    present = swarm.underlay.present(swarm.obstacles.centre)
-    for task in service.tasks:
-        container = swarm.agents.container(task)
-        if (
-            container is None
-            or task.node is None
-            or task.started is None
-            or task.desired != State.RUNNING
-        ):
-            continue
-        if container.alive and not container.unhealthy and present[task.node]:
-            yield task.node
+def _list_serving_nodes(swarm: SwarmCluster, service: str) -> list[int]:
+    """Return the node of each task of a service that is running, healthy and reachable."""
+    reachable = swarm.raft.find_reachable_nodes()
+    return [
+        container.node
+        for task in swarm.store.services[service].tasks
+        if task.started_at_ps is not None
+        and task.desired_state == TaskState.RUNNING
+        and (container := swarm.agents.get_container(task))
+        and container.is_serving
+        and reachable[container.node]
+    ]
 
 
-def _missed(swarm: Swarm, mark: Mark) -> Iterator[str]:
-    """Numbers of the failover clock that should have come, those of replacements apart."""
-    due = {
-        "exit_detected_s": bool(mark.tasks) and not mark.struck,
-        "node_down_s": _away(swarm, mark.struck),
-        "gossip_removed_s": _away(swarm, mark.struck - swarm.apart),
-        "leader_elected_s": mark.led and swarm.raft.acting is None,
-    }
-    yield from (number for number, wanted in due.items() if wanted and number not in mark.times_s)
+def _has_unreachable_node(swarm: SwarmCluster, nodes: frozenset[int]) -> bool:
+    return not swarm.raft.find_reachable_nodes()[list(nodes)].all()
 
 
-def _away(swarm: Swarm, nodes: frozenset[int]) -> bool:
-    """Whether some of these nodes cannot be reached now."""
-    present = swarm.underlay.present(swarm.obstacles.centre)
-    return any(not present[node] for node in nodes)
-
-
-def _ended_majority(swarm: Swarm, mark: Mark) -> bool:
-    """Whether the managers have had no majority since this event."""
-    lost = swarm.obstacles.majority_lost
-    return lost is not None and mark is [m for m in swarm.clock.marks if m.at <= lost][-1]
-
-
-def _kept_out(swarm: Swarm, nodes: Sequence[int]) -> Cause:
-    """Of nodes that run again and are not in the swarm: which, and why the first one is not."""
-    names, why = [swarm.underlay.names[node] for node in nodes], swarm.power.kept_out[nodes[0]]
-    return Cause(
-        "kept_out", names[0], f"{_names(names)} {_were(names)} not let back into the swarm: {why}"
+def _has_cost_quorum(swarm: SwarmCluster, record: FailoverRecord) -> bool:
+    """Return whether an event was the last one before the managers lost their quorum."""
+    lost_at_ps = swarm.blockers.quorum_lost_at_ps
+    return (
+        lost_at_ps is not None
+        and record is [r for r in swarm.failovers.records if r.at_ps <= lost_at_ps][-1]
     )
 
 
-def _killed_again(swarm: Swarm, mark: Mark) -> Cause | None:
-    """Whether tasks that replaced others have been killed for their memory."""
-    for name in mark.counts:
-        ending = swarm.obstacles.endings.get(name)
-        if ending is not None and ending.cause.code == "memory" and ending.number > mark.made:
-            return ending.cause.of(f"tasks of {name} are killed again and again")
-    return None
-
-
-def _cut_short(swarm: Swarm, mark: Mark) -> Cause | None:
-    """Processes that were killed in the middle of their work as tasks were replaced."""
-    for name in mark.counts:
-        at, cause = swarm.obstacles.killed.get(name, (-1, None))
-        if cause is not None and at >= mark.at:
-            return cause.of(f"{name} loses open requests")
-    return None
-
-
-def _still(swarm: Swarm) -> bool:
-    """Whether nothing would happen any more if the run went on: no fault ends, no operation comes, nothing stops or ends."""
-    scenario, now = swarm.scenario, swarm.env.now
-    if any(
-        f.random is not None or (f.for_ is not None and f.at + f.for_ + swarm.table.boot_ps > now)
-        for f in scenario.faults
-    ):
-        return False
-    if any(operation.at > now for operation in scenario.operations):
-        return False
-    for service in swarm.services.values():
-        if service.spec.autoscale is not None or service.spec.image.job_duration is not None:
-            return False
-        if swarm.obstacles.leaves(service):
-            return False
-    return True
-
-
-def _names(names: Sequence[str]) -> str:
-    """``a``, ``a and b``, ``a, b and 3 more``."""
-    if len(names) <= MAX_NAMED:
-        return " and ".join(names)
-    return f"{', '.join(names[:MAX_NAMED])} and {len(names) - MAX_NAMED:,} more"
-
-
-def _were(names: Sequence[str]) -> str:
-    return "was" if len(names) == 1 else "were"
+def _is_settled(swarm: SwarmCluster) -> bool:
+    """Return whether a longer run would change nothing, because no event is still to come."""
+    scenario, now_ps, boot_ps = swarm.scenario, swarm.env.now, swarm.constants.boot_ps
+    return not (
+        any(
+            fault.random is not None
+            or (fault.for_ is not None and fault.at + fault.for_ + boot_ps > now_ps)
+            for fault in scenario.faults
+        )
+        or any(operation.at > now_ps for operation in scenario.operations)
+        or any(
+            service.spec.autoscale is not None
+            or service.spec.image.job_duration is not None
+            or swarm.store.has_stopping_tasks(service)
+            for service in swarm.store.services.values()
+        )
+    )

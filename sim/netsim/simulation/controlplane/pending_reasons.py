@@ -1,7 +1,7 @@
-"""What keeps the managers from placing tasks, or tasks from staying: found where it happens, told once in the timeline.
+"""Explains why a service has fewer tasks than it should.
 
-Raft, the allocator and the scheduler are asked what stands in the way now; agents and the restart policy say why a task has
-ended that was wanted. Texts here are the why alone (`netsim.core.cause`).
+Raft, the allocator and the scheduler are inspected for what blocks a task now. Agents and the
+restart policy report why a task exited. `outcomes` adds the consequence to these reasons.
 """
 
 from __future__ import annotations
@@ -9,243 +9,236 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Collection
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
 
 from netsim.core.cause import Cause
+from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
-from netsim.core.units import format_memory
 from netsim.network.model.ranking import FilterReason, host_mode_ports
-from netsim.simulation.controlplane.managers.store import ServiceRow, State, TaskRow
+from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
+from netsim.simulation.controlplane.managers.allocator import AddressAllocator
+from netsim.simulation.controlplane.managers.raft import RaftGroup
+from netsim.simulation.controlplane.managers.scheduler import TaskScheduler
+from netsim.simulation.controlplane.managers.store import StoredService, StoredTask, TaskState
 
-if TYPE_CHECKING:
-    from netsim.simulation.controlplane.swarm import Swarm
-
-
-@dataclass(frozen=True, slots=True)
-class Ending:
-    """Why a task did not stay. ``number``: of the task; ``last``: whether nothing replaces it."""
-
-    at: int
-    number: int
-    cause: Cause
-    last: bool
-
-
-class Obstacles:
-    """Those of one replication. ``endings``: the latest by service; ``killed``: when a service last had a process that was
-    killed as its grace period was over, though it was to end by itself."""
-
-    def __init__(self, swarm: Swarm) -> None:
-        self.swarm = swarm
-        self.endings: dict[str, Ending] = {}
-        self.killed: dict[str, tuple[int, Cause]] = {}
-        self._told: set[tuple[str, str]] = set()
-        self._first = frozenset(swarm.raft.peers)
-        self.majority_lost: int | None = None  # since when (ps)
-
-    # As it happens.
-
-    def refused(self, task: TaskRow) -> None:
-        """The scheduler finds no node for a task."""
-        self._tell(task.service, self.unplaced(task))
-
-    def starves(self, task: TaskRow) -> None:
-        """There is no address for a task."""
-        if (task.service, "no_address") not in self._told:
-            self._tell(task.service, self.unaddressed(task))
-
-    def _tell(self, service: str, cause: Cause | None) -> None:
-        """The timeline has each cause once for a service, however often its tasks are tried again."""
-        if cause is not None and (service, cause.code) not in self._told:
-            self._told.add((service, cause.code))
-            self.swarm.log("pending", service, cause.text)
-
-    def ended(self, task: TaskRow, code: str, text: str, last: bool = False) -> None:
-        """A task has ended, or is about to, though it is wanted."""
-        cause = Cause(code, task.service, text)
-        self.endings[task.service] = Ending(self.swarm.env.now, task.number, cause, last)
-
-    def homeless(self, task: TaskRow) -> None:
-        """A node has no address for a container, or none for the load balancer of one of its networks."""
-        cause = self.unaddressed(task)
-        if cause is not None:
-            self.endings[task.service] = Ending(self.swarm.env.now, task.number, cause, False)
-
-    def cut_short(self, task: TaskRow) -> None:
-        """A process gets SIGKILL that would have ended by itself later."""
-        grace, takes = (
-            _seconds(task.spec.stop_grace_period),
-            _seconds(task.spec.image.shutdown_time or 0),
-        )
-        text = f"SIGKILL comes {grace} after SIGTERM, and its process needs {takes} to end (stop_grace_period)"
-        self.killed[task.service] = self.swarm.env.now, Cause("grace_period", task.service, text)
-
-    def shaken(self) -> None:
-        """Nodes, links or managers have changed: the timeline tells when their majority goes."""
-        cause = self.no_majority()
-        if cause is None:
-            self.majority_lost = None
-        elif self.majority_lost is None:
-            self.majority_lost = self.swarm.env.now
-            self.swarm.log("no majority", self.swarm.voters, cause.text)
-
-    # What stands in the way now.
-
-    @property
-    def centre(self) -> int | None:
-        """A manager that reaches most of the others; None if none is left."""
-        both, peers = self.swarm.underlay.both, self.swarm.raft.peers
-        live = [peer for peer in peers if self.swarm.underlay.lives(peer)]
-        return max(live, key=lambda a: sum(both(a, b) for b in peers), default=None)
-
-    def no_majority(self) -> Cause | None:
-        """Too few managers reach one another to change anything; None while they are enough, though they may be electing."""
-        peers, centre = self.swarm.raft.peers, self.centre
-        most = (
-            0 if centre is None else sum(self.swarm.underlay.both(centre, peer) for peer in peers)
-        )
-        if most >= self.swarm.raft.majority:
-            return None
-        voters = (
-            self.swarm.voters
-            if self.swarm.voters == "managers"
-            else f"nodes of {self.swarm.voters}"
-        )
-        text = f"{most} of {len(peers)} {voters} {'is' if most == 1 else 'are'} no majority"
-        if not most:
-            text = (
-                f"none of {len(peers)} {voters} is left"
-                if len(peers) > 1
-                else "the only manager is lost"
-            )
-        elif any(peer not in self._first for peer in peers):  # managers were exchanged
-            text += " (demote managers before they are taken away)"
-        text += self.swarm.power.told(peers)
-        return Cause("no_majority", self.swarm.voters, text)
-
-    def unplaced(self, task: TaskRow) -> Cause | None:
-        """Why the scheduler finds no node for a pending task; None: it finds one."""
-        ranking, spec = self.swarm.scheduler.ranking, task.spec
-        allowed = ranking.eligible_nodes(spec) if task.node is None else [ranking.nodes[task.node]]
-        up = [node for node in allowed if self.swarm.nodes[node.index].valid]
-        rules = " and ".join(spec.placement.constraints)
-        here = self.swarm.scheduler.here[task.service]
-        said = ranking.explain_no_suitable_node(
-            spec,
-            here,
-            None if task.node is None else allowed,
-            lambda node: self.swarm.nodes[node.index].valid,
-        )
-        if not up:
-            if task.node is not None:
-                text = f"{allowed[0].name} takes no tasks"
-            elif not rules:
-                text = "no other node is up and takes tasks"
-            else:
-                text = f"no {'other ' if allowed else ''}node meets {rules}"
-            return Cause("no_suitable_node", task.service, f'{text} ("{said}")')
-        refusals = Counter(
-            reason for node in up if (reason := ranking.filter_reason(node, spec, here)) is not None
-        )
-        if not refusals:
-            return None
-        lacking = {ranking.missing_resource(node, spec) for node in up}
-        wants = " and ".join(_wanted(reason, task, lacking) for reason, _ in refusals.most_common())
-        if task.node is not None:
-            text = f"{allowed[0].name} does not have {wants}"
-        else:
-            text = f"no node has {wants}" + (f" and meets {rules}" if rules else "")
-        return Cause(CODES[refusals.most_common(1)[0][0]], task.service, f'{text} ("{said}")')
-
-    def unaddressed(self, task: TaskRow) -> Cause | None:
-        """Which of a task's networks has no address left for it, or for a load balancer on its node."""
-        full = self.swarm.allocator.full(task)
-        if full is None:
-            return None
-        network, addresses = full
-        nodes = self.swarm.nodes
-        lost = any(
-            network in held and owner.node is not None and nodes[owner.node].state == "down"
-            for owner, held in self.swarm.allocator.held.items()
-        )
-        text = f"all {addresses:,} addresses of network {network} are taken"
-        if lost:
-            text += " (a lost node's tasks keep theirs)"
-        return Cause("no_address", network, text)
-
-    def leaves(self, service: ServiceRow) -> bool:
-        """Whether a task is being stopped, and will give back what it has."""
-        return any(
-            task.desired > State.RUNNING
-            and State.ASSIGNED <= task.state <= State.RUNNING
-            and task.node is not None
-            and self.swarm.nodes[task.node].state == "ready"
-            for task in service.tasks
-        )
-
-    def of(self, service: str, since: int, made: int) -> Cause | None:
-        """Why a service has fewer tasks than it should have now, though something happened at ``since`` (ps) as ``made`` tasks had
-        been made; None: nothing is known to be in the way, it takes its time."""
-        cause = self.no_majority()
-        if cause is not None:
-            return cause
-        if not self.leaves(
-            self.swarm.services[service]
-        ):  # else it waits for what those before it still have
-            for task in self.swarm.allocator.waiting:
-                if task.service == service:
-                    return self.unaddressed(task)
-            for task in self.swarm.scheduler.pending:
-                if task.service == service and task.desired <= State.RUNNING:
-                    return self.unplaced(task)
-        ending = self.endings.get(service)
-        if ending is not None and ending.at >= since and (ending.last or ending.number > made):
-            return ending.cause
-        return self._job_waits(service)
-
-    def _job_waits(self, service: str) -> Cause | None:
-        """Tasks of a job on a node that is down are not moved."""
-        row, nodes = self.swarm.services[service], self.swarm.nodes
-        down = {
-            t.node
-            for t in row.tasks
-            if t.runnable and t.node is not None and nodes[t.node].state == "down"
-        }
-        if not row.spec.is_job or not down:
-            return None
-        names = ", ".join(self.swarm.underlay.names[node] for node in sorted(down))
-        return Cause(
-            "no_suitable_node", service, f"tasks of a job wait for their node, and {names} is down"
-        )
-
-
-#: Codes of the scheduler's refusals.
-CODES = {
+_CAUSE_CODE_BY_REFUSAL = {
     FilterReason.RESOURCES: "no_room",
     FilterReason.PORT: "port_taken",
     FilterReason.REPLICAS: "no_suitable_node",
 }
 
 
-def _wanted(reason: FilterReason, task: TaskRow, lacking: Collection[str | None]) -> str:
-    """What a node would have to have. ``lacking``: of which resources nodes have too little."""
-    spec = task.spec
-    if reason == FilterReason.RESOURCES:
-        wanted = spec.resources.reservations
-        cores, memory = wanted.cpus or 0, wanted.memory or 0
-        texts = {
-            "cpus": f"{cores:g} free core{'' if cores == 1 else 's'}",
-            "memory": f"{format_memory(memory)} of free memory",
-        }
-        return " and ".join(text for what, text in texts.items() if what in lacking)
-    if reason == FilterReason.PORT:
-        ports = sorted(number for number, _ in host_mode_ports(spec))
-        return f"port{'s' if len(ports) > 1 else ''} {', '.join(map(str, ports))} free"
-    most = spec.placement.max_replicas_per_node
-    return (
-        f"less than {most} task{'' if most == 1 else 's'} of {task.service} (max_replicas_per_node)"
-    )
+@dataclass(frozen=True, slots=True)
+class TaskFailure:
+    """The unwanted exit of a task. `is_final` is true if no task replaces it."""
+
+    at_ps: int
+    task_id: int
+    cause: Cause
+    is_final: bool = False
 
 
-def _seconds(ps: int) -> str:
-    return f"{ps / PS_PER_S:.3g} s"
+def add_consequence(cause: Cause, consequence: Message) -> Cause:
+    """Return a copy of a cause whose message reads "consequence: reason"."""
+    combined = message("cause.because", consequence=consequence, reason=cause.message)
+    return Cause(code=cause.code, where=cause.where, message=combined)
+
+
+class RecoveryBlockers(SwarmComponent):
+    """Tracks why tasks stay pending or keep exiting.
+
+    Attributes:
+        last_failures: The latest unwanted task exit of each service.
+        last_forced_kills: The latest time that each service needed SIGKILL to stop a task.
+        quorum_lost_at_ps: When the managers lost their quorum; None while they have it.
+    """
+
+    def __init__(
+        self,
+        context: SwarmContext,
+        raft: RaftGroup,
+        allocator: AddressAllocator,
+        scheduler: TaskScheduler,
+    ) -> None:
+        super().__init__(context)
+        self.raft = raft
+        self.allocator = allocator
+        self.scheduler = scheduler
+        scheduler.on_unschedulable.append(
+            lambda task: self._log_once(task.service, self._explain_unschedulable(task))
+        )
+        self.last_failures: dict[str, TaskFailure] = {}
+        self.last_forced_kills: dict[str, TaskFailure] = {}
+        self.quorum_lost_at_ps: int | None = None
+        self._logged_codes: set[tuple[str, str]] = set()
+        self._initial_managers = frozenset(raft.peers)
+
+    def report_address_wait(self, task: StoredTask) -> None:
+        """Log that a new task is waiting for an IP address."""
+        if (task.service, "no_address") not in self._logged_codes:
+            self._log_once(task.service, self._explain_no_address(task))
+
+    def _log_once(self, service: str, cause: Cause | None) -> None:
+        """Log each kind of cause once per service, however often its tasks are retried."""
+        if cause is not None and (service, cause.code) not in self._logged_codes:
+            self._logged_codes.add((service, cause.code))
+            self.log("pending", service, cause.message)
+
+    def report_failure(
+        self, task: StoredTask, code: str, reason: Message, *, is_final: bool = False
+    ) -> None:
+        """Record why a task that should be running has exited or is about to."""
+        cause = Cause(code=code, where=task.service, message=reason)
+        self.last_failures[task.service] = TaskFailure(self.env.now, task.id, cause, is_final)
+
+    def report_address_failure(self, task: StoredTask) -> None:
+        """Record that a task failed because its container or its node got no IP address."""
+        if cause := self._explain_no_address(task):
+            self.last_failures[task.service] = TaskFailure(self.env.now, task.id, cause)
+
+    def report_forced_kill(self, task: StoredTask) -> None:
+        """Record that a task needs longer to shut down than its stop grace period allows."""
+        reason = message(
+            "cause.grace_period",
+            grace_period_s=task.spec.stop_grace_period / PS_PER_S,
+            shutdown_s=(task.spec.image.shutdown_time or 0) / PS_PER_S,
+        )
+        cause = Cause(code="grace_period", where=task.service, message=reason)
+        self.last_forced_kills[task.service] = TaskFailure(self.env.now, task.id, cause)
+
+    def check_quorum(self) -> None:
+        """Update `quorum_lost_at_ps` after a change of nodes, links or managers."""
+        cause = self.explain_lost_quorum()
+        if cause is None:
+            self.quorum_lost_at_ps = None
+        elif self.quorum_lost_at_ps is None:
+            self.quorum_lost_at_ps = self.env.now
+            self.log("no majority", self.context.raft_group, cause.message)
+
+    def explain_lost_quorum(self) -> Cause | None:
+        """Return why there is no quorum, or None if there is one, even during an election."""
+        peers, manager = self.raft.peers, self.raft.find_best_connected_peer()
+        connected = 0 if manager is None else self.raft.count_connected_peers(manager)
+        if connected >= self.raft.quorum:
+            return None
+        rejoin_errors = Counter(self.underlay.rejoin_errors.get(node) for node in peers)
+        reason = message(
+            "cause.no_quorum",
+            group=self.context.raft_group,
+            connected=connected,
+            total=len(peers),
+            were_replaced=not self._initial_managers.issuperset(peers),
+            locked=rejoin_errors["locked"],
+            expired=rejoin_errors["expired"],
+        )
+        return Cause(code="no_majority", where=self.context.raft_group, message=reason)
+
+    def explain_missing_tasks(self, name: str, since_ps: int, last_task_id: int) -> Cause | None:
+        """Return why a service has not got all its tasks back after an event.
+
+        Args:
+            name: The name of the service.
+            since_ps: The time of the event.
+            last_task_id: The highest task ID before the event.
+
+        Returns:
+            The cause, or None if nothing blocks the service and it only needs more time.
+        """
+        if cause := self.explain_lost_quorum():
+            return cause
+        service = self.store.services[name]
+        # A stopping task is about to free the address or resources that pending tasks need.
+        if not self.store.has_stopping_tasks(service):
+            for task in self.allocator.waiting_tasks:
+                if task.service == name:
+                    return self._explain_no_address(task)
+            for task in self.scheduler.pending_tasks:
+                if task.service == name and task.desired_state <= TaskState.RUNNING:
+                    return self._explain_unschedulable(task)
+        failure = self.last_failures.get(name)
+        if (
+            failure is not None
+            and failure.at_ps >= since_ps
+            and (failure.is_final or failure.task_id > last_task_id)
+        ):
+            return failure.cause
+        return self._explain_stalled_job(service)
+
+    def _explain_unschedulable(self, task: StoredTask) -> Cause | None:
+        """Return why no node can take a pending task, or None if some node can."""
+        ranking, spec, nodes = self.store.ranking, task.spec, self.store.nodes
+        allowed = ranking.eligible_nodes(spec) if task.node is None else [ranking.nodes[task.node]]
+        available = [node for node in allowed if nodes[node.index].accepts_tasks]
+        fixed_node = None if task.node is None else allowed[0].name
+        replicas = self.scheduler.replicas_by_node[task.service]
+        docker_error = ranking.explain_no_suitable_node(
+            spec,
+            replicas,
+            None if task.node is None else allowed,
+            lambda node: nodes[node.index].accepts_tasks,
+        )
+        if not available:
+            reason = message(
+                "cause.no_available_node",
+                node=fixed_node,
+                constraints=spec.placement.constraints,
+                any_node_matches=bool(allowed),
+                docker_error=docker_error,
+            )
+            return Cause(code="no_suitable_node", where=task.service, message=reason)
+        counts = Counter(ranking.filter_reason(node, spec, replicas) for node in available)
+        refusals = [refusal for refusal, _ in counts.most_common() if refusal is not None]
+        if not refusals:
+            return None
+        scarce = {ranking.missing_resource(node, spec) for node in available}
+        reason = message(
+            "cause.no_fitting_node",
+            node=fixed_node,
+            requirements=[_describe_requirement(refusal, task, scarce) for refusal in refusals],
+            constraints=spec.placement.constraints,
+            docker_error=docker_error,
+        )
+        return Cause(code=_CAUSE_CODE_BY_REFUSAL[refusals[0]], where=task.service, message=reason)
+
+    def _explain_no_address(self, task: StoredTask) -> Cause | None:
+        """Return which of a task's networks has run out of addresses, if any."""
+        exhausted = self.allocator.find_exhausted_network(task)
+        if exhausted is None:
+            return None
+        network, size = exhausted
+        held_by_down_node = any(
+            network in addresses and self._is_on_down_node(owner)
+            for owner, addresses in self.allocator.swarm_addresses.items()
+        )
+        reason = message(
+            "cause.no_address", network=network, addresses=size, held_by_down_node=held_by_down_node
+        )
+        return Cause(code="no_address", where=network, message=reason)
+
+    def _is_on_down_node(self, task: StoredTask) -> bool:
+        return task.node is not None and self.store.nodes[task.node].state == "down"
+
+    def _explain_stalled_job(self, service: StoredService) -> Cause | None:
+        """Return a cause if a job has tasks on a down node, since SwarmKit does not move them."""
+        stalled = {t.node for t in service.tasks if t.is_runnable and self._is_on_down_node(t)}
+        if not service.spec.is_job or not stalled:
+            return None
+        names = [name for node, name in enumerate(self.underlay.names) if node in stalled]
+        reason = message("cause.job_node_down", nodes=names)
+        return Cause(code="no_suitable_node", where=service.name, message=reason)
+
+
+def _describe_requirement(
+    refusal: FilterReason, task: StoredTask, scarce_resources: Collection[str | None]
+) -> Message:
+    """Describe what a node would need in order to pass one of the scheduler's filters."""
+    spec, reserved = task.spec, task.spec.resources.reservations
+    if refusal == FilterReason.RESOURCES:
+        return message(
+            "cause.needs_resources",
+            cpus=reserved.cpus if "cpus" in scarce_resources else None,
+            memory_bytes=reserved.memory if "memory" in scarce_resources else None,
+        )
+    if refusal == FilterReason.PORT:
+        return message("cause.needs_ports", ports=sorted(port for port, _ in host_mode_ports(spec)))
+    limit = spec.placement.max_replicas_per_node
+    return message("cause.needs_replica_slot", service=task.service, max_replicas=limit)

@@ -1,4 +1,4 @@
-"""The control plane's chance: one stream for each entity and purpose, so that nothing depends on order."""
+"""Random numbers for the control plane."""
 
 from __future__ import annotations
 
@@ -15,56 +15,61 @@ from netsim.simulation.dataplane.random_streams import stream_key, uniform
 Item = TypeVar("Item")
 
 
-class Chance:
-    """Draws of one replication. Each (name, purpose) counts its own draws."""
+class SwarmRandomStreams:
+    """The random streams of one run.
+
+    Each pair of an entity, such as a node name, and a purpose, such as "heartbeat", has its own
+    stream, so that draws for one entity do not shift those of another. Changing either string
+    changes the simulation results.
+    """
 
     def __init__(self, seed: int, replication: int) -> None:
         self.seed = seed
         self.replication = replication
         self._keys: dict[tuple[str, str], int] = {}
-        self._drawn: Counter[tuple[str, str]] = Counter()
+        self._draw_counts: Counter[tuple[str, str]] = Counter()
 
-    def key(self, name: str, purpose: str) -> int:
-        """That of a stream."""
-        return stream_key(self.seed, self.replication, name, f"swarm {purpose}")
+    def derive_key(self, entity: str, purpose: str) -> int:
+        """Return the key that seeds a stream."""
+        return stream_key(self.seed, self.replication, entity, f"swarm {purpose}")
 
-    def uniform(self, name: str, purpose: str, low: float = 0.0, high: float = 1.0) -> float:
-        """A number between ``low`` and ``high``."""
-        at = (name, purpose)
-        if at not in self._keys:
-            self._keys[at] = self.key(name, purpose)
-        self._drawn[at] += 1
-        return low + (high - low) * uniform(self._keys[at], self._drawn[at])
+    def uniform(self, entity: str, purpose: str, low: float = 0.0, high: float = 1.0) -> float:
+        """Draw a uniformly distributed number between `low` and `high`."""
+        stream = (entity, purpose)
+        if stream not in self._keys:
+            self._keys[stream] = self.derive_key(entity, purpose)
+        self._draw_counts[stream] += 1
+        return low + (high - low) * uniform(self._keys[stream], self._draw_counts[stream])
 
-    def below(self, name: str, purpose: str, bound: int) -> int:
-        """A whole number from 0 to ``bound`` - 1."""
-        return min(int(self.uniform(name, purpose) * bound), bound - 1)
+    def randrange(self, entity: str, purpose: str, stop: int) -> int:
+        """Draw an integer from 0 to `stop - 1`."""
+        return min(int(self.uniform(entity, purpose) * stop), stop - 1)
 
-    def pick(self, name: str, purpose: str, items: Sequence[Item]) -> Item:
-        """One of ``items``, all equally likely."""
-        return items[self.below(name, purpose, len(items))]
+    def choice(self, entity: str, purpose: str, items: Sequence[Item]) -> Item:
+        """Pick one of the items with equal probability."""
+        return items[self.randrange(entity, purpose, len(items))]
 
-    def lognormal(self, name: str, purpose: str, mean: float, cv: float) -> float:
-        """A lognormal number with this mean and coefficient of variation."""
-        sigma2 = math.log1p(cv * cv)
-        u, v = self.uniform(name, purpose), self.uniform(name, purpose)
-        normal = math.sqrt(-2.0 * math.log(u)) * math.cos(2.0 * math.pi * v)
-        return mean * math.exp(math.sqrt(sigma2) * normal - sigma2 / 2)
+    def lognormal(self, entity: str, purpose: str, mean: float, cv: float) -> float:
+        """Draw a lognormal number with the given mean and coefficient of variation."""
+        log_variance = math.log1p(cv * cv)
+        u, v = self.uniform(entity, purpose), self.uniform(entity, purpose)
+        normal = math.sqrt(-2.0 * math.log(u)) * math.cos(2.0 * math.pi * v)  # Box-Muller
+        return mean * math.exp(math.sqrt(log_variance) * normal - log_variance / 2)
 
-    def exponential(self, name: str, purpose: str, mean: float) -> float:
-        """An exponential number."""
-        return -mean * math.log(self.uniform(name, purpose))
+    def exponential(self, entity: str, purpose: str, mean: float) -> float:
+        """Draw an exponentially distributed number with the given mean."""
+        return -mean * math.log(self.uniform(entity, purpose))
 
-    def draw(self, name: str, purpose: str, of: Distribution) -> int:
-        """A duration (ps)."""
-        if of.kind == "lognormal":
-            return round(self.lognormal(name, purpose, of.mean, of.cv))
-        if of.kind == "exponential":
-            return round(self.exponential(name, purpose, of.mean))
-        if of.kind == "uniform":
-            return round(self.uniform(name, purpose, of.low, of.high))
-        return of.mean
+    def draw_duration_ps(self, entity: str, purpose: str, distribution: Distribution) -> int:
+        """Draw a duration from a distribution that the scenario specifies."""
+        if distribution.kind == "lognormal":
+            return round(self.lognormal(entity, purpose, distribution.mean, distribution.cv))
+        if distribution.kind == "exponential":
+            return round(self.exponential(entity, purpose, distribution.mean))
+        if distribution.kind == "uniform":
+            return round(self.uniform(entity, purpose, distribution.low, distribution.high))
+        return distribution.mean
 
-    def arrays(self, name: str) -> np.random.Generator:
-        """Many numbers at once, for what is simulated over all nodes together (a counter-based generator)."""
-        return np.random.Generator(np.random.Philox(key=self.key(name, "arrays")))
+    def create_generator(self, entity: str) -> np.random.Generator:
+        """Create a NumPy generator, for drawing values for all nodes at once."""
+        return np.random.Generator(np.random.Philox(key=self.derive_key(entity, "arrays")))

@@ -1,5 +1,8 @@
 # mypy: disable-error-code="no-untyped-def,no-untyped-call"
-"""Which packets get from node to node, and how late; compiled, since it is asked for each packet of gossip."""
+"""Reachability, delay and loss between two nodes, compiled because gossip needs them per packet.
+
+`links` is an `UnderlayArrays`, and `src` and `dst` are node indices.
+"""
 
 from __future__ import annotations
 
@@ -14,110 +17,112 @@ from netsim.core.jit.records import Row
 
 Bools = npt.NDArray[np.bool_]
 
-#: Rows of what differs by direction.
-SENDS, RECEIVES = 0, 1
-#: Of each layer of transmitters and each node: its place there, the transmitter out of that place, and the one into it.
-PLACE, OUT, INTO = range(3)
+#: First index of the arrays that have one value for each direction of a node's link.
+TX, RX = 0, 1
+#: Second index of `UnderlayArrays.layers`; see `TransmitterGroups.layers`.
+ZONE, EGRESS_GROUP, INGRESS_GROUP = range(3)
 
 
-class Fabric(Row, line=False):
-    """What all ways have in common."""
+class FabricState(Row, line=False):
+    """Properties of the physical network that apply to all pairs of nodes."""
 
-    switch: int  # whether it works
-    base_ps: int  # one way within a rack
-    racks_ps: int  # what a way between racks takes more
+    switch_up: int
+    base_delay_ps: int  # One-way delay within a rack.
+    cross_rack_delay_ps: int  # Additional one-way delay between racks.
 
 
-class Links(NamedTuple):
-    """What `netsim.simulation.controlplane.underlay.Underlay` says of each node, with its rack and site, the time between sites, and the ``layers`` of
-    `netsim.simulation.controlplane.link_feedback.ControlLinks`."""
+class UnderlayArrays(NamedTuple):
+    """The arrays of `netsim.simulation.controlplane.underlay.Underlay`, for compiled code."""
 
-    fabric: Fabric
-    on: Bools
+    fabric: FabricState
+    powered: Bools
     live: Bools
-    still: Bools
-    sends: Bools
-    receives: Bools
-    group: Ints
-    racks: Ints
-    sites: Ints
-    wan_ps: Ints
-    delay_ps: Ints
-    daemon_ps: Ints
-    loss: Floats
+    frozen: Bools
+    tx_up: Bools
+    rx_up: Bools
+    partition_side: Ints
+    rack_ids: Ints
+    site_ids: Ints
+    wan_delay_ps: Ints  # By source site and destination site.
+    link_delay_ps: Ints
+    daemon_delay_ps: Ints
+    loss_rate: Floats
     layers: Ints
-    queue_ps: Ints
-    full: Floats
+    queue_delay_ps: Ints
+    queue_drop_rate: Floats
 
 
 @entry_point
-def passes(links, a, b):
-    """Whether packets of ``a`` get to ``b`` (loss apart); a node that has power always reaches itself."""
-    if a == b:
-        return links.on[a]
-    if not (links.on[a] and links.on[b]) or links.still[a] or links.still[b]:
+def can_deliver(links, src, dst):
+    """Return whether packets get from one host to another, ignoring random loss."""
+    if src == dst:
+        return links.powered[src]
+    if not (links.powered[src] and links.powered[dst]) or links.frozen[src] or links.frozen[dst]:
         return False
     return (
-        links.fabric.switch
-        and links.sends[a]
-        and links.receives[b]
-        and links.group[a] == links.group[b]
+        links.fabric.switch_up
+        and links.tx_up[src]
+        and links.rx_up[dst]
+        and links.partition_side[src] == links.partition_side[dst]
     )
 
 
-def reaches(links, a, b):
-    """Whether datagrams of one daemon get to another (loss apart)."""
-    return links.live[a] and links.live[b] and passes(links, a, b)
+def can_reach_daemon(links, src, dst):
+    """Return whether datagrams get from one dockerd to another, ignoring random loss."""
+    return links.live[src] and links.live[dst] and can_deliver(links, src, dst)
 
 
 @entry_point
-def both(links, a, b):
-    """Whether a connection between the daemons of ``a`` and ``b`` can live."""
-    return reaches(links, a, b) and passes(links, b, a)
+def can_connect(links, src, dst):
+    """Return whether the daemons of two nodes reach each other in both directions."""
+    return can_reach_daemon(links, src, dst) and can_deliver(links, dst, src)
 
 
 @entry_point
-def late(links, a, b):
-    """How much longer one way takes (ps) than while no link and no dockerd is slow, and nothing waits behind data; 0 to the node itself."""
-    if a == b:
+def get_extra_delay_ps(links, src, dst):
+    """Return the one-way delay caused by degraded links, busy daemons and queued data."""
+    if src == dst:
         return 0
-    late_ps = (
-        links.delay_ps[SENDS, a]
-        + links.delay_ps[RECEIVES, b]
-        + links.daemon_ps[a]
-        + links.daemon_ps[b]
+    delay_ps = (
+        links.link_delay_ps[TX, src]
+        + links.link_delay_ps[RX, dst]
+        + links.daemon_delay_ps[src]
+        + links.daemon_delay_ps[dst]
     )
     layers = links.layers
-    for k in range(len(layers)):
-        if layers[k, PLACE, a] != layers[k, PLACE, b]:
-            late_ps += links.queue_ps[layers[k, OUT, a]] + links.queue_ps[layers[k, INTO, b]]
-    return late_ps
+    for layer in range(len(layers)):
+        if layers[layer, ZONE, src] != layers[layer, ZONE, dst]:
+            egress, ingress = layers[layer, EGRESS_GROUP, src], layers[layer, INGRESS_GROUP, dst]
+            delay_ps += links.queue_delay_ps[egress] + links.queue_delay_ps[ingress]
+    return delay_ps
 
 
 @entry_point
-def delay(links, a, b):
-    """How long a datagram takes (ps); 1 to the node itself."""
-    if a == b:
+def get_delay_ps(links, src, dst):
+    """Return the total one-way delay of a datagram, which is 1 ps from a node to itself."""
+    if src == dst:
         return 1
-    racks_ps = links.fabric.racks_ps if links.racks[a] != links.racks[b] else 0
+    rack_ps = links.fabric.cross_rack_delay_ps if links.rack_ids[src] != links.rack_ids[dst] else 0
     return (
-        links.fabric.base_ps
-        + racks_ps
-        + links.wan_ps[links.sites[a], links.sites[b]]
-        + late(links, a, b)
+        links.fabric.base_delay_ps
+        + rack_ps
+        + links.wan_delay_ps[links.site_ids[src], links.site_ids[dst]]
+        + get_extra_delay_ps(links, src, dst)
     )
 
 
-def round_trip(links, a, b):
-    """There and back again (ps)."""
-    return delay(links, a, b) + delay(links, b, a)
+def get_round_trip_ps(links, src, dst):
+    """Return the sum of the one-way delays in both directions."""
+    return get_delay_ps(links, src, dst) + get_delay_ps(links, dst, src)
 
 
 @entry_point
-def kept(links, a, b):
-    """The share of packets from ``a`` to ``b`` that links do not lose, and that find room in all queues."""
-    share, layers = (1 - links.loss[SENDS, a]) * (1 - links.loss[RECEIVES, b]), links.layers
-    for k in range(len(layers)):
-        if layers[k, PLACE, a] != layers[k, PLACE, b]:
-            share *= (1 - links.full[layers[k, OUT, a]]) * (1 - links.full[layers[k, INTO, b]])
-    return share
+def get_delivery_probability(links, src, dst):
+    """Return the probability that a packet is neither lost on a link nor dropped by a queue."""
+    probability = (1 - links.loss_rate[TX, src]) * (1 - links.loss_rate[RX, dst])
+    layers, drop_rate = links.layers, links.queue_drop_rate
+    for layer in range(len(layers)):
+        if layers[layer, ZONE, src] != layers[layer, ZONE, dst]:
+            egress, ingress = layers[layer, EGRESS_GROUP, src], layers[layer, INGRESS_GROUP, dst]
+            probability *= (1 - drop_rate[egress]) * (1 - drop_rate[ingress])
+    return probability

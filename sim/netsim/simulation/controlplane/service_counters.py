@@ -1,47 +1,47 @@
-"""What a replication tells of services that change by themselves: jobs, and services with a rule."""
+"""Counters for services whose number of tasks changes by itself: jobs and autoscaled services."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING
 
 from netsim.core.time_units import PS_PER_S
-from netsim.simulation.controlplane.managers.autoscale import Decision, Reaction
-
-if TYPE_CHECKING:
-    from netsim.simulation.controlplane.swarm import Swarm
+from netsim.simulation.controlplane.managers.autoscale import LoadReaction, ScalingDecision
+from netsim.simulation.controlplane.swarm import SwarmCluster
 
 
-def counted(swarm: Swarm, reactions: Sequence[Reaction] = ()) -> dict[str, dict[str, float | None]]:
-    """By service, as it is now. Of a job: ``completed`` and ``failed`` tasks since it last began, and ``finished_at_s``, when
-    the last one that was wanted had completed (None: not yet). With a rule: ``replicas_mean`` and ``replicas_max`` that
-    were wanted in the measured period, and ``decisions``."""
+def collect_service_counters(
+    swarm: SwarmCluster, reactions: Sequence[LoadReaction] = ()
+) -> dict[str, dict[str, float | None]]:
+    """Return the current counters of all jobs and autoscaled services.
+
+    Args:
+        swarm: The control plane.
+        reactions: The scaling decisions and OOM kills that the load has caused.
+
+    Returns:
+        Counters by service name. A job has `completed` and `failed` tasks in its current
+        iteration, and `finished_at_s`, the time of its completion or None. An autoscaled service has
+        `replicas_mean`, `replicas_max` and `decisions` for the measured period.
+    """
     counters: dict[str, dict[str, float | None]] = {}
-    for name, service in swarm.services.items():
+    for name, service in swarm.store.services.items():
         if service.spec.is_job:
-            run = swarm.jobs.now[name]
-            at = None if run.over_at is None else run.over_at / PS_PER_S
-            counters[name] = {"completed": run.done, "failed": run.failed, "finished_at_s": at}
+            job = service.job
+            at_s = None if job.completed_at_ps is None else job.completed_at_ps / PS_PER_S
+            counters[name] = {
+                "completed": job.completed,
+                "failed": job.failed,
+                "finished_at_s": at_s,
+            }
         elif service.spec.autoscale is not None:
-            mine = [one for one in reactions if isinstance(one, Decision) and one.service == name]
-            counters[name] = _replicas(
-                swarm.scenario.services[name].replicas, mine, swarm.scenario.duration
-            )
+            duration_ps = swarm.scenario.duration
+            steps = [r for r in reactions if isinstance(r, ScalingDecision) and r.service == name]
+            edges_ps = [0, *(step.at_ps for step in steps), duration_ps]
+            replicas = [swarm.scenario.services[name].replicas, *(step.replicas for step in steps)]
+            replica_ps = sum(n * (edges_ps[k + 1] - edges_ps[k]) for k, n in enumerate(replicas))
+            counters[name] = {
+                "replicas_mean": replica_ps / duration_ps,
+                "replicas_max": max(replicas),
+                "decisions": len(steps),
+            }
     return counters
-
-
-def _replicas(
-    first: int, decisions: Sequence[Decision], duration_ps: int
-) -> dict[str, float | None]:
-    """A step at each decision."""
-    starts = [0, *(decision.at_ps for decision in decisions), duration_ps]
-    counts = [first, *(decision.replicas for decision in decisions)]
-    spent = sum(
-        count * (end - start)
-        for count, start, end in zip(counts, starts[:-1], starts[1:], strict=True)
-    )
-    return {
-        "replicas_mean": spent / duration_ps,
-        "replicas_max": max(counts),
-        "decisions": len(decisions),
-    }

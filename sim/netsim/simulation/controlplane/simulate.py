@@ -1,25 +1,33 @@
-"""One replication of a swarm without load: what its managers, agents and gossip do about faults and operations."""
+"""Builds a control plane with its faults and operations, and runs it without load."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 
+import numpy as np
+
+from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
 from netsim.results.records.run_record import FAILOVER_MILESTONES, RunRecord
 from netsim.scenario.schema.root import Scenario
-from netsim.simulation.controlplane.cpu_feedback import Use
+from netsim.simulation.controlplane.agents.memory import OomKills
+from netsim.simulation.controlplane.cpu_feedback import CpuUsageTrace
+from netsim.simulation.controlplane.environment import ProcessSteps
 from netsim.simulation.controlplane.faults.injection import FaultInjector
-from netsim.simulation.controlplane.faults.operations import Operations
-from netsim.simulation.controlplane.link_feedback import Load, Replay
-from netsim.simulation.controlplane.managers.autoscale import Reaction, carry_out
-from netsim.simulation.controlplane.outcomes import outcomes
-from netsim.simulation.controlplane.service_counters import counted
-from netsim.simulation.controlplane.swarm import Swarm
+from netsim.simulation.controlplane.faults.operations import OperationRunner
+from netsim.simulation.controlplane.faults.power import NodePower
+from netsim.simulation.controlplane.kv.cluster import KvCluster
+from netsim.simulation.controlplane.link_feedback import SAMPLES_PER_TICK, LinkLoadTrace
+from netsim.simulation.controlplane.managers.autoscale import LoadReaction
+from netsim.simulation.controlplane.outcomes import evaluate_outcomes
+from netsim.simulation.controlplane.service_counters import collect_service_counters
+from netsim.simulation.controlplane.swarm import SwarmCluster
 
-SLICES = 60
+#: The number of intervals in the time series of a run.
+TIME_SLICES = 60
 
 
-def simulate(
+def simulate_control_plane(
     scenario: Scenario,
     model: Model,
     seed: int,
@@ -27,79 +35,117 @@ def simulate(
     on_progress: Callable[[int], None] | None = None,
     stop: Callable[[], bool] | None = None,
 ) -> RunRecord:
-    """From ``-warmup`` to the scenario's end, in steps of a second, between which Ctrl-C is heard."""
-    swarm = build(model, seed, replication)
-    step, complete = 10**12, True
-    for until in range(swarm.env.now + step, scenario.duration + step, step):
-        swarm.env.run(min(until, scenario.duration))
+    """Simulate one run of a scenario that has no load.
+
+    Args:
+        scenario: The scenario.
+        model: The model built from the scenario.
+        seed: The random seed.
+        replication: The index of the run, which selects its random streams.
+        on_progress: Called with the simulated time (ps) after each simulated second.
+        stop: Polled after each simulated second. The run ends early if it returns True.
+
+    Returns:
+        The record of the run, without workloads and resources.
+    """
+    swarm = build_swarm(model, seed, replication)
+    for until_ps in range(swarm.env.now + PS_PER_S, scenario.duration + PS_PER_S, PS_PER_S):
+        swarm.env.run(min(until_ps, scenario.duration))
         if on_progress is not None:
             on_progress(swarm.env.now)
         if stop is not None and stop():
-            complete = swarm.env.now >= scenario.duration
             break
     return RunRecord(
         seed=seed,
         replication=replication,
         duration_ps=scenario.duration,
-        complete=complete,
+        complete=swarm.env.now >= scenario.duration,
         simulated_ps=swarm.env.now + scenario.warmup_ps,
         events=0,
-        slice_ps=max(1, scenario.duration // SLICES),
+        slice_ps=max(1, scenario.duration // TIME_SLICES),
         workloads={},
         resources={},
         timeline=swarm.timeline,
-        failovers=failovers(swarm),
-        outcomes=outcomes(swarm),
-        removed_by_node_s=views(swarm),
-        services=counted(swarm),
+        failovers=collect_failovers(swarm),
+        outcomes=evaluate_outcomes(swarm),
+        removed_by_node_s=collect_removal_times(swarm),
+        services=collect_service_counters(swarm),
     )
 
 
-def failovers(swarm: Swarm) -> list[dict[str, str | float | None]]:
-    """The failover clock up to now: a row for each fault and operation."""
-    numbers = [
-        name for name in FAILOVER_MILESTONES if name != "takeover_s" or swarm.vrrp is not None
-    ]
-    return [
-        {"fault": mark.text, "at_s": mark.at / 10**12, **{n: mark.times_s.get(n) for n in numbers}}
-        for mark in swarm.clock.marks
-    ]
-
-
-def views(swarm: Swarm) -> list[dict[str, float]]:
-    """For each row of the clock, when each node had dropped the rows of what was gone (s after the fault)."""
-    names = swarm.underlay.names
+def collect_failovers(swarm: SwarmCluster) -> list[dict[str, str | float | None]]:
+    """Return the label, start time and milestones (s) of each fault and operation so far."""
+    names = [name for name in FAILOVER_MILESTONES if name != "takeover_s" or swarm.vrrp is not None]
     return [
         {
-            names[node]: (at - mark.at) / 10**12
-            for node, at in sorted(mark.views.items(), key=lambda item: item[1])
+            "fault": record.label,
+            "at_s": record.at_ps / PS_PER_S,
+            **{name: record.milestones_s.get(name) for name in names},
         }
-        for mark in swarm.clock.marks
+        for record in swarm.failovers.records
     ]
 
 
-def build(
+def collect_removal_times(swarm: SwarmCluster) -> list[dict[str, float]]:
+    """Return, for each event, how long each node took to stop using the lost tasks (s)."""
+    return [
+        {
+            swarm.underlay.names[node]: (at_ps - record.at_ps) / PS_PER_S
+            for node, at_ps in sorted(record.removed_at_ps.items(), key=lambda item: item[1])
+        }
+        for record in swarm.failovers.records
+    ]
+
+
+def build_swarm(
     model: Model,
     seed: int,
     replication: int,
-    reactions: Sequence[Reaction] = (),
-    load: Load | None = None,
-    use: Use | None = None,
-) -> Swarm:
-    """A swarm with its faults and operations and what was done about its load, before its clock starts; ``load``: that of the
-    data, which its messages feel; ``use``: what that takes of cores."""
-    if model.scenario.cluster_store is not None:
-        from netsim.simulation.controlplane.kv.cluster import Cluster  # it is a Swarm itself
+    reactions: Sequence[LoadReaction] = (),
+    link_load: LinkLoadTrace | None = None,
+    cpu_usage: CpuUsageTrace | None = None,
+) -> SwarmCluster:
+    """Create a control plane with all its faults and operations scheduled.
 
-        swarm: Swarm = Cluster(model, seed, replication)
-    else:
-        swarm = Swarm(model, seed, replication)
-    carry_out(swarm, reactions)
-    FaultInjector(swarm)
-    Operations(swarm)
-    if load is not None:
-        Replay(swarm, load)
-    if use is not None:
-        swarm.agents.beside(use)
-    swarm.env.process(swarm.watch())
+    Args:
+        model: The model of the scenario.
+        seed: The random seed.
+        replication: The index of the run, which selects its random streams.
+        reactions: Scaling decisions and OOM kills that earlier data plane passes found.
+        link_load: Congestion measured in an earlier pass. It delays control messages and pulls.
+        cpu_usage: CPU usage measured in an earlier pass. It slows down dockerd and jobs.
+
+    Returns:
+        The control plane, with its clock at the start of the warm-up.
+    """
+    cluster_class = SwarmCluster if model.scenario.cluster_store is None else KvCluster
+    swarm = cluster_class(model, seed, replication)
+    for reaction in reactions:
+        swarm.env.process(_replay_reaction(swarm, reaction))
+    power = NodePower(swarm)
+    FaultInjector(swarm, power)
+    OperationRunner(swarm, power)
+    if link_load is not None:
+        swarm.agents.pulls.link_load = link_load
+        swarm.env.process(_replay_congestion(swarm, link_load))
+    if cpu_usage is not None:
+        swarm.cpus.apply_cpu_usage(cpu_usage)
+    swarm.env.process(swarm.watch_recovery())
     return swarm
+
+
+def _replay_reaction(swarm: SwarmCluster, reaction: LoadReaction) -> ProcessSteps:
+    yield swarm.env.timeout(reaction.at_ps - swarm.env.now)
+    if isinstance(reaction, OomKills):
+        swarm.oom_killer.replay_kills(reaction)
+    else:
+        swarm.log("autoscale", reaction.service, reaction.detail)
+        yield from swarm.orchestrator.scale(reaction.service, reaction.replicas)
+
+
+def _replay_congestion(swarm: SwarmCluster, trace: LinkLoadTrace) -> ProcessSteps:
+    for at_ps, delay_steps, full_samples in trace.changes:
+        yield swarm.env.timeout(at_ps - swarm.env.now)
+        delay_ps = delay_steps.astype(np.int64) * trace.delay_step_ps
+        if swarm.underlay.set_congestion(delay_ps, full_samples / SAMPLES_PER_TICK):
+            swarm.on_connectivity_change()

@@ -1,410 +1,284 @@
-"""The swarm as a whole: the store, and who is told of what. The processes of the control plane meet here."""
+"""Creates the components of the control plane and routes events between them."""
 
 from __future__ import annotations
 
-from collections.abc import Generator
-
-import simpy
-
 from netsim.core.arrays import Ints
-from netsim.core.time_units import PS_PER_S
+from netsim.core.messages import message
 from netsim.network.model.entities import Model
-from netsim.network.model.swarm_constants import SwarmTable, dockerd_behavior, swarm_table
-from netsim.simulation.controlplane.agents.agent import Agents, has_rows
-from netsim.simulation.controlplane.agents.service_bindings import Bindings
-from netsim.simulation.controlplane.agents.standalone import Alone, Containers
-from netsim.simulation.controlplane.environment import Environment
-from netsim.simulation.controlplane.failover_timeline import FailoverClock
-from netsim.simulation.controlplane.faults.power import Power
-from netsim.simulation.controlplane.faults.vrrp import Vrrp
-from netsim.simulation.controlplane.gossip.attachments import Attachments
+from netsim.network.model.swarm_constants import SwarmTable, swarm_table
+from netsim.simulation.controlplane.agents.agent import Agents
+from netsim.simulation.controlplane.agents.memory import OomKiller
+from netsim.simulation.controlplane.agents.node_cpus import NodeCpus
+from netsim.simulation.controlplane.agents.service_bindings import ServiceBindings
+from netsim.simulation.controlplane.agents.standalone import (
+    StandaloneContainer,
+    StandaloneContainers,
+)
+from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
+from netsim.simulation.controlplane.environment import ProcessSteps
+from netsim.simulation.controlplane.failover_timeline import FailoverTimeline
+from netsim.simulation.controlplane.faults.vrrp import VrrpGroup
+from netsim.simulation.controlplane.gossip.backend_views import BackendViews
+from netsim.simulation.controlplane.gossip.loop import MembershipLoop
 from netsim.simulation.controlplane.gossip.memberlist import Memberlist
 from netsim.simulation.controlplane.gossip.networkdb import NetworkDB
-from netsim.simulation.controlplane.gossip.ticks import Ticks
-from netsim.simulation.controlplane.gossip.traffic import Traffic
-from netsim.simulation.controlplane.journal import Journal
-from netsim.simulation.controlplane.managers.allocator import Allocator
-from netsim.simulation.controlplane.managers.dispatcher import Dispatcher, Sessions
-from netsim.simulation.controlplane.managers.jobs import Jobs
+from netsim.simulation.controlplane.gossip.traffic import GossipTraffic
+from netsim.simulation.controlplane.managers.allocator import AddressAllocator
+from netsim.simulation.controlplane.managers.dispatcher import Dispatcher, SessionTracker
+from netsim.simulation.controlplane.managers.jobs import JobOrchestrator
 from netsim.simulation.controlplane.managers.orchestrator import Orchestrator
-from netsim.simulation.controlplane.managers.raft import Raft
-from netsim.simulation.controlplane.managers.scheduler import Scheduler
-from netsim.simulation.controlplane.managers.store import NodeRow, ServiceRow, State, TaskRow
+from netsim.simulation.controlplane.managers.raft import RaftGroup
+from netsim.simulation.controlplane.managers.scheduler import TaskScheduler
+from netsim.simulation.controlplane.managers.store import StoredService, StoredTask, TaskState
+from netsim.simulation.controlplane.managers.tasks import TaskLifecycle
 from netsim.simulation.controlplane.managers.updates import Updater
-from netsim.simulation.controlplane.pending_reasons import Obstacles
-from netsim.simulation.controlplane.random_streams import Chance
-from netsim.simulation.controlplane.tcp_delay import Streams
-from netsim.simulation.controlplane.underlay import Underlay
-from netsim.simulation.dataplane.commands import What
+from netsim.simulation.controlplane.pending_reasons import RecoveryBlockers
 
 
-class Swarm:
-    """One replication's control plane. Its clock counts picoseconds from ``-warmup``."""
+class SwarmCluster(SwarmComponent):
+    """The control plane of one run. Its clock counts picoseconds, and 0 is the end of the warm-up.
 
-    def __init__(self, model: Model, seed: int, replication: int) -> None:
-        self.model = model
-        self.scenario = model.scenario
-        self.table = self._table()
-        self.env = Environment(initial_time=-self.scenario.warmup_ps)
-        self.chance = Chance(seed, replication)
-        self.underlay = Underlay(model)
-        self.streams = Streams(self.underlay, self.chance)
-        self.nodes = [NodeRow() for _ in model.nodes]
-        self.engines = [
-            dockerd_behavior(self.scenario.release(node.group)) for node in model.nodes.values()
-        ]
-        self.timeline: list[dict[str, object]] = []
-        self.voters, self.apart = (
-            "managers",
-            frozenset[int](),
-        )  # what they are called; nodes that have no rows at all
-        self.ends: dict[TaskRow, int] = {}
-        self.tasks_made = 0
-        self.journal = Journal(self)
-        self.bindings = Bindings(self)
-        self.clock = FailoverClock(self)
-        self.raft = Raft(self, self._voters() or [0])
-        self.raft.on_leader.append(self._leader)
-        self.dispatcher = self._sessions()
-        self.traffic = Traffic(self)
-        self.ticks = Ticks(
-            self.env, self.chance.arrays("ticks"), len(self.underlay.names), self.table
+    No component refers back to this class. Components report events through callbacks, most of
+    which are the `on_*` methods below.
+    """
+
+    def __init__(
+        self, model: Model, seed: int, replication: int, constants: SwarmTable | None = None
+    ) -> None:
+        context = SwarmContext(model, constants or swarm_table(), seed, replication)
+        super().__init__(context)
+        self.timeline = context.timeline
+        self._endpoint_ids: dict[tuple[str, str], int] = {}
+
+        # Components start their processes in the order of creation, which affects the results.
+        managers = [node.index for node in model.nodes.values() if node.role == "manager"]
+        self.raft = RaftGroup(context, sorted(context.kv_nodes) or managers or [0])
+        self.raft.on_leader_change.append(self.on_leader_change)
+        self.sessions = self._create_session_tracker()
+
+        self.traffic = GossipTraffic(context)
+        self.members = Memberlist(context, self.traffic.sent_bits)
+        self.views = BackendViews(context, self.members)
+        self.networkdb = NetworkDB(context, self.members, self.views, self.traffic)
+        self.membership = MembershipLoop(context, self.networkdb, self.on_member_dead)
+        self.failovers = FailoverTimeline(context, self.members, self.views)
+
+        self.allocator = AddressAllocator(context)
+        self.scheduler = TaskScheduler(context, self.raft, self.allocator, self.on_task_scheduled)
+        self.blockers = RecoveryBlockers(context, self.raft, self.allocator, self.scheduler)
+        self.tasks = TaskLifecycle(
+            context,
+            self.sessions,
+            self.scheduler,
+            self.blockers,
+            self.failovers,
+            on_assignment=self.on_assignment_delivered,
+            on_task_end=self.on_task_end,
         )
-        self.members = Memberlist(self)
-        self.attachments = Attachments(self)
-        self.rows = NetworkDB(self)
-        self.allocator = Allocator(self)
-        self.obstacles = Obstacles(self)
-        self.agents = Agents(self)
-        self.alone = Containers(self)
-        self.scheduler = Scheduler(self)
-        self.orchestrator = Orchestrator(self)
-        self.jobs = Jobs(self)
-        self.updater = Updater(self)
-        self.power = Power(self)
-        self._running: dict[str, set[TaskRow]] = {}
-        self._endpoints: dict[
-            tuple[str, str], int
-        ] = {}  # numbers of their rows, below those of tasks
-        self.services: dict[str, ServiceRow] = {}
-        words = self.scenario.outside.load_balancer.vrrp
-        self.vrrp = None if words is None else Vrrp(self, words)
-        self._deploy()
+        self.orchestrator = Orchestrator(context, self.raft, self.tasks, self.blockers)
+        self.jobs = JobOrchestrator(context, self.orchestrator, self.failovers)
+        self.updater = Updater(context, self.jobs, self.blockers, self.failovers)
 
-    # What an overlay without swarm mode has in another form (netsim.simulation.controlplane.kv.cluster).
-
-    def _table(self) -> SwarmTable:
-        return swarm_table()
-
-    def _voters(self) -> list[int]:
-        return [node.index for node in self.model.nodes.values() if node.role == "manager"]
-
-    def _sessions(self) -> Sessions:
-        return Dispatcher(self)
-
-    def restored(self, node: int, containers: list[Alone]) -> list[Alone]:
-        """Of containers that are to run again as a node's dockerd starts, those that do."""
-        return containers
-
-    def forces(self) -> bool:
-        """Whether a container can be taken off a network though its node is dead."""
-        return False
-
-    def _deploy(self) -> None:
-        """Everything that the scenario places runs when the clock starts."""
-        for name, spec in self.scenario.services.items():
-            placed = self.model.services.get(name, [])
-            service = self.services[name] = ServiceRow(
-                name, spec, len(placed) if spec.is_global else spec.replicas
-            )
-            rows = [
-                self._row(service, task.node.index if spec.is_global else task.slot)
-                for task in placed
-            ]
-            for row, task in zip(rows, placed, strict=True):
-                row.node, row.state, row.started = task.node.index, State.RUNNING, self.env.now
-                row.bound = has_rows(row)
-                self.nodes[row.node].tasks.add(row)
-            self._running[name] = set(rows)
-            if rows:
-                self.journal.adopt(rows, (task.name for task in placed))
-                self.allocator.adopt(rows, (task.name for task in placed))
-                self.scheduler.adopt(rows)
-                self.agents.adopt(rows)
-            for starved in self.model.tasks_without_address:
-                party, _, slot_text = starved.rpartition(".")
-                if party == name and not spec.is_global and not spec.is_job:
-                    self.allocator.submit(self._row(service, int(slot_text)))
-            if spec.is_job:
-                self.jobs.adopt(service)
-
-    def _row(self, service: ServiceRow, slot: int) -> TaskRow:
-        self.tasks_made += 1
-        task = TaskRow(self.tasks_made, service.name, slot, service.version, service.spec)
-        service.add(task)
-        return task
-
-    def label(self, task: TaskRow) -> str:
-        """A task's name, like ``web.3``."""
-        where = self.underlay.names[task.slot] if task.spec.is_global else str(task.slot)
-        return f"{task.service}.{where}"
-
-    def log(self, what: str, who: str, detail: str = "") -> None:
-        """One line of the timeline."""
-        self.timeline.append(
-            {"t_s": self.env.now / PS_PER_S, "what": what, "who": who, "detail": detail}
+        self.cpus = NodeCpus(context, on_daemon_slow=self.membership.wake)
+        self.oom_killer = OomKiller(context)
+        self.bindings = ServiceBindings(context, self.views, self.traffic, self.cpus)
+        self.agents = Agents(
+            context, self.tasks, self.networkdb, self.bindings, self.cpus, self.oom_killer
         )
+        self.standalone = StandaloneContainers(
+            context, self.cpus, self.oom_killer, self.announce_endpoint
+        )
+        vrrp = self.scenario.outside.load_balancer.vrrp
+        self.vrrp = None if vrrp is None else VrrpGroup(context, vrrp, self.raft, self.on_vip_moved)
+        for name in self.scenario.services:
+            self._adopt_service(name)
 
-    # Tasks.
+    def _create_session_tracker(self) -> SessionTracker:
+        return Dispatcher(self.context, self.raft, self.on_node_down, self.on_node_ready)
 
-    def create(
-        self,
-        service: ServiceRow,
-        slot: int,
-        node: int | None = None,
-        delay: int = 0,
-        waits_for: TaskRow | None = None,
-    ) -> TaskRow:
-        """A new task. With a delay, or another to wait for, it is prepared meanwhile and started afterwards."""
-        task = self._row(service, slot)
-        task.node = node
-        if delay or waits_for is not None:
-            task.desired, task.delayed = State.READY, True
-            self.env.process(self._start_later(task, delay, waits_for))
-        self.allocator.submit(task)
-        return task
+    def _adopt_service(self, name: str) -> None:
+        """Add a service to the store, with its initial tasks already running."""
+        spec, placed = self.scenario.services[name], self.model.services.get(name, [])
+        replicas = len(placed) if spec.is_global else spec.replicas
+        service = self.store.services[name] = StoredService(name, spec, replicas)
+        tasks = []
+        for initial in placed:
+            node = initial.node.index
+            task = self.store.add_task(service, node if spec.is_global else initial.slot)
+            task.node, task.state, task.started_at_ps = node, TaskState.RUNNING, self.env.now
+            task.is_published = task.has_service_binding
+            self.store.nodes[node].tasks.add(task)
+            tasks.append(task)
+        service.running_tasks.update(tasks)
+        if tasks:
+            names = [initial.name for initial in placed]
+            self.journal.adopt(tasks, names)
+            self.views.add_tasks(tasks)
+            self.allocator.adopt(tasks, names)
+            self.scheduler.adopt(tasks)
+            self.agents.adopt(tasks)
+        if spec.is_job:
+            service.job.active_tasks, service.job.slots_used = set(tasks), len(tasks)
+        elif not spec.is_global:
+            for task_name in self.model.tasks_without_address:
+                service_name, _, slot = task_name.rpartition(".")
+                if service_name == name:
+                    self.tasks.create(service, int(slot))
 
-    def _start_later(
-        self, task: TaskRow, delay: int, waits_for: TaskRow | None
-    ) -> Generator[simpy.Event, object, None]:
-        until = self.env.now + delay
-        latest = self.env.now + self.table.old_task_wait_ps
-        while waits_for is not None and waits_for.state <= State.RUNNING and self.env.now < latest:
-            if waits_for.node is not None and self.nodes[waits_for.node].state == "down":
-                break
-            yield self.env.timeout(self.table.scheduler_debounce_ps // 5)
-        if self.env.now < until:
-            yield self.env.timeout(until - self.env.now)
-        yield from self.raft.commit()
-        if task.desired == State.READY:
-            task.desired = State.RUNNING
-            if task.node is not None and task.state >= State.ASSIGNED:
-                self.assign(task)
-        task.delayed = False
-        if task.again:
-            self.orchestrator.ended(task)
+    def on_task_scheduled(self, task: StoredTask) -> None:
+        """Send a task to the agent of the node that the scheduler has chosen."""
+        self.tasks.send_assignment(task)
 
-    def want(self, task: TaskRow, desired: State) -> None:
-        """The desired state of a task, which only rises, and its assignment."""
-        if desired <= task.desired:
+    def on_assignment_delivered(self, task: StoredTask) -> None:
+        """Pass a new or changed assignment to the agent of the task's node."""
+        self.agents.handle_assignment(task)
+
+    def on_task_end(self, task: StoredTask) -> None:
+        """Have the orchestrator replace a task that has ended or whose node is unavailable.
+
+        A task that is still waiting to start is replaced only when its delay is over (SwarmKit
+        orchestrator/restart/restart.go, waitRestart).
+        """
+        if task.is_delayed:
+            task.needs_replacement = True
+        elif task.spec.is_job:
+            self.jobs.handle_task_end(task)
+        elif task.desired_state <= TaskState.RUNNING:
+            self.env.process(self.orchestrator.replace_task(task))
+
+    def evict_tasks(self, node: int) -> None:
+        """Replace the tasks of a node that is down or drained."""
+        for task in self.store.nodes[node].list_tasks():
+            self.on_task_end(task)
+
+    def on_node_down(self, node: int) -> None:
+        """Mark a node Down after its heartbeat grace period has expired."""
+        if self.store.nodes[node].state == "down":
             return
-        task.desired = desired
-        self._running[task.service].discard(task)
-        self.journal.shown(task, False)
-        self.scheduler.count(task) if task.node is not None else None
-        if task.state < State.ASSIGNED:
-            self.allocator.release(task)
-        elif task.node is not None and task.state <= State.RUNNING:
-            self.assign(task)
-        self.clock.count()
-
-    def assign(self, task: TaskRow) -> None:
-        """The dispatcher sends what changed after 100 ms of quiet."""
-        assert task.node is not None
-        late = self.streams.late("assignment", *reversed(self.dispatcher.path(task.node)))
-        takes = self.table.assignment_batch_ps + self.underlay.base_ps + late
-        self.env.later(takes, lambda: self._assigned(task))
-
-    def _assigned(self, task: TaskRow) -> None:
-        if task.node is not None and self.dispatcher.reachable(task.node):
-            self.agents.assigned(task)
-
-    def task_reported(self, task: TaskRow, state: State) -> None:
-        """An agent's report has been committed."""
-        if state <= task.state:
-            return
-        task.state = state
-        if state == State.RUNNING:
-            if task.desired == State.RUNNING:
-                self._running[task.service].add(task)
-                self.journal.shown(task, True)
-                self.log("running", self.label(task), self._where(task))
-        elif state > State.RUNNING:
-            self._running[task.service].discard(task)
-            self.journal.shown(task, False)
-            self.ends[task] = self.env.now
-            self.allocator.release(task)
-            if task.node is not None:
-                self.nodes[task.node].tasks.discard(task)
-                if task.desired <= State.RUNNING and state in (State.FAILED, State.REJECTED):
-                    service = self.services[task.service]
-                    service.failures.setdefault((task.node, task.version), []).append(self.env.now)
-            self.scheduler.count(task) if task.node is not None else None
-            self.log(state.name.lower(), self.label(task), self._where(task))
-            self.clock.exit_seen(task)
-            self.orchestrator.ended(task)
-            self.scheduler.kick()
-            self._forget(task)
-        self.clock.count()
-
-    def _forget(self, task: TaskRow) -> None:
-        """Tasks that ended and are not wanted are kept only so long as somebody reads them."""
-        service = self.services[task.service]
-        if len(service.tasks) > 2 * service.replicas + 64:
-            service.tasks = [t for t in service.tasks if t.runnable or t.desired <= State.RUNNING]
-
-    def _where(self, task: TaskRow) -> str:
-        return "" if task.node is None else f"on {self.underlay.names[task.node]}"
-
-    def running(self, service: str) -> set[TaskRow]:
-        """Tasks that the managers hold for running and want."""
-        return self._running[service]
-
-    def wanted_nodes(self, service: ServiceRow) -> set[int]:
-        """Nodes that a global service should run on."""
-        allowed = self.scheduler.ranking.eligible_nodes(service.spec)
-        return {node.index for node in allowed if self.nodes[node.index].valid}
-
-    # Nodes.
-
-    def node_down(self, node: int) -> None:
-        """No heartbeat within the grace."""
-        if self.nodes[node].state == "down":
-            return
-        self.nodes[node].state = "down"
+        self.store.nodes[node].state = "down"
         self.log("node down", self.underlay.names[node])
-        self.clock.node_down(node)
-        self.orchestrator.node_gone(node)
-        self.env.process(self._orphan(node))
+        self.failovers.on_node_down(node)
+        self.evict_tasks(node)
+        self.env.process(self._orphan_tasks_later(node))
 
-    def _orphan(self, node: int) -> Generator[simpy.Event, object, None]:
-        yield self.env.timeout(self.table.orphaned_after_ps)
-        if self.nodes[node].state == "down":
-            for task in self.nodes[node].in_order():
-                self.task_reported(task, State.ORPHANED)
+    def _orphan_tasks_later(self, node: int) -> ProcessSteps:
+        yield self.env.timeout(self.constants.orphaned_after_ps)
+        if self.store.nodes[node].state == "down":
+            for task in self.store.nodes[node].list_tasks():
+                self.tasks.set_observed_state(task, TaskState.ORPHANED)
 
-    def node_unknown(self, node: int) -> None:
-        """A new leader has not seen it yet."""
-        if self.nodes[node].state == "ready":
-            self.nodes[node].state = "unknown"
-
-    def node_ready(self, node: int) -> None:
-        """It has registered: all its assignments are sent to it, what it does not have has ended."""
-        was = self.nodes[node].state
-        self.nodes[node].state = "ready"
-        if was == "down":
+    def on_node_ready(self, node: int) -> None:
+        """Mark a node Ready after it has registered, and reconcile its tasks with its agent."""
+        stored, final_states = self.store.nodes[node], self.agents.final_states
+        was_down, stored.state = stored.state == "down", "ready"
+        if was_down:
             self.log("node ready", self.underlay.names[node])
-            self.clock.node_ready(node)
-        for task in self.nodes[node].in_order():
-            gone = task not in self.agents.containers[node]
-            if gone and (task.state >= State.RUNNING or task in self.agents.outcomes):
-                self.task_reported(task, self.agents.outcomes.get(task, State.FAILED))
-            elif not gone or task.state < State.PREPARING or task.desired <= State.RUNNING:
-                self.agents.assigned(task)
-        self.orchestrator.node_here(node)
+            self.failovers.on_node_ready(node)
+        for task in stored.list_tasks():
+            has_container = task in self.agents.containers[node]
+            if not has_container and (task.state >= TaskState.RUNNING or task in final_states):
+                self.tasks.set_observed_state(task, final_states.get(task, TaskState.FAILED))
+            elif (
+                has_container
+                or task.state < TaskState.PREPARING
+                or task.desired_state <= TaskState.RUNNING
+            ):
+                self.agents.handle_assignment(task)
+        self.env.process(self.orchestrator.reconcile_node(node))
 
-    def _leader(self, leader: int | None) -> None:
+    def on_leader_change(self, leader: int | None) -> None:
+        """Log the election of a Raft leader, or the loss of the leader if `leader` is None."""
         if leader is None:
-            self.log("no leader", self.voters)
-            self.shaken()
-            return
+            self.log("no leader", self.context.raft_group)
+            self.on_connectivity_change()
+        elif self.env.now > -self.scenario.warmup_ps:
+            detail = message("swarm.term", term=self.raft.peers[leader].term)
+            self.log("leader elected", self.underlay.names[leader], detail)
+            self.failovers.on_leader_elected()
+
+    def on_vip_moved(self, previous: int | None, holder: int | None) -> None:
+        """Record that the VRRP address has moved to `holder`, or to no node if that is None."""
+        names = self.underlay.names
+        self.journal.vip_holders.append((self.env.now, "" if holder is None else names[holder]))
         if self.env.now > -self.scenario.warmup_ps:
-            self.log(
-                "leader elected",
-                self.underlay.names[leader],
-                f"term {self.raft.peers[leader].term}",
-            )
-            self.clock.elected()
+            detail = None if previous is None else message("swarm.from_node", node=names[previous])
+            if holder is None:
+                self.log("no address", names[previous or 0], detail)
+            else:
+                self.log("address at", names[holder], detail)
+            self.failovers.on_vip_moved(previous, holder)
 
-    # The entry's virtual address.
+    def on_member_dead(self, observers: Ints, member: int) -> None:
+        """Remove a member's tasks from the load balancers of the nodes that declared it dead."""
+        self.views.remove_node_tasks(observers, member)
+        self.networkdb.attachments.forget_member(observers, member)
+        self.failovers.on_member_dead(observers)
 
-    def addressed(self, before: int | None, holder: int | None) -> None:
-        """What the outside sends to the virtual address comes to another node from now on, or to none that has it."""
-        self.journal.address(holder)
-        if self.env.now > -self.scenario.warmup_ps:
-            name = "" if holder is None else self.underlay.names[holder]
-            was = "" if before is None else f"from {self.underlay.names[before]}"
-            self.log(
-                "no address" if holder is None else "address at",
-                name or self.underlay.names[before or 0],
-                was,
-            )
-            self.clock.address(before, holder)
+    def on_topology_change(self) -> None:
+        """Propagate a change of links, switches or partitions in the underlay."""
+        self.underlay.refresh()
+        self.on_connectivity_change()
+        self.agents.pulls.reallocate()
+        self.journal.record_topology()
 
-    # Gossip.
-
-    def rows_added(self, task: TaskRow) -> None:
-        """The task's node writes its rows."""
-        assert task.node is not None
-        self.journal.row(What.BACKEND_ADD, task)
-        self.rows.put(task)
-
-    def rows_removed(self, task: TaskRow, stopping: bool = False) -> None:
-        """The task's node deletes them; ``stopping``: before its end, so that nothing new goes there."""
-        assert task.node is not None
-        drains = stopping and not self.engines[task.node].closes_connections_at_stop
-        self.journal.row(What.BACKEND_WEIGHT if drains else What.BACKEND_REMOVE, task)
-        self.rows.put(task)
-
-    def attach(
-        self, container: str, network: str, present: bool
-    ) -> Generator[simpy.Event, object, None]:
-        """`docker network connect` and `disconnect`: the daemon of the container's node does it, at once."""
-        self.log(f"{'connect' if present else 'disconnect'}ed", container, network)
-        self.alone.attached(container, network, present)
-        self.endpoint(container, network, present)
-        yield self.env.timeout(0)
-
-    def _number(self, container: str, network: str) -> int:
-        """The number of a container's row, below those of tasks."""
-        return self._endpoints.setdefault((container, network), -1 - len(self._endpoints))
-
-    def endpoint(self, container: str, network: str, present: bool) -> None:
-        """A container joins or leaves a network: its node at once, the others as they hear of its name."""
-        node = self.model.tasks[container].node.index
-        number = self._number(container, network)
-        self.journal.endpoint(container, network, node, number, present)
-        if self.model.networks[network].driver.scope == "swarm":
-            self.rows.write(number, node)
-
-    def buried(self, observers: Ints, node: int) -> None:
-        """Observers' memberlists hold a node for dead, and drop its rows."""
-        self.journal.buried(observers, node)
-        self.attachments.buried(observers, node)
-        self.clock.buried(observers)
-
-    def unburied(self, observer: int, node: int) -> None:
-        """It is alive for the observer again."""
-        self.attachments.unburied(observer, node)
-
-    def rewired(self) -> None:
-        """Links, the switch or a partition have changed."""
-        self.underlay.look()
-        self.shaken()
-        self.agents.pulls.changed()
-        self.journal.wires()
-
-    def shaken(self) -> None:
-        """Something that daemons talk over, or live by, has changed: those that watch look."""
-        self.members.wake()
-        self.obstacles.shaken()
+    def on_connectivity_change(self) -> None:
+        """Wake the components that sleep while all daemons can reach each other."""
+        self.membership.wake()
+        self.blockers.check_quorum()
         if self.vrrp is not None:
             self.vrrp.wake()
 
-    def views_agree(self) -> bool:
-        """Whether all nodes that the managers reach hold one another for alive, and know the same rows."""
-        present = self.underlay.present(self.raft.acting)
-        if not self.members.agree(present) or self.rows.stale(present) or self.bindings.busy:
-            return False
-        return not self.attachments.names_missing(present)
+    def set_attachment(self, container: str, network: str, *, attached: bool) -> ProcessSteps:
+        """Run `docker network connect` or `disconnect` for a standalone container."""
+        self.log(
+            "connected" if attached else "disconnected",
+            container,
+            message("swarm.network", network=network),
+        )
+        self.standalone.set_attachment(container, network, attached=attached)
+        self.announce_endpoint(container, network, attached=attached)
+        yield self.env.timeout(0)
 
-    def watch(self) -> Generator[simpy.Event, object, None]:
-        """Looks whether all is whole, once per gossip tick, while some fault is open."""
-        begun = self.env.now
+    def announce_endpoint(self, container: str, network: str, *, attached: bool) -> None:
+        """Add or remove a container's endpoint on its node, and gossip the change to the others."""
+        node = self.model.tasks[container].node.index
+        entry_id = self._get_endpoint_id(container, network)
+        self.views.write_endpoint(container, network, node, entry_id, attached=attached)
+        if self.model.networks[network].driver.scope == "swarm":
+            self.networkdb.write_entry(entry_id, node)
+
+    def _get_endpoint_id(self, container: str, network: str) -> int:
+        """Return the ID of a container's NetworkDB entry: negative, to differ from task IDs."""
+        return self._endpoint_ids.setdefault((container, network), -1 - len(self._endpoint_ids))
+
+    def select_restorable(
+        self, node: int, containers: list[StandaloneContainer]
+    ) -> list[StandaloneContainer]:
+        """Return the containers that dockerd manages to restart when it starts: all of them."""
+        return containers
+
+    def can_force_disconnect(self) -> bool:
+        """Return whether a container on a dead node can be disconnected from a network."""
+        return False
+
+    def has_converged(self) -> bool:
+        """Return whether the nodes that the leader reaches agree on members and backends."""
+        nodes = self.underlay.find_reachable_nodes(self.raft.active_leader)
+        return (
+            self.members.is_in_agreement(nodes)
+            and not self.networkdb.has_undelivered_entries(nodes)
+            and not self.bindings.has_pending_work()
+            and not self.networkdb.has_lost_backends(nodes)
+        )
+
+    def watch_recovery(self) -> ProcessSteps:
+        """Check once per gossip interval whether the swarm has recovered from open failovers."""
+        start_ps, interval_ps = self.env.now, self.constants.gossip_interval_ps
         while True:
-            if self.clock.open:
-                self.clock.whole()
-                yield self.env.timeout(self.table.gossip_ps)
+            if self.failovers.has_open_records():
+                if self.blockers.quorum_lost_at_ps is None:
+                    self.failovers.check_recovery(self.has_converged)
+                yield self.env.timeout(interval_ps)
             else:
-                yield self.clock.begun
-                yield self.env.timeout((begun - self.env.now) % self.table.gossip_ps)
+                yield self.failovers.record_added
+                yield self.env.timeout((start_ps - self.env.now) % interval_ps)

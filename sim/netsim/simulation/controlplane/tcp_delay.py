@@ -1,43 +1,57 @@
-"""Messages of daemons over TCP connections that they keep open: how late they are on a network that is not idle."""
+"""Delay of the messages that daemons exchange over established TCP connections."""
 
 from __future__ import annotations
 
 from itertools import pairwise
 
 from netsim.network.linux.tcp import load_tcp_constants
-from netsim.simulation.controlplane.random_streams import Chance
+from netsim.simulation.controlplane.random_streams import SwarmRandomStreams
 from netsim.simulation.controlplane.underlay import Underlay
 
-#: No time-out of TCP is waited for that is longer: by then whoever sent has given up.
+#: Longer retransmission timeouts (12.8 s) are not simulated: by then the sender has given up.
 MAX_RTO_PS = 128 * 10**11
 
 
-class Streams:
-    """Delays over a way with hops, each a connection of its own."""
+class TcpDelayModel:
+    """Draws the delay that congestion and packet loss add to a message sent over TCP.
 
-    def __init__(self, underlay: Underlay, chance: Chance) -> None:
+    The `purpose` argument of the methods selects the random stream.
+    """
+
+    def __init__(self, underlay: Underlay, rng: SwarmRandomStreams) -> None:
         self.underlay = underlay
-        self.chance = chance
-        self.rto_ps = load_tcp_constants().rto_min_ps
+        self.rng = rng
+        self.min_rto_ps = load_tcp_constants().rto_min_ps
 
-    def late(self, purpose: str, *hops: int) -> int:
-        """How much later a message is there than on an idle network (ps): what it waits behind data on its way, what faults
-        add, and until what is lost has been sent again."""
-        total = 0
-        for a, b in pairwise(hops):
-            if a != b:
-                total += self.underlay.late(a, b) + self.repeats(purpose, a, b)
-        return total
+    def draw_extra_delay_ps(self, purpose: str, *path: int) -> int:
+        """Draw the delay, beyond that of an idle network, of a message relayed along `path`."""
+        return sum(
+            self.underlay.get_extra_delay_ps(src, dst)
+            + self.draw_retransmission_delay_ps(purpose, src, dst)
+            for src, dst in pairwise(path)
+            if src != dst
+        )
 
-    def repeats(self, purpose: str, a: int, b: int) -> int:
-        """Each loss costs a time-out of TCP, which is longer than a round trip and doubles."""
-        lost = self.underlay.lost(a, b)
-        if not lost or a == b:
+    def draw_round_trip_ps(self, purpose: str, src: int, dst: int) -> int:
+        """Draw the total time of a request and its response, including retransmissions."""
+        return (
+            self.underlay.get_delay_ps(src, dst)
+            + self.draw_retransmission_delay_ps(purpose, src, dst)
+            + self.underlay.get_delay_ps(dst, src)
+            + self.draw_retransmission_delay_ps(purpose, dst, src)
+        )
+
+    def draw_retransmission_delay_ps(self, purpose: str, src: int, dst: int) -> int:
+        """Draw the time that a message loses to retransmission timeouts, which double each time."""
+        underlay = self.underlay
+        loss_rate = underlay.get_loss_rate(src, dst)
+        if not loss_rate or src == dst:
             return 0
-        total, rto = 0, self.rto_ps + self.underlay.late(a, b) + self.underlay.late(b, a)
+        extra_rtt_ps = underlay.get_extra_delay_ps(src, dst) + underlay.get_extra_delay_ps(dst, src)
+        delay_ps, rto_ps = 0, self.min_rto_ps + extra_rtt_ps
         while (
-            rto < MAX_RTO_PS
-            and self.chance.uniform(self.underlay.names[a], f"{purpose} loss") < lost
+            rto_ps < MAX_RTO_PS
+            and self.rng.uniform(underlay.names[src], f"{purpose} loss") < loss_rate
         ):
-            total, rto = total + rto, 2 * rto
-        return total
+            delay_ps, rto_ps = delay_ps + rto_ps, 2 * rto_ps
+        return delay_ps

@@ -1,7 +1,7 @@
-"""Who reaches whom: power, cables, loss, delay, partitions. The light data plane of a swarm without load.
+"""The physical network as control messages see it: power, links, loss, delay and partitions.
 
-Delays are fixed (two cards and the switch), but for what messages wait behind data, which is told from outside
-(`Underlay.load`). A message is lost, or there after the delay.
+Control messages do not pass through the data plane. A message is either lost or arrives after a
+fixed delay, plus the queueing delay that was measured in the data plane.
 """
 
 from __future__ import annotations
@@ -9,191 +9,187 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 import numpy as np
-import numpy.typing as npt
 
+from netsim.core.arrays import Floats, Ints
 from netsim.network.model.entities import Model
 from netsim.network.model.fabric import rack_of, site_of
-from netsim.simulation.controlplane import reachability as reach
-from netsim.simulation.controlplane.link_feedback import ControlLinks
-from netsim.simulation.controlplane.reachability import RECEIVES, SENDS, Bools, Fabric, Links
+from netsim.simulation.controlplane import reachability
+from netsim.simulation.controlplane.reachability import Bools, FabricState, UnderlayArrays
+from netsim.simulation.controlplane.transmitters import TransmitterGroups, number_distinct
 
-#: One way through two idle hosts besides the switch: about half of a quiet host's round trip of 80 us.
-HOSTS_PS = 40_000_000
+#: One-way delay through the network stacks of two idle hosts: half of an 80 us round trip.
+HOST_STACK_DELAY_PS = 40_000_000
 
 
 class Underlay:
-    """State of nodes and links as arrays over the nodes, in the model's order.
+    """The state of all nodes and their links, in arrays indexed by node.
 
-    ``on``: powered; ``daemon``: dockerd runs; ``joined``: it takes part in the swarm; ``still``: nothing runs, though
-    all is there (a virtual machine without processor time); ``live``: dockerd runs and takes part, by all four; ``sends``, ``receives``: directions of the cable. Of the node's link, a row
-    for what it sends and one for what it receives: ``loss``: share lost; ``delay_ps``: added; ``rate_bps``: left of the
-    card's (0: all of it). ``daemon_ps``: what a message waits at a node for a dockerd that is busy. ``group``: side of a partition. Of each row of ``lines``: ``queue_ps``: what control messages wait
-    there behind data; ``full``: the share of their packets that finds no room. ``busy``: whether there is any of these.
-    Who changes any of it says so (`turn`, `look`), since what follows from it is asked with every message: ``slow``: whether any message
-    is later than on an idle network; ``sure``: whether none is lost by chance; ``clear``: both, and no cable, switch or partition is in the way.
+    Change a node's state with `set_node_state`. After changing any other array, call `refresh`.
+
+    Attributes:
+        powered: Whether the host is on.
+        daemon_running: Whether dockerd is running.
+        joined: Whether dockerd is a member of the swarm.
+        frozen: Whether the host is a virtual machine that gets no CPU time.
+        live: Whether the node is powered, runs dockerd, has joined and is not frozen.
+        rejoin_errors: Why a restarted node could not rejoin: "locked" or "expired".
+        tx_up: Whether the node's link can send.
+        rx_up: Whether the node's link can receive.
+        loss_rate: Packet loss, by direction (`TX`, `RX`) and node.
+        link_delay_ps: Added delay, by direction and node.
+        rate_limit_bps: Reduced bandwidth, by direction and node; 0 means the NIC's full rate.
+        daemon_delay_ps: Time that a message waits for a busy dockerd.
+        partition_side: Nodes with different values cannot reach each other.
+        queue_delay_ps: Time that a message waits behind data, by transmitter group.
+        queue_drop_rate: Fraction of messages that find the queue full, by transmitter group.
+        has_extra_delay: Whether any message is slower than on an idle network.
+        is_lossless: Whether no message is lost at random.
+        is_ideal: Whether all links are up and there is no extra delay, loss or partition.
     """
 
     def __init__(self, model: Model) -> None:
-        count = len(model.nodes)
+        nodes, fabric, count = list(model.nodes.values()), model.fabric, len(model.nodes)
         self.names = list(model.nodes)
-        self.index = {name: k for k, name in enumerate(self.names)}
-        self.on = np.ones(count, np.bool_)
-        self.daemon = np.ones(count, np.bool_)
-        self.joined = np.ones(count, np.bool_)
-        self.still = np.zeros(count, np.bool_)
-        self.sends = np.ones(count, np.bool_)
-        self.receives = np.ones(count, np.bool_)
-        self.loss = np.zeros((2, count))
-        self.delay_ps = np.zeros((2, count), np.int64)
-        self.rate_bps = np.zeros((2, count), np.int64)
-        self.daemon_ps = np.zeros(count, np.int64)
-        self.group = np.zeros(count, np.int64)
-        self.lines = ControlLinks(model)
-        self.queue_ps = np.zeros(len(self.lines.stations), np.int64)
-        self.full = np.zeros(len(self.lines.stations))
-        self.busy = False
-        self.base_ps = model.fabric.latency + HOSTS_PS
-        nodes, fabric = list(model.nodes.values()), model.fabric
-        places = list(dict.fromkeys(site_of(model, node) for node in nodes))
-        wan_ps = np.array(
+        self.index = {node.name: node.index for node in nodes}
+        self.powered, self.daemon_running, self.joined, self.live = np.ones((4, count), np.bool_)
+        self.frozen = np.zeros(count, np.bool_)
+        self._live_list = [True] * count  # Faster than the array for single lookups.
+        self.rejoin_errors: dict[int, str] = {}
+        self.tx_up, self.rx_up = np.ones((2, count), np.bool_)
+        self.loss_rate = np.zeros((2, count))
+        self.link_delay_ps = np.zeros((2, count), np.int64)
+        self.rate_limit_bps = np.zeros((2, count), np.int64)
+        self.daemon_delay_ps = np.zeros(count, np.int64)
+        self.partition_side = np.zeros(count, np.int64)
+        self.transmitters = TransmitterGroups(model)
+        self.queue_delay_ps = np.zeros(len(self.transmitters.resources), np.int64)
+        self.queue_drop_rate = np.zeros(len(self.transmitters.resources))
+        self.base_delay_ps = fabric.latency + HOST_STACK_DELAY_PS
+        self.fabric = FabricState.one(
+            switch_up=True, base_delay_ps=self.base_delay_ps, cross_rack_delay_ps=2 * fabric.latency
+        )
+        node_sites = [site_of(model, node) for node in nodes]
+        sites = dict.fromkeys(node_sites)
+        wan_delay_ps = [
             [
-                [
-                    0 if fabric.wan is None or a == b else fabric.latency + fabric.wan.one_way(a, b)
-                    for b in places
-                ]
-                for a in places
-            ],
-            np.int64,
-        )
-        racks = np.array(_numbered(rack_of(model, node) for node in nodes))
-        sites = np.array(_numbered(site_of(model, node) for node in nodes))
-        self.fabric = Fabric.one(switch=True, base_ps=self.base_ps, racks_ps=2 * fabric.latency)
-        self.live, self._lives = np.ones(count, np.bool_), [True] * count
-        self.links = Links(
+                0 if fabric.wan is None or a == b else fabric.latency + fabric.wan.one_way(a, b)
+                for b in sites
+            ]
+            for a in sites
+        ]
+        self.arrays = UnderlayArrays(
             self.fabric,
-            self.on,
+            self.powered,
             self.live,
-            self.still,
-            self.sends,
-            self.receives,
-            self.group,
-            racks,
-            sites,
-            wan_ps,
-            self.delay_ps,
-            self.daemon_ps,
-            self.loss,
-            np.array(self.lines.layers),
-            self.queue_ps,
-            self.full,
+            self.frozen,
+            self.tx_up,
+            self.rx_up,
+            self.partition_side,
+            number_distinct([rack_of(model, node) for node in nodes]),
+            number_distinct(node_sites),
+            np.array(wan_delay_ps, np.int64),
+            self.link_delay_ps,
+            self.daemon_delay_ps,
+            self.loss_rate,
+            np.array(self.transmitters.layers),
+            self.queue_delay_ps,
+            self.queue_drop_rate,
         )
-        self.slow, self.sure, self.clear = False, True, True
+        self._is_congested, self.has_extra_delay = False, False
+        self.is_lossless, self.is_ideal = True, True
 
-    @property
-    def switch(self) -> bool:
-        """Whether the switch works."""
-        return bool(self.fabric.switch)
-
-    @switch.setter
-    def switch(self, works: bool) -> None:
-        self.fabric.switch = works
-
-    def turn(self, node: int, **states: bool) -> None:
-        """A node is ``on`` from now on or not, and so forth."""
+    def set_node_state(self, node: int, **states: bool) -> None:
+        """Set any of `powered`, `daemon_running`, `joined` and `frozen` for a node."""
         for name, state in states.items():
             getattr(self, name)[node] = state
-        self.live[node] = self._lives[node] = bool(
-            self.on[node] and self.daemon[node] and self.joined[node] and not self.still[node]
+        self.live[node] = self._live_list[node] = bool(
+            self.is_daemon_up(node) and self.joined[node] and not self.frozen[node]
         )
 
-    def look(self) -> None:
-        """Links, the switch, a partition, how long a dockerd takes or what is on the lines has changed."""
-        self.slow = (
-            bool(np.count_nonzero(self.delay_ps) or np.count_nonzero(self.daemon_ps)) or self.busy
-        )
-        self.sure = not (np.count_nonzero(self.loss) or self.busy and np.count_nonzero(self.full))
-        plugged = self.switch and self.sends.all() and self.receives.all()
-        self.clear = bool(
-            plugged and self.sure and not self.slow and (self.group == self.group[0]).all()
-        )
-
-    def lives(self, node: int) -> bool:
-        """Whether a node is ``live``."""
-        return self._lives[node]
-
-    def directions(self, nodes: list[int], one_way: bool) -> tuple[npt.NDArray[np.intp], ...]:
-        """Where links of nodes stand in rows by direction; ``one_way``: what they send alone."""
-        return np.ix_([SENDS] if one_way else [SENDS, RECEIVES], nodes)
-
-    def serves(self, node: int) -> bool:
-        """Whether a node's dockerd is there, in a swarm or not, though it may stand still."""
-        return bool(self.on[node] and self.daemon[node])
-
-    def one_way(self, a: int, b: int) -> bool:
-        """Whether packets of ``a`` get to ``b`` (loss apart); a node always reaches itself."""
-        if self.clear and self._lives[a] and self._lives[b]:
-            return True
-        return bool(reach.passes(self.links, a, b))
-
-    def unplugged(self, node: int) -> bool:
-        """Whether the node's own card has no link."""
-        return not self.switch or not (self.sends[node] or self.receives[node])
-
-    def both(self, a: int, b: int) -> bool:
-        """Whether a connection between the daemons of ``a`` and ``b`` can live."""
-        if self.clear:
-            return self._lives[a] and self._lives[b]
-        return bool(reach.both(self.links, a, b))
-
-    def lost(self, a: int, b: int) -> float:
-        """The share of packets from ``a`` to ``b`` that links lose."""
-        return 0.0 if self.sure else 1 - float(reach.kept(self.links, a, b))
-
-    def late(self, a: int, b: int) -> int:
-        """How much longer one way takes than on an idle network (ps)."""
-        return int(reach.late(self.links, a, b)) if self.slow else 0
-
-    def load(self, queue_ps: npt.NDArray[np.int64], full: npt.NDArray[np.float64]) -> bool:
-        """What control messages meet at each row of ``lines`` from now on; whether they met nothing before and do now."""
-        before = self.busy
-        self.queue_ps[:], self.full[:] = queue_ps, full
-        self.busy = bool(queue_ps.any() or full.any())
-        self.look()
-        return self.busy and not before
-
-    def empty(self, row: int, node: int) -> float:
-        """The share of packets that a node's own link does not lose in a direction."""
-        return float((1 - self.loss[row, node]) * (1 - self.full[row * len(self.names) + node]))
-
-    def delay(self, a: int, b: int) -> int:
-        """One way (ps), at least 1."""
-        return int(reach.delay(self.links, a, b))
-
-    def present(self, centre: int | None) -> Bools:
-        """Live nodes that ``centre`` reaches and that reach it; all live ones without a centre."""
-        live = self.live
-        if centre is None:
-            return live.copy()
-        near: Bools = live & self.sends & self.receives & (self.group == self.group[centre])
-        if not (self.switch and self.sends[centre] and self.receives[centre]):
-            near = np.zeros(len(live), np.bool_)
-        near[centre] = live[centre]
-        return near
-
-    @property
-    def troubled(self) -> bool:
-        """Whether anything is not as it should be."""
-        return not (self.clear and self.live.all())
+    def set_congestion(self, queue_delay_ps: Ints, queue_drop_rate: Floats) -> bool:
+        """Set the state of all queues, and return True if the network has just become congested."""
+        was_congested = self._is_congested
+        self.queue_delay_ps[:], self.queue_drop_rate[:] = queue_delay_ps, queue_drop_rate
+        self._is_congested = bool(queue_delay_ps.any() or queue_drop_rate.any())
+        self.refresh()
+        return self._is_congested and not was_congested
 
     def partition(self, groups: Iterable[Iterable[int]]) -> None:
-        """Nodes of different groups do not reach each other; those not named are one group more."""
-        self.group[:] = 0
-        for number, members in enumerate(groups, 1):
-            self.group[list(members)] = number
-        self.look()
+        """Isolate groups of nodes from each other. Unlisted nodes form one more group."""
+        self.partition_side[:] = 0
+        for side, members in enumerate(groups, 1):
+            self.partition_side[list(members)] = side
+        self.refresh()
 
+    def refresh(self) -> None:
+        """Recompute the flags that let the per-message queries skip the general case."""
+        self.has_extra_delay = self._is_congested or bool(
+            np.count_nonzero(self.link_delay_ps) or np.count_nonzero(self.daemon_delay_ps)
+        )
+        self.is_lossless = not (
+            np.count_nonzero(self.loss_rate)
+            or (self._is_congested and np.count_nonzero(self.queue_drop_rate))
+        )
+        self.is_ideal = bool(
+            self.fabric.switch_up
+            and self.tx_up.all()
+            and self.rx_up.all()
+            and self.is_lossless
+            and not self.has_extra_delay
+            and (self.partition_side == self.partition_side[0]).all()
+        )
 
-def _numbered(names: Iterable[str]) -> list[int]:
-    """Equal names as equal numbers."""
-    known: dict[str, int] = {}
-    return [known.setdefault(name, len(known)) for name in names]
+    def is_live(self, node: int) -> bool:
+        """Return whether a node's dockerd is running and taking part in the swarm."""
+        return self._live_list[node]
+
+    def is_daemon_up(self, node: int) -> bool:
+        """Return whether a node runs dockerd, even if it is frozen or outside the swarm."""
+        return bool(self.powered[node] and self.daemon_running[node])
+
+    def has_carrier(self, node: int) -> bool:
+        """Return whether a node's NIC has a link in at least one direction."""
+        return bool(self.fabric.switch_up and (self.tx_up[node] or self.rx_up[node]))
+
+    def has_full_link(self, node: int) -> bool:
+        """Return whether a node's link to the switch works in both directions."""
+        return bool(self.fabric.switch_up and self.tx_up[node] and self.rx_up[node])
+
+    def can_deliver(self, src: int, dst: int) -> bool:
+        """Return whether packets get from one host to another, ignoring random loss."""
+        if self.is_ideal and self._live_list[src] and self._live_list[dst]:
+            return True
+        return bool(reachability.can_deliver(self.arrays, src, dst))
+
+    def can_connect(self, src: int, dst: int) -> bool:
+        """Return whether the daemons of two nodes reach each other in both directions."""
+        if self.is_ideal:
+            return self._live_list[src] and self._live_list[dst]
+        return bool(reachability.can_connect(self.arrays, src, dst))
+
+    def get_loss_rate(self, src: int, dst: int) -> float:
+        """Return the probability that a packet between two nodes is lost or dropped."""
+        if self.is_lossless:
+            return 0.0
+        return 1 - float(reachability.get_delivery_probability(self.arrays, src, dst))
+
+    def get_extra_delay_ps(self, src: int, dst: int) -> int:
+        """Return how much longer a packet takes than on an idle, healthy network."""
+        if not self.has_extra_delay:
+            return 0
+        return int(reachability.get_extra_delay_ps(self.arrays, src, dst))
+
+    def get_delay_ps(self, src: int, dst: int) -> int:
+        """Return the total one-way delay between two nodes, which is at least 1 ps."""
+        return int(reachability.get_delay_ps(self.arrays, src, dst))
+
+    def find_reachable_nodes(self, origin: int | None) -> Bools:
+        """Return a mask of the live nodes connected to `origin`, or of all live nodes if None."""
+        if origin is None:
+            return self.live.copy()
+        same_side = self.partition_side == self.partition_side[origin]
+        reachable: Bools = self.live & self.tx_up & self.rx_up & same_side
+        if not self.has_full_link(origin):
+            reachable[:] = False
+        reachable[origin] = self.live[origin]
+        return reachable

@@ -1,16 +1,16 @@
-"""What nodes meet at addresses that were given again, while they still know them as another task's.
+"""The effects of reusing an IP address while some nodes still know it as an old task's address.
 
-A node forwards to an address by the oldest of the rows that it has for it, and takes the next one when that row goes
-(``peerAdd`` and ``peerDelete`` in libnetwork's drivers/overlay/peerdb.go). A service's list has an address once, however
-many rows of the service have it, and until the last of them goes (``ipToEndpoint`` in libnetwork/service_common.go).
-So by a node that has not heard of a task's end, another one behind the same address
+A node forwards to an address by its oldest entry for it, and switches to the next entry when that
+one is deleted (`peerAdd` and `peerDelete` in libnetwork's drivers/overlay/peerdb.go). A service's
+load balancer lists an address once, until its last entry is deleted (`ipToEndpoint` in
+libnetwork/service_common.go). For a node that has not yet learned of the old task's exit:
 
-- gets what is meant for the first, if it is on the same node: of the same service it serves it, else its kernel
-  refuses it, since nobody listens there;
-- is not reached, if it is on another node, until the old row goes;
-- of the same service, takes no place of its own in the list until then.
+- A new task on the same host receives the old task's traffic. It serves the traffic if it belongs
+  to the same service; otherwise the kernel refuses the connections.
+- A new task on another host is unreachable.
+- A new task of the same service gets no backend of its own.
 
-The control plane runs before the data plane, so when each row comes and goes at each node is known.
+The control plane runs first, so the times at which entries reach each node are all known.
 """
 
 from __future__ import annotations
@@ -21,184 +21,226 @@ from itertools import combinations
 
 import numpy as np
 
+from netsim.core.arrays import Ints
 from netsim.network.model.entities import Model, Task
 from netsim.scenario.call_graph import iter_calls, resolve_endpoint
-from netsim.simulation.dataplane.commands import NEVER_PS, Change, Holder, Times, What
-
-ROWS = (What.BACKEND_ADD, What.BACKEND_WEIGHT, What.BACKEND_REMOVE)
+from netsim.simulation.dataplane.commands import NEVER_PS, Change, Holder, What
 
 
 @dataclass(slots=True, eq=False)
-class Tenure:
-    """A task's time at an address. Of each node: since when it knows the task's row, until when, and whether clients on it
-    may ask for the address without a row, since they keep what DNS said."""
+class AddressLease:
+    """The period in which a task has an address.
+
+    Attributes:
+        learned_ps: When each node first receives the task's entry.
+        forgotten_ps: When each node finally deletes that entry.
+        is_cached_by_clients: Whether clients cache DNS, and so may use the address after that.
+    """
 
     task: Task
-    begin_ps: int
+    start_ps: int
     end_ps: int
-    heard: Times
-    dropped: Times
-    kept: bool
+    learned_ps: Ints
+    forgotten_ps: Ints
+    is_cached_by_clients: bool
 
 
-def given_again(model: Model, changes: Sequence[Change], start_ps: int) -> Iterator[Change]:
-    """The control plane's changes, with what the reuse of addresses makes of them."""
-    held = _Tenures(model, changes, start_ps)
-    late: dict[str, dict[str, Times]] = {}
-    more: list[Change] = []
-    for network, tenures in held.shared():
-        for new in range(1, len(tenures)):
-            own = tenures[new]
-            listed = _listed(own, tenures[:new])
-            if (listed > own.heard).any():
-                late.setdefault(own.task.name, {})[network] = listed
-            more += _unreached(own, tenures[:new], listed, network)
-        for old, later in combinations(tenures, 2):
-            more += _answered(old, later, tenures, network)
-    for change in changes:
-        if change.what == What.BACKEND_ADD and change.subject in late:
-            networks = model.tasks[change.subject].addresses
-            yield from _added(change, networks, late[change.subject], held.rows(change.subject))
+def apply_address_reuse(
+    model: Model, commands: Sequence[Change], start_ps: int
+) -> Iterator[Change]:
+    """Yield the control plane's commands, adjusted and extended for reused addresses.
+
+    Args:
+        model: The model, including the tasks that start during the run.
+        commands: The control plane's journal.
+        start_ps: The start of the warm-up.
+    """
+    history = _LeaseHistory(model, commands, start_ps)
+    delayed_listings: dict[str, dict[str, Ints]] = {}  # By task and network.
+    extra: list[Change] = []
+    for network, leases in history.find_reused_addresses():
+        for index, lease in enumerate(leases[1:], 1):
+            listed_ps = _compute_listing_times(lease, leases[:index])
+            if (listed_ps > lease.learned_ps).any():
+                delayed_listings.setdefault(lease.task.name, {})[network] = listed_ps
+            extra += _block_misrouted_traffic(lease, leases[:index], listed_ps, network)
+        for old, new in combinations(leases, 2):
+            extra += _redirect_stale_traffic(old, new, leases, network)
+    for command in commands:
+        name = command.subject
+        if command.what == What.BACKEND_ADD and name in delayed_listings:
+            networks, related = model.tasks[name].addresses, history.backend_commands[name]
+            yield from _delay_addition(command, networks, delayed_listings[name], related)
         else:
-            yield change
-    yield from more
+            yield command
+    yield from extra
 
 
-class _Tenures:
-    def __init__(self, model: Model, changes: Sequence[Change], start_ps: int) -> None:
+class _LeaseHistory:
+    """Reconstructs from the journal which tasks had each address."""
+
+    def __init__(self, model: Model, commands: Sequence[Change], start_ps: int) -> None:
         self.model, self.start_ps = model, start_ps
-        self._begins: dict[str, int] = {}
-        self._ends: dict[str, int] = {}
-        self._rows: dict[str, list[Change]] = {}
-        for change in changes:
-            if change.what == What.TASK_LISTENS:
-                self._begins[change.subject] = change.at_ps
-            elif change.what == What.SANDBOX_GONE:
-                self._ends.setdefault(change.subject, change.at_ps)
-            elif change.what in ROWS:
-                self._rows.setdefault(change.subject, []).append(change)
-        asking = [(load.to, load.dns.cache) for load in model.scenario.load.values()]
-        forms = {id(task.spec): task.spec for task in model.tasks.values()}
-        asking += [
-            (call.to, call.dns.cache) for spec in forms.values() for _, call in iter_calls(spec)
-        ]
-        self._kept = {resolve_endpoint(model.scenario, to) for to, cache in asking if cache}
+        self._started_at_ps: dict[str, int] = {}
+        self._removed_at_ps: dict[str, int] = {}
+        self.backend_commands: dict[str, list[Change]] = {}
+        for command in commands:
+            if command.what == What.TASK_LISTENS:
+                self._started_at_ps[command.subject] = command.at_ps
+            elif command.what == What.SANDBOX_GONE:
+                self._removed_at_ps.setdefault(command.subject, command.at_ps)
+            elif command.what in (What.BACKEND_ADD, What.BACKEND_WEIGHT, What.BACKEND_REMOVE):
+                self.backend_commands.setdefault(command.subject, []).append(command)
+        specs = {id(task.spec): task.spec for task in model.tasks.values()}.values()
+        targets = [load.to for load in model.scenario.load.values() if load.dns.cache]
+        targets += [call.to for spec in specs for _, call in iter_calls(spec) if call.dns.cache]
+        self._cached_endpoints = {resolve_endpoint(model.scenario, target) for target in targets}
 
-    def rows(self, task: str) -> list[Change]:
-        """All changes of a task's row."""
-        return self._rows.get(task, [])
-
-    def shared(self) -> Iterator[tuple[str, list[Tenure]]]:
-        """Of each address of a network of the swarm that was given again, who had it, one after the other."""
-        had: dict[tuple[str, str], list[Task]] = {}
-        tasks = [task for own in self.model.services.values() for task in own]
-        given = {
-            held for task in tasks if task.name in self._begins for held in task.addresses.items()
+    def find_reused_addresses(self) -> Iterator[tuple[str, list[AddressLease]]]:
+        """Yield the network and the successive leases of each swarm address that was reused."""
+        tasks = [task for service in self.model.services.values() for task in service]
+        new_addresses = {
+            (network, address)
+            for task in tasks
+            if task.name in self._started_at_ps
+            for network, address in task.addresses.items()
+            if self.model.networks[network].driver.scope == "swarm"
         }
-        given = {held for held in given if self.model.networks[held[0]].driver.scope == "swarm"}
+        owners: dict[tuple[str, str], list[Task]] = {}
         for task in tasks:
-            for held in task.addresses.items():
-                if held in given:
-                    had.setdefault(held, []).append(task)
-        for (network, _), holders in had.items():
+            for key in filter(new_addresses.__contains__, task.addresses.items()):
+                owners.setdefault(key, []).append(task)
+        for (network, _), holders in owners.items():
             if len(holders) > 1:
-                yield network, sorted(map(self._tenure, holders), key=lambda t: t.begin_ps)
+                yield network, sorted(map(self._build_lease, holders), key=lambda x: x.start_ps)
 
-    def _tenure(self, task: Task) -> Tenure:
-        count, later = len(self.model.nodes), task.name in self._begins
-        first = NEVER_PS if later else self.start_ps
-        heard = np.full(count, first, np.int64)
-        last = np.full(count, first, np.int64)  # when the row last came, or went
-        there = np.full(count, not later)
-        for change in self.rows(task.name):
-            if change.times_ps is None or change.what == What.BACKEND_WEIGHT:
+    def _build_lease(self, task: Task) -> AddressLease:
+        is_initial = task.name not in self._started_at_ps
+        learned_ps = np.full(
+            len(self.model.nodes), self.start_ps if is_initial else NEVER_PS, np.int64
+        )
+        changed_ps, is_known = learned_ps.copy(), np.full(len(learned_ps), is_initial)
+        for command in self.backend_commands.get(task.name, ()):
+            times_ps = command.times_ps
+            if times_ps is None or command.what == What.BACKEND_WEIGHT:
                 continue
-            comes = change.what == What.BACKEND_ADD
-            told = change.times_ps < NEVER_PS
-            newer = told & ((last == NEVER_PS) | (change.times_ps >= last))
-            last[newer], there[newer] = change.times_ps[newer], comes
-            if comes:
-                heard = np.minimum(heard, change.times_ps)
-        dropped = np.where(there, NEVER_PS, np.where(last == NEVER_PS, self.start_ps, last))
-        begin, end = self._begins.get(task.name, self.start_ps), self._ends.get(task.name, NEVER_PS)
-        return Tenure(task, begin, end, heard, dropped, task.endpoint in self._kept)
+            is_latest = (times_ps < NEVER_PS) & (
+                (changed_ps == NEVER_PS) | (times_ps >= changed_ps)
+            )
+            changed_ps[is_latest] = times_ps[is_latest]
+            is_known[is_latest] = command.what == What.BACKEND_ADD
+            if command.what == What.BACKEND_ADD:
+                learned_ps = np.minimum(learned_ps, times_ps)
+        return AddressLease(
+            task,
+            self._started_at_ps.get(task.name, self.start_ps),
+            self._removed_at_ps.get(task.name, NEVER_PS),
+            learned_ps,
+            np.where(
+                is_known, NEVER_PS, np.where(changed_ps == NEVER_PS, self.start_ps, changed_ps)
+            ),
+            task.endpoint in self._cached_endpoints,
+        )
 
 
-def _listed(own: Tenure, before: Sequence[Tenure]) -> Times:
-    """From when on the task has a place of its own in the lists of its service."""
-    times = own.heard
-    for old in before:
-        if old.task.service == own.task.service:
-            times = np.where(old.dropped > own.heard, np.maximum(times, old.dropped), times)
-    return times
+def _compute_listing_times(lease: AddressLease, earlier: Sequence[AddressLease]) -> Ints:
+    """Return when each node's load balancer gives the task a backend of its own."""
+    times_ps = lease.learned_ps
+    for old in earlier:
+        if old.task.service == lease.task.service:
+            times_ps = np.maximum(times_ps, old.forgotten_ps)
+    return times_ps
 
 
-def _elsewhere(own: Tenure, before: Sequence[Tenure]) -> Times:
-    """Until when a node has an older row of the address that leads to another node than the task's."""
-    times = np.zeros(len(own.heard), np.int64)
-    for old in before:
-        if old.task.node.name != own.task.node.name:
-            times = np.maximum(times, old.dropped)
-    return times
+def _compute_misrouting_ends(lease: AddressLease, earlier: Sequence[AddressLease]) -> Ints:
+    """Return until when each node has an older entry that sends the address to another host."""
+    times_ps = np.zeros(len(lease.learned_ps), np.int64)
+    for old in earlier:
+        if old.task.node.name != lease.task.node.name:
+            times_ps = np.maximum(times_ps, old.forgotten_ps)
+    return times_ps
 
 
-def _leads(own: Tenure, before: Sequence[Tenure]) -> Times:
-    """From when on packets for the address get to the task, by the tables of each node."""
-    return np.maximum(np.maximum(own.heard, own.begin_ps), _elsewhere(own, before))
-
-
-def _unreached(
-    own: Tenure, before: Sequence[Tenure], listed: Times, network: str
-) -> Iterator[Change]:
-    """Who knows the task, but has an older row that leads to another node, sends to where nobody has the address."""
-    leads = _leads(own, before)
-    astray = (leads > listed) & (listed < NEVER_PS)
-    if astray.any():
-        yield _holder(own, network, Holder.NOBODY, np.where(astray, own.begin_ps, NEVER_PS))
-        yield _holder(own, network, Holder.TASK, np.where(astray, leads, NEVER_PS), own)
-
-
-def _answered(
-    old: Tenure, new: Tenure, tenures: Sequence[Tenure], network: str
-) -> Iterator[Change]:
-    """Who still sends to the old task gets to the new one, as soon as the row that is used leads to its node."""
-    since = _leads(new, tenures[: tenures.index(new)])
-    if old.task.node.name == new.task.node.name:
-        by_old = np.maximum(new.begin_ps, _elsewhere(old, tenures[: tenures.index(old)]))
-        since = np.where(by_old < old.dropped, np.minimum(since, by_old), since)
-    met = (since < new.end_ps) & ((since < old.dropped) | np.asarray(old.kept))
-    if not met.any():
-        return
-    times = np.where(met, since, NEVER_PS)
-    if old.task.service == new.task.service:
-        yield _holder(old, network, Holder.TASK, times, new)
-    else:
-        yield _holder(old, network, Holder.STRANGER, times)
-        if new.end_ps < NEVER_PS:
-            yield _holder(old, network, Holder.NOBODY, np.where(met, new.end_ps, NEVER_PS))
-
-
-def _holder(
-    of: Tenure, network: str, kind: Holder, times: Times, to: Tenure | None = None
-) -> Change:
-    groups = () if to is None else ((to.task.name,),)
-    return Change(
-        What.HOLDER, of.task.name, value=kind, times_ps=times, network=network, groups=groups
+def _compute_reachable_times(lease: AddressLease, earlier: Sequence[AddressLease]) -> Ints:
+    """Return from when each node's packets for the address reach the task."""
+    return np.maximum(
+        np.maximum(lease.learned_ps, lease.start_ps), _compute_misrouting_ends(lease, earlier)
     )
 
 
-def _added(
-    change: Change, networks: Iterable[str], late: dict[str, Times], rows: Sequence[Change]
+def _block_misrouted_traffic(
+    lease: AddressLease, earlier: Sequence[AddressLease], listed_ps: Ints, network: str
 ) -> Iterator[Change]:
-    """A row that is added: in the lists of each network not before the older rows with its address have gone, and not at all where it has
-    gone, or stops, before that."""
-    assert change.times_ps is not None
-    told = change.times_ps
-    leaving = np.full(len(told), NEVER_PS, np.int64)
-    for row in rows:
-        if row.what != What.BACKEND_ADD and row.times_ps is not None:
-            after = np.where(row.times_ps >= told, row.times_ps, NEVER_PS)
-            leaving = np.minimum(leaving, after)
+    """Make a task unreachable from the nodes that list it but forward its address elsewhere."""
+    reachable_ps = _compute_reachable_times(lease, earlier)
+    is_misrouted = (reachable_ps > listed_ps) & (listed_ps < NEVER_PS)
+    if is_misrouted.any():
+        yield _set_holder(
+            lease, network, Holder.NOBODY, np.where(is_misrouted, lease.start_ps, NEVER_PS)
+        )
+        yield _set_holder(
+            lease, network, Holder.TASK, np.where(is_misrouted, reachable_ps, NEVER_PS), lease
+        )
+
+
+def _redirect_stale_traffic(
+    old: AddressLease, new: AddressLease, leases: Sequence[AddressLease], network: str
+) -> Iterator[Change]:
+    """Send the old task's traffic to the new task once a node's entry leads to the new host."""
+    since_ps = _compute_reachable_times(new, leases[: leases.index(new)])
+    if old.task.node.name == new.task.node.name:
+        via_old_ps = np.maximum(
+            new.start_ps, _compute_misrouting_ends(old, leases[: leases.index(old)])
+        )
+        since_ps = np.where(
+            via_old_ps < old.forgotten_ps, np.minimum(since_ps, via_old_ps), since_ps
+        )
+    is_affected = (since_ps < new.end_ps) & (
+        (since_ps < old.forgotten_ps) | old.is_cached_by_clients
+    )
+    if not is_affected.any():
+        return
+    times_ps = np.where(is_affected, since_ps, NEVER_PS)
+    if old.task.service == new.task.service:
+        yield _set_holder(old, network, Holder.TASK, times_ps, new)
+    else:
+        yield _set_holder(old, network, Holder.STRANGER, times_ps)
+        if new.end_ps < NEVER_PS:
+            yield _set_holder(
+                old, network, Holder.NOBODY, np.where(is_affected, new.end_ps, NEVER_PS)
+            )
+
+
+def _set_holder(
+    lease: AddressLease,
+    network: str,
+    kind: Holder,
+    times_ps: Ints,
+    holder: AddressLease | None = None,
+) -> Change:
+    """Return the command that sets what each node finds at the address of a lease's task."""
+    groups = () if holder is None else ((holder.task.name,),)
+    return Change(
+        What.HOLDER, lease.task.name, value=kind, times_ps=times_ps, network=network, groups=groups
+    )
+
+
+def _delay_addition(
+    command: Change, networks: Iterable[str], listed_ps: dict[str, Ints], related: Sequence[Change]
+) -> Iterator[Change]:
+    """Split a backend's addition by network, and hold each back until older entries are gone.
+
+    The addition is dropped on nodes where the task is drained or removed before that.
+    """
+    received_ps = command.times_ps
+    assert received_ps is not None
+    removed_ps = np.full(len(received_ps), NEVER_PS, np.int64)
+    for other in related:
+        if other.what != What.BACKEND_ADD and other.times_ps is not None:
+            later_ps = np.where(other.times_ps >= received_ps, other.times_ps, NEVER_PS)
+            removed_ps = np.minimum(removed_ps, later_ps)
     for network in networks:
-        times = np.where(told < NEVER_PS, np.maximum(told, late.get(network, told)), NEVER_PS)
-        yield replace(change, times_ps=np.where(times < leaving, times, NEVER_PS), network=network)
+        times_ps = np.maximum(received_ps, listed_ps.get(network, received_ps))
+        yield replace(
+            command, times_ps=np.where(times_ps < removed_ps, times_ps, NEVER_PS), network=network
+        )

@@ -1,10 +1,9 @@
-"""What a control plane does in a run under load, as changes for the data plane; `netsim.simulation.coupling.fixed_point` lets both run."""
+"""Runs the control plane on its own and converts what it does to data plane commands."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING
+from dataclasses import dataclass, field, replace
 
 import numpy as np
 
@@ -13,158 +12,159 @@ from netsim.network.model.entities import DEFAULT_BRIDGE, Model
 from netsim.results.records.resource_table import ResourceTable
 from netsim.results.records.run_record import RecoveryOutcome, RunRecord
 from netsim.scenario.schema.root import Scenario
-from netsim.simulation.controlplane.agents.memory import Process
-from netsim.simulation.controlplane.cpu_feedback import Use
-from netsim.simulation.controlplane.faults.lb_health_checks import away, entry_checks
-from netsim.simulation.controlplane.journal import Journal
-from netsim.simulation.controlplane.link_feedback import Load
-from netsim.simulation.controlplane.managers.autoscale import Reaction
-from netsim.simulation.controlplane.outcomes import outcomes
-from netsim.simulation.controlplane.service_counters import counted
-from netsim.simulation.coupling.address_reuse import given_again
-from netsim.simulation.coupling.host_ports import local_rows, port_rows
-from netsim.simulation.coupling.network_changes import moves
+from netsim.simulation.controlplane.agents.cpu_bound_tasks import BusyThreadCpu
+from netsim.simulation.controlplane.agents.dockerd_cpu import DockerdCpu
+from netsim.simulation.controlplane.agents.memory import ContainerProcess
+from netsim.simulation.controlplane.agents.pulls import ImagePulls
+from netsim.simulation.controlplane.cpu_feedback import CpuUsageTrace
+from netsim.simulation.controlplane.faults.lb_health_checks import build_node_check_commands
+from netsim.simulation.controlplane.link_feedback import LinkLoadTrace
+from netsim.simulation.controlplane.managers.autoscale import LoadReaction
+from netsim.simulation.controlplane.outcomes import evaluate_outcomes
+from netsim.simulation.controlplane.service_counters import collect_service_counters
+from netsim.simulation.controlplane.simulate import (
+    build_swarm,
+    collect_failovers,
+    collect_removal_times,
+)
+from netsim.simulation.coupling.address_reuse import apply_address_reuse
+from netsim.simulation.coupling.host_ports import build_host_port_commands, build_localhost_commands
+from netsim.simulation.coupling.network_changes import build_network_move_commands
 from netsim.simulation.dataplane.commands import Change, What
 from netsim.simulation.dataplane.engine import DRAIN_PS
 
-if TYPE_CHECKING:
-    from netsim.simulation.controlplane.agents.cpu_bound_tasks import Computing
-    from netsim.simulation.controlplane.agents.dockerd_cpu import Cores
-    from netsim.simulation.controlplane.agents.pulls import Pulls
-
 
 @dataclass(frozen=True, slots=True)
-class Managed:
-    """What a control plane has done in a run: its changes for a data plane whose ``model`` has all tasks of
-    ``later``, too, and what is told of it. ``pulls``: those of images; ``machines``: of each, what containers
-    that start and stop and jobs had; ``processes``: those that take memory."""
+class ControlPlaneTrace:
+    """The output of one control plane pass.
+
+    Attributes:
+        model: The model, including `runtime_tasks`.
+        commands: The commands for the data plane.
+        runtime_tasks: The tasks that were started during the run.
+        pulls: The image pulls, with their rates over time.
+        machines: The CPU demand of dockerd and of busy threads on each machine.
+        processes: The container processes that use memory.
+    """
 
     model: Model
-    later: list[RuntimeTask]
-    changes: list[Change]
-    timeline: list[dict[str, object]]
-    failovers: list[dict[str, str | float | None]]
-    outcomes: list[RecoveryOutcome]
-    views: list[dict[str, float]]
-    services: dict[str, dict[str, float | None]]
-    pulls: Pulls | None = None
-    machines: Sequence[tuple[Cores, Computing]] = ()
-    processes: Sequence[Process] = ()
+    commands: list[Change]
+    runtime_tasks: list[RuntimeTask] = field(default_factory=list)
+    timeline: list[dict[str, object]] = field(default_factory=list)
+    failovers: list[dict[str, str | float | None]] = field(default_factory=list)
+    outcomes: list[RecoveryOutcome] = field(default_factory=list)
+    removal_times: list[dict[str, float]] = field(default_factory=list)
+    service_counters: dict[str, dict[str, float | None]] = field(default_factory=dict)
+    pulls: ImagePulls | None = None
+    machines: Sequence[tuple[DockerdCpu, BusyThreadCpu]] = ()
+    processes: Sequence[ContainerProcess] = ()
 
-    def told(self, record: RunRecord) -> RunRecord:
-        """A data plane's record with it."""
-        later = {f"{task.name}/workers" for task in self.later}
+    def add_to_record(self, record: RunRecord) -> RunRecord:
+        """Return a copy of a data plane's record with the control plane's results.
+
+        The worker pools of runtime tasks are left out, because they differ from run to run.
+        """
+        runtime_pools = {f"{task.name}/workers" for task in self.runtime_tasks}
         return replace(
             record,
             timeline=self.timeline,
             failovers=self.failovers,
             outcomes=self.outcomes,
-            removed_by_node_s=self.views,
-            services=self.services,
-            resources=ResourceTable.from_records(record.resources).without(later),
+            removed_by_node_s=self.removal_times,
+            services=self.service_counters,
+            resources=ResourceTable.from_records(record.resources).without(runtime_pools),
         )
 
 
-def managed(
+def run_control_plane(
     model: Model,
     seed: int,
     replication: int,
-    reactions: Sequence[Reaction] = (),
-    load: Load | None = None,
-    use: Use | None = None,
-) -> Managed:
-    """Let a control plane run by itself, with what is done about the load as it was seen, and with the data's load where its
-    messages pass and on the cores."""
-    from netsim.simulation.controlplane.simulate import (
-        build,
-        failovers,
-        views,
-    )  # loaded only where something happens to a swarm
-
+    reactions: Sequence[LoadReaction] = (),
+    link_load: LinkLoadTrace | None = None,
+    cpu_usage: CpuUsageTrace | None = None,
+) -> ControlPlaneTrace:
+    """Run the control plane from start to end. The arguments are those of `build_swarm`."""
     scenario, start_ps = model.scenario, -model.scenario.warmup_ps
-    swarm = build(model, seed, replication, reactions, load, use)
+    swarm = build_swarm(model, seed, replication, reactions, link_load, cpu_usage)
     swarm.env.run(scenario.duration)
-    timeline, marks, seen = list(swarm.timeline), failovers(swarm), views(swarm)
-    services, ended = counted(swarm, reactions), outcomes(swarm)
+    timeline, failovers = list(swarm.timeline), collect_failovers(swarm)
+    removal_times, outcomes = collect_removal_times(swarm), evaluate_outcomes(swarm)
+    service_counters = collect_service_counters(swarm, reactions)
+    # Requests that are in flight at the end still need commands while they drain.
     swarm.env.run(scenario.duration + DRAIN_PS)
-    journal = swarm.journal
-    whole = with_runtime_tasks(model, journal.later)
-    changes = [
-        *absent(journal, start_ps, len(model.nodes)),
-        *outside(model, start_ps),
-        *given_again(whole, journal.changes, start_ps),
-        *local_rows(whole, {new.name for new in journal.later}, journal.changes, start_ps),
-        *moves(whole, journal.changes, start_ps),
-        *entry_checks(scenario, model, journal.changes),
-        *port_rows(
-            whole,
-            {new.name for new in journal.later},
-            journal.changes,
-            away(model, journal.changes),
-            start_ps,
-        ),
-        *addresses(scenario, journal, start_ps),
+    journal, runtime_tasks = swarm.journal.commands, swarm.journal.runtime_tasks
+    full_model = with_runtime_tasks(model, runtime_tasks)
+    runtime_names = {task.name for task in runtime_tasks}
+    commands = [
+        *_build_initial_commands(model, runtime_tasks, start_ps),
+        *apply_address_reuse(full_model, journal, start_ps),
+        *build_localhost_commands(full_model, runtime_names, journal, start_ps),
+        *build_network_move_commands(full_model, journal, start_ps),
+        *build_node_check_commands(model, journal),
+        *build_host_port_commands(full_model, runtime_names, journal, start_ps),
+        *_build_vip_commands(scenario, swarm.journal.vip_holders, start_ps),
     ]
-    agents = swarm.agents
-    return Managed(
-        whole,
-        journal.later,
-        changes,
-        timeline,
-        marks,
-        ended,
-        seen,
-        services,
-        agents.pulls,
-        agents.by_machine(),
-        agents.memory.processes,
+    return ControlPlaneTrace(
+        model=full_model,
+        commands=commands,
+        runtime_tasks=runtime_tasks,
+        timeline=timeline,
+        failovers=failovers,
+        outcomes=outcomes,
+        removal_times=removal_times,
+        service_counters=service_counters,
+        pulls=swarm.agents.pulls,
+        machines=swarm.cpus.machines,
+        processes=swarm.oom_killer.processes,
     )
 
 
-class SameSwarm:
-    """The control plane of one replication of scenarios between which it sees no difference, since only calls of their services
-    differ: as long as it knows nothing of load, it runs once."""
+class ControlPlaneCache:
+    """Reuses one run's first control plane pass for scenarios that differ only in their calls."""
 
     def __init__(self) -> None:
-        self._first: Managed | None = None
+        self._trace: ControlPlaneTrace | None = None
 
-    def managed(self, model: Model, seed: int, replication: int) -> Managed:
-        """As `managed`, for a model of one of these scenarios."""
-        first = self._first
-        if first is None:
-            self._first = managed(model, seed, replication)
-            return self._first
+    def get_trace(self, model: Model, seed: int, replication: int) -> ControlPlaneTrace:
+        """Return the result of `run_control_plane`, which runs only on the first call."""
+        if self._trace is None:
+            self._trace = run_control_plane(model, seed, replication)
+            return self._trace
         services = model.scenario.services
-        later = [new._replace(spec=services[new.service]) for new in first.later]
-        return replace(first, model=with_runtime_tasks(model, later), later=later)
+        tasks = [task._replace(spec=services[task.service]) for task in self._trace.runtime_tasks]
+        return replace(self._trace, model=with_runtime_tasks(model, tasks), runtime_tasks=tasks)
 
 
-def absent(journal: Journal, now_ps: int, nodes: int) -> Iterator[Change]:
-    """Tasks of later are in no list when the clock starts."""
-    for task in journal.later:
-        yield Change(What.BACKEND_REMOVE, task.name, times_ps=np.full(nodes, now_ps, np.int64))
-        yield Change(What.SHOWN_REMOVE, task.name, now_ps)
-
-
-def outside(model: Model, now_ps: int) -> Iterator[Change]:
-    """Containers are not yet on the networks that they join later."""
+def _build_initial_commands(
+    model: Model, runtime_tasks: Sequence[RuntimeTask], start_ps: int
+) -> Iterator[Change]:
+    """Hide the tasks and network endpoints that come into existence only during the run."""
+    for task in runtime_tasks:
+        times_ps = np.full(len(model.nodes), start_ps, np.int64)
+        yield Change(What.BACKEND_REMOVE, task.name, times_ps=times_ps)
+        yield Change(What.SHOWN_REMOVE, task.name, start_ps)
     for name, container in model.containers.items():
         for network in model.scenario.container_networks(name):
             if network not in container.spec.networks and network != DEFAULT_BRIDGE:
-                yield Change(What.DETACH, name, network=network, at_ps=now_ps)
-                yield Change(What.NAME_REMOVE, name, network=network, at_ps=now_ps)
+                yield Change(What.DETACH, name, network=network, at_ps=start_ps)
+                yield Change(What.NAME_REMOVE, name, network=network, at_ps=start_ps)
 
 
-def addresses(scenario: Scenario, journal: Journal, start_ps: int) -> Iterator[Change]:
-    """Where the virtual address of the entry is. Who opens a connection is half a round trip away from the edge, so what
-    comes to a node from then on has been sent to it so much earlier."""
-    before = ""
-    for at, name in journal.addresses:
-        yield Change(What.ENTRY_ADDRESS, name, at)
-        sent = max(start_ps, at - scenario.outside.rtt // 2)
-        if name and name != before:
-            yield Change(What.ENTRY_IN, name, sent)
-            for other in [before] if before else scenario.node_names():
-                if other != name:
-                    yield Change(What.ENTRY_OUT, other, sent)
-            before = name
+def _build_vip_commands(
+    scenario: Scenario, vip_holders: Sequence[tuple[int, str]], start_ps: int
+) -> Iterator[Change]:
+    """Direct external clients to the node that holds the VRRP address.
+
+    Clients are half a round trip away, so their target switches that much before the address moves.
+    """
+    previous = ""
+    for at_ps, holder in vip_holders:
+        yield Change(What.ENTRY_ADDRESS, holder, at_ps)
+        sent_ps = max(start_ps, at_ps - scenario.outside.rtt // 2)
+        if holder and holder != previous:
+            yield Change(What.ENTRY_IN, holder, sent_ps)
+            for other in [previous] if previous else scenario.node_names():
+                if other != holder:
+                    yield Change(What.ENTRY_OUT, other, sent_ps)
+            previous = holder

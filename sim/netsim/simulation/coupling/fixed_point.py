@@ -1,13 +1,10 @@
-"""One replication of a swarm under load. Its control plane runs before its data plane, so what the one feels
-of the other is found in passes.
+"""Simulates one run with load by alternating between the control plane and the data plane.
 
-A control plane whose messages meet idle links goes first, and the data plane takes up its changes. If the
-data never kept control messages waiting, nor full links, nor left image pulls less than they had, that is the
-result. Else the control plane runs again with what was seen on the links, and so on until its changes are
-those of the pass before. What happens before the first change that differs is final: a message feels what was
-seen on the links before it left, and that follows from earlier changes. What requests take of the cores is
-found in the same way (`netsim.simulation.controlplane.cpu_feedback`), as far as it matters. What rules of autoscaling decide is found in
-the same way (`netsim.simulation.controlplane.managers.autoscale`), and who is killed for the memory that requests take (`netsim.simulation.controlplane.agents.memory`).
+The control plane runs first, on an idle network, and the data plane applies its commands. If the
+load never delays control messages, image pulls, container starts or jobs, that is the result.
+Otherwise the control plane runs again with the measured load, until its commands stop changing.
+Everything before the first changed command is final, so each pass makes progress. Autoscaling
+decisions and out-of-memory kills caused by requests are found in the same way.
 """
 
 from __future__ import annotations
@@ -18,231 +15,244 @@ from functools import partial
 
 import numpy as np
 
-from netsim.core.messages import message
+from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
+from netsim.network.model.resource_labels import resource_label
 from netsim.network.model.swarm_constants import swarm_table
 from netsim.results.records.run_record import RunRecord
+from netsim.scenario.problems import format_key_path
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.validation.unsupported import iter_features_needing_static_tasks
-from netsim.simulation.controlplane.cpu_feedback import MAX_USES, Observer, Use
-from netsim.simulation.controlplane.gossip.traffic import at_rest
-from netsim.simulation.controlplane.link_feedback import ControlLinks, Load, Recorder
-from netsim.simulation.controlplane.managers.autoscale import Reaction, Watcher
-from netsim.simulation.coupling.control_events import Managed, SameSwarm, managed
+from netsim.simulation.controlplane.cpu_feedback import (
+    MAX_CPU_FEEDBACK_PASSES,
+    CpuUsageRecorder,
+    CpuUsageTrace,
+)
+from netsim.simulation.controlplane.gossip.traffic import build_idle_gossip_commands
+from netsim.simulation.controlplane.link_feedback import LinkLoadRecorder, LinkLoadTrace
+from netsim.simulation.controlplane.managers.autoscale import LoadReaction, LoadReactionFinder
+from netsim.simulation.controlplane.transmitters import TransmitterGroups
+from netsim.simulation.coupling.control_events import (
+    ControlPlaneCache,
+    ControlPlaneTrace,
+    run_control_plane,
+)
 from netsim.simulation.dataplane.commands import NEVER_PS, Change
 from netsim.simulation.dataplane.engine import DataPlane, Progress, drain, watch
 from netsim.simulation.dataplane.setup.world import World
 
-#: Passes after which the last one stands, with a warning: each makes at least one more change final.
+#: After this many repeated passes, the last one is accepted with a warning.
 MAX_PASSES = 12
 
 
-def simulate(
-    kind: Callable[[World, Progress], DataPlane],
+def simulate_with_control_plane(
+    create_plane: Callable[[World, Progress], DataPlane],
     scenario: Scenario,
     model: Model,
     seed: int,
     replication: int,
     on_progress: Callable[[int], None] | None = None,
     stop: Callable[[], bool] | None = None,
+    *,
     keep_requests: bool = False,
-    same: SameSwarm | None = None,
+    cache: ControlPlaneCache | None = None,
 ) -> RunRecord:
-    """Like `netsim.simulation.dataplane.engine.simulate`, on a data plane of the given kind (compiled or plain), with ``timeline`` and ``failovers``.
-    ``same``: of scenarios that are simulated one after the other, if control planes see no difference between them.
+    """Simulate one run of a scenario with both its load and its control plane.
 
-    Stations of tasks that the scenario did not place (replacements) are simulated and not told: they are others
-    in every replication.
+    Args:
+        create_plane: The data plane class, compiled or interpreted.
+        scenario: The scenario.
+        model: The model built from the scenario.
+        seed: The random seed.
+        replication: The index of the run, which selects its random streams.
+        on_progress: Called with the simulated time (ps), which never decreases between passes.
+        stop: Polled during the run, which ends early if it returns True.
+        keep_requests: Whether to keep a record of every request.
+        cache: Shares the first control plane pass with similar scenarios.
+
+    Returns:
+        The data plane's record, with the timeline and failovers of the control plane.
     """
-    return Passes(
-        kind, model, seed, replication, _forward(watch(on_progress, stop)), keep_requests, same
+    report_progress, latest_ps = watch(on_progress, stop), -scenario.warmup_ps
+
+    def report_latest(now_ps: int) -> bool:
+        nonlocal latest_ps
+        latest_ps = max(latest_ps, now_ps)
+        return report_progress(latest_ps)
+
+    return FixedPointIteration(
+        create_plane,
+        model,
+        seed,
+        replication,
+        report_latest,
+        keep_requests=keep_requests,
+        cache=cache,
     ).run()
 
 
-class Passes:
-    """The passes of one replication: ``reactions`` and ``load`` are what is known so far."""
+class FixedPointIteration:
+    """The passes of one run. `reactions`, `link_load` and `cpu_usage` hold the feedback so far."""
 
     def __init__(
         self,
-        kind: Callable[[World, Progress], DataPlane],
+        create_plane: Callable[[World, Progress], DataPlane],
         model: Model,
         seed: int,
         replication: int,
         progress: Progress,
-        keep_requests: bool,
-        same: SameSwarm | None = None,
+        *,
+        keep_requests: bool = False,
+        cache: ControlPlaneCache | None = None,
     ) -> None:
-        self.kind = kind
-        self.model = model
-        self.scenario = model.scenario
+        self.create_plane = create_plane
+        self.model, self.scenario = model, model.scenario
         self.seed, self.replication = seed, replication
-        self.progress, self.keep_requests, self.same = progress, keep_requests, same
-        self.lines = ControlLinks(model)
+        self.progress, self.keep_requests, self.cache = progress, keep_requests, cache
+        self.transmitters = TransmitterGroups(model)
         self.start_ps = -model.scenario.warmup_ps
-        self.pulls = model.scenario.changes and _pulls(model.scenario)
-        self.reactions: list[Reaction] = []
-        self.load: Load | None = None
-        self.use: Use | None = None
-        self.uses, self.left = 0, MAX_PASSES
-        self.warnings: list[str] = []
+        self.reactions: list[LoadReaction] = []
+        self.link_load: LinkLoadTrace | None = None
+        self.cpu_usage: CpuUsageTrace | None = None
+        self.cpu_feedback_count, self.passes_left = 0, MAX_PASSES
+        self.warnings: list[Message] = []
 
     def run(self) -> RunRecord:
-        """Pass after pass, until the control plane does nothing else for what was seen, and nobody reacts to it any more."""
-        control = self.managed() if self.scenario.changes else self._untouched()
+        """Repeat passes until the feedback changes nothing, and return the last pass's record."""
+        if self.scenario.changes:
+            trace = self.run_control_plane()
+        else:
+            idle = build_idle_gossip_commands(
+                self.model, self.transmitters, swarm_table(), self.start_ps
+            )
+            trace = ControlPlaneTrace(self.model, list(idle))
         while True:
-            plane, seen, cores, reaction = self.one_pass(control)
-            before = control
-            if not plane.stopped and self._felt(control, seen, cores):
-                control = self.managed()
-                if self._again(before, control, plane.now_ps):
+            plane, link_load, cpus, reaction = self.run_data_plane(trace)
+            applied = trace
+            if not plane.stopped and self._take_feedback(trace, link_load, cpus):
+                trace = self.run_control_plane()
+                if self._should_repeat(applied, trace, plane.now_ps):
                     continue
             if reaction is None:
-                return self._told(control, before, plane)
+                break
             self.reactions.append(reaction)
-            control = self.managed()
+            trace = self.run_control_plane()
+        record = replace(trace, runtime_tasks=applied.runtime_tasks).add_to_record(drain(plane))
+        return replace(record, warnings=[*record.warnings, *self._warn_of_delays(), *self.warnings])
 
-    def managed(self) -> Managed:
-        """The control plane with what is known so far."""
-        if self.same is not None and not self.reactions and self.load is None and self.use is None:
-            return self.same.managed(self.model, self.seed, self.replication)
-        return managed(self.model, self.seed, self.replication, self.reactions, self.load, self.use)
+    def run_control_plane(self) -> ControlPlaneTrace:
+        """Run the control plane with the feedback so far."""
+        run = self.model, self.seed, self.replication
+        if self.cache and not self.reactions and self.link_load is None and self.cpu_usage is None:
+            return self.cache.get_trace(*run)
+        return run_control_plane(*run, self.reactions, self.link_load, self.cpu_usage)
 
-    def _untouched(self) -> Managed:
-        """A swarm in which nothing happens."""
-        rest = list(at_rest(self.model, self.lines, swarm_table(), self.start_ps))
-        return Managed(self.model, [], rest, [], [], [], [], {})
-
-    def one_pass(self, control: Managed) -> tuple[DataPlane, Load, Observer, Reaction | None]:
-        """A data plane with these changes, at the end of the measured period or where somebody reacts to it in a new way."""
-        world = World(self.scenario, control.model, self.seed, self.replication, self.keep_requests)
-        for task in control.later:
+    def run_data_plane(
+        self, trace: ControlPlaneTrace
+    ) -> tuple[DataPlane, LinkLoadTrace, CpuUsageRecorder, LoadReaction | None]:
+        """Run a data plane to the end of the measured period, or to the first new reaction."""
+        world = World(self.scenario, trace.model, self.seed, self.replication, self.keep_requests)
+        for task in trace.runtime_tasks:
             world.servers[task.name].listens, world.servers[task.name].awaited = False, True
-        plane = self.kind(world, self.progress)
-        recorder = Recorder(plane, self.lines, swarm_table(), self.pulls)
-        cores, advance = Observer(self.model, self.start_ps), recorder.advance
-        if (
-            control.machines
-        ):  # else nothing starts, stops or computes: nobody would ask what cores had left
-            advance = partial(cores.advance, go=recorder.advance)
-        plane.apply(control.changes)
-        watcher = Watcher(control.model, control.processes, self.reactions)
-        reaction = watcher.follow(plane, advance)
-        return plane, recorder.load.over(), cores, reaction
+        plane = self.create_plane(world, self.progress)
+        may_pull = self.scenario.changes and _may_pull_images(self.scenario)
+        links = LinkLoadRecorder(plane, self.transmitters, swarm_table(), record_rates=may_pull)
+        cpus = CpuUsageRecorder(self.model, self.start_ps)
+        # CPU usage matters only if containers start, stop or compute.
+        advance = (
+            partial(cpus.advance, run_until=links.advance) if trace.machines else links.advance
+        )
+        plane.apply(trace.commands)
+        finder = LoadReactionFinder(trace.model, trace.processes, self.reactions)
+        reaction = finder.run_until_reaction(plane, advance)
+        return plane, links.trace.enforce_fifo_order(), cpus, reaction
 
-    def _felt(self, control: Managed, seen: Load, cores: Observer) -> bool:
-        """Whether the control plane would have done anything else with what was seen on links and cores; if
-        so, that is known from now on. Each is kept as it was while it would change nothing, so that passes do
-        not differ by noise."""
-        pulls = control.pulls
-        if self.load is None:
-            waited = seen.heeded or (pulls is not None and pulls.squeezed(seen))
+    def _take_feedback(
+        self, trace: ControlPlaneTrace, link_load: LinkLoadTrace, cpus: CpuUsageRecorder
+    ) -> bool:
+        """Adopt the measurements that would affect the control plane, and return whether any do.
+
+        The others keep their old values, so that noise does not make the passes differ.
+        """
+        pulls = trace.pulls
+        if self.link_load is None:
+            links_matter = bool(link_load.changes or (pulls and pulls.is_limited_by(link_load)))
         else:
-            waited = not self.load.same(seen) or (pulls is not None and bool(pulls.spans))
-        late = self.uses < MAX_USES + len(self.reactions) and cores.delays(control.machines)
-        if waited:
-            self.load = seen
-        if late:
-            self.use, self.uses = cores.use(control.machines), self.uses + 1
-        return waited or late
+            has_pulls = bool(pulls and pulls.rate_history)
+            links_matter = has_pulls or not self.link_load.has_same_congestion(link_load)
+        if links_matter:
+            self.link_load = link_load
+        can_feed_back = self.cpu_feedback_count < MAX_CPU_FEEDBACK_PASSES + len(self.reactions)
+        if can_feed_back and cpus.has_significant_effect(trace.machines):
+            self.cpu_usage = cpus.build_trace(trace.machines)
+            self.cpu_feedback_count += 1
+            return True
+        return links_matter
 
-    def _again(self, before: Managed, control: Managed, until_ps: int) -> bool:
-        """Whether the data plane has to run again, since the control plane now does something else up to then. Where
-        it cannot, that is told."""
-        since_ps = first_difference(before.changes, control.changes, self.start_ps, until_ps)
+    def _should_repeat(self, old: ControlPlaneTrace, new: ControlPlaneTrace, until_ps: int) -> bool:
+        """Return whether changed commands call for another data plane pass that is possible."""
+        since_ps = find_first_difference(old.commands, new.commands, self.start_ps, until_ps)
         if since_ps is None:
             return False
-        unfit = (
-            []
-            if self.scenario.changes
-            else [what for _, what, _ in iter_features_needing_static_tasks(self.scenario)]
-        )
-        self.left -= 1
-        if unfit:
+        self.passes_left -= 1
+        if not self.scenario.changes and (
+            problem := next(iter(iter_features_needing_static_tasks(self.scenario)), None)
+        ):
             self.warnings.append(
-                "full links would let the managers or gossip hold nodes for dead that are not; what follows from that for "
-                f"the load is not simulated, since the scenario has {unfit[0]}"
+                message("swarm.false_failures_ignored", key=format_key_path(problem[0]))
             )
-        elif self.left <= 0:
+            return False
+        if self.passes_left <= 0:
+            since_s, run = since_ps / PS_PER_S, self.replication + 1
             self.warnings.append(
-                f"after {MAX_PASSES} passes the data's load and what the swarm does about it still change one another from "
-                f"{since_ps / PS_PER_S:.3g} s on (replication {self.replication}): what is told of later is one of several possible courses"
+                message("swarm.not_converged", passes=MAX_PASSES, since_s=since_s, run=run)
             )
-        return not unfit and self.left > 0
+        return self.passes_left > 0
 
-    def _told(self, control: Managed, base: Managed, plane: DataPlane) -> RunRecord:
-        """The record of a data plane with the changes of ``base``, and what ``control`` tells of the control plane."""
-        record = replace(control, later=base.later).told(drain(plane))
-        return replace(
-            record,
-            warnings=[
-                *record.warnings,
-                *(message("verbatim.text", text=t) for t in [*self._late(), *self.warnings]),
-            ],
-        )
-
-    def _late(self) -> Iterator[str]:
-        """The longest wait of control messages, where that is longer than a probe waits for its answer."""
-        if self.load is None or not self.load.heeded:
+    def _warn_of_delays(self) -> Iterator[Message]:
+        """Yield a warning if control messages queue for longer than a gossip probe waits."""
+        if self.link_load is None or not self.link_load.changes:
             return
-        wait, where = self.load.worst(self.lines)
-        wait_s = wait / PS_PER_S
-        if wait >= swarm_table().probe_timeout_ps:
-            yield (
-                f"heartbeats and gossip wait behind data, at {where} for up to {f'{wait_s:.2g}' if wait_s < 100 else f'{wait_s:,.0f}'} s: "
-                "gossip gives up a probe after "
-                f"{swarm_table().probe_timeout_ps / PS_PER_S:g} s and a heartbeat after "
-                f"{swarm_table().rpc_timeout_ps / PS_PER_S:g} s, so deaths are seen later and the living may be held for dead"
+        (delay_ps, resource), constants = (
+            self.link_load.find_longest_delay(self.transmitters),
+            swarm_table(),
+        )
+        if delay_ps >= constants.probe_timeout_ps:
+            yield message(
+                "swarm.control_traffic_delayed",
+                resource=resource_label(resource),
+                delay_s=delay_ps / PS_PER_S,
+                probe_timeout_s=constants.probe_timeout_ps / PS_PER_S,
+                heartbeat_timeout_s=constants.rpc_timeout_ps / PS_PER_S,
             )
 
 
-def _pulls(scenario: Scenario) -> bool:
-    """Whether anything is ever pulled."""
-    updates = [
-        words for operation in scenario.operations for words in (operation.update or {}).values()
-    ]
-    return bool(
-        any(service.image.size for service in scenario.services.values())
-        or any("image" in words for words in updates)
+def _may_pull_images(scenario: Scenario) -> bool:
+    return any(service.image.size for service in scenario.services.values()) or any(
+        "image" in changes
+        for operation in scenario.operations
+        for changes in (operation.update or {}).values()
     )
 
 
-def first_difference(
-    one: Sequence[Change], other: Sequence[Change], start_ps: int, until_ps: int
+def find_first_difference(
+    first: Sequence[Change], second: Sequence[Change], start_ps: int, until_ps: int
 ) -> int | None:
-    """The time (ps) of the first change before ``until_ps`` that is not in both; None if there is none. What stands at the
-    start says only which tasks there will be."""
-    a, b = (set(_effects(changes, until_ps)) for changes in (one, other))
-    return min((at for at, _ in a ^ b if at > start_ps), default=None)
+    """Return the earliest time (ps) before `until_ps` at which two command lists differ, if any.
+
+    Commands at `start_ps` are ignored, because they only declare the tasks that will exist.
+    """
+    differences = set(_list_effects(first, until_ps)) ^ set(_list_effects(second, until_ps))
+    return min((at_ps for at_ps, _ in differences if at_ps > start_ps), default=None)
 
 
-def _effects(changes: Sequence[Change], until_ps: int) -> Iterator[tuple[int, object]]:
-    """What changes, when; of rows, at each node by itself."""
-    for change in changes:
-        what = (
-            change.what,
-            change.subject,
-            change.value,
-            change.link,
-            change.groups,
-            change.network,
-        )
-        if change.times_ps is None:
-            if change.at_ps < until_ps:
-                yield change.at_ps, what
-            continue
-        for node in np.flatnonzero(change.times_ps < min(until_ps, NEVER_PS)).tolist():
-            yield int(change.times_ps[node]), (node, what)
-
-
-def _forward(progress: Progress) -> Progress:
-    """A clock that does not go back when a pass begins anew."""
-    reached: list[int] = []
-
-    def told(now_ps: int) -> bool:
-        if reached and now_ps < reached[0]:
-            now_ps = reached[0]
-        reached[:] = [now_ps]
-        return progress(now_ps)
-
-    return told
+def _list_effects(commands: Sequence[Change], until_ps: int) -> Iterator[tuple[int, object]]:
+    """Yield the time and content of each command, once per node if its time differs by node."""
+    for c in commands:
+        content = (c.what, c.subject, c.value, c.link, c.groups, c.network)
+        if c.times_ps is not None:
+            for node in np.flatnonzero(c.times_ps < min(until_ps, NEVER_PS)).tolist():
+                yield int(c.times_ps[node]), (node, content)
+        elif c.at_ps < until_ps:
+            yield c.at_ps, content

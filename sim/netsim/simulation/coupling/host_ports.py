@@ -1,9 +1,10 @@
-"""Ports in mode host beside faults and operations: which tasks the entry in front of the swarm sends new connections to.
+"""Which task receives the connections to a host-mode port while tasks come and go.
 
-The entry has a list of nodes, those on which a task has the port when the clock starts, and opens connections to the port of a
-node whatever runs there: a node whose task has ended refuses them, and a new task on the node takes them. Its health
-check opens a connection to the port, too. So with a check it leaves out a node on which nothing listens, and finds the
-nodes on which a task begins; without, its list stays as it is. What has an address of its own is asked there instead.
+The external load balancer starts with the nodes on which a task publishes the port. It connects to
+a node's port regardless of what runs there: the connection is refused after the task has exited,
+and accepted by a new task on that node. With a health check, the load balancer removes nodes on
+which nothing listens and adds nodes on which a task starts. Without one, its list never changes. A
+task that has its own routable address is listed by that address instead of its node's.
 """
 
 from __future__ import annotations
@@ -11,134 +12,138 @@ from __future__ import annotations
 from bisect import bisect_right
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
+from operator import itemgetter
 
 import numpy as np
 
 from netsim.network.model.entities import OUTSIDE, Model
 from netsim.network.path.reachability import Reachability, resolve_target, uses_node_address
 from netsim.scenario.schema.work import LOCALHOST
-from netsim.simulation.controlplane.faults.lb_health_checks import Checked, Spans, verdicts
+from netsim.simulation.controlplane.faults.lb_health_checks import (
+    HealthCheckTarget,
+    PeriodsPs,
+    find_ingress_outages,
+    run_health_checks,
+)
 from netsim.simulation.dataplane.commands import NEVER_PS, Change, Holder, What
 from netsim.simulation.dataplane.engine import DRAIN_PS
 
-ENDS = (What.TASK_TERMS, What.TASK_GONE, What.SANDBOX_GONE)
-
 
 @dataclass(slots=True)
-class Place(Checked):
-    """An address of the entry's list. ``tasks``: who has it, from when on, one after the other."""
+class HostPortTarget(HealthCheckTarget):
+    """An address with a host-mode port. `tasks` has the start (ps) and name of each owner, sorted."""
 
     tasks: list[tuple[int, str]] = field(default_factory=list)
 
-    def task(self, at: int) -> str | None:
-        """Who has it, or had it last."""
-        before = bisect_right(self.tasks, (at, "\U0010ffff")) - 1
-        return self.tasks[before][1] if before >= 0 else None
+    def get_owner(self, at_ps: int) -> str | None:
+        """Return the task that has the port at a time, or that had it last."""
+        index = bisect_right(self.tasks, at_ps, key=itemgetter(0)) - 1
+        return self.tasks[index][1] if index >= 0 else None
 
 
-def port_rows(
-    model: Model,
-    later: Collection[str],
-    changes: Sequence[Change],
-    away: Mapping[str, Spans],
-    start_ps: int,
+def build_host_port_commands(
+    model: Model, runtime_tasks: Collection[str], commands: list[Change], start_ps: int
 ) -> Iterator[Change]:
-    """Rows of the entry's lists, for what the control plane's ``changes`` do to tasks. ``later``: tasks that begin while the
-    clock runs; ``away``: when the outside does not reach a node."""
-    targets = {
-        load.to: resolve_target(model, OUTSIDE, load.to)
-        for load in model.scenario.load.values()
-        if load.from_ == OUTSIDE
-    }
-    check, rtt_ps = model.scenario.outside.load_balancer.healthcheck, model.scenario.outside.rtt
-    until_ps, told = model.scenario.duration + DRAIN_PS, set[str]()
-    for target, reached in targets.items():
-        party = target.partition(":")[0]
-        if (
-            reached.kind == "host"
-            and reached.balancer is None
-            and party in model.services
-            and party not in told
-        ):
-            told.add(party)
-            for place in places(model, reached, later, changes, away, start_ps):
-                found_out = (
-                    () if check is None else verdicts(place, check, rtt_ps, start_ps, until_ps)
-                )
-                yield from _rows(place, found_out, start_ps)
+    """Yield the commands that update the external load balancer's lists of host-mode ports.
+
+    Args:
+        model: The model, including the tasks that start during the run.
+        runtime_tasks: The names of those tasks.
+        commands: The control plane's journal.
+        start_ps: The start of the warm-up.
+    """
+    scenario, outages = model.scenario, find_ingress_outages(model, commands)
+    check, rtt_ps = scenario.outside.load_balancer.healthcheck, scenario.outside.rtt
+    routes: dict[str, Reachability] = {}
+    for address in dict.fromkeys(
+        load.to for load in scenario.load.values() if load.from_ == OUTSIDE
+    ):
+        route, service = resolve_target(model, OUTSIDE, address), address.partition(":")[0]
+        if route.kind == "host" and route.balancer is None and service in model.services:
+            routes.setdefault(service, route)
+    end_ps = scenario.duration + DRAIN_PS
+    for route in routes.values():
+        for target in _list_targets(model, route, runtime_tasks, commands, outages, start_ps):
+            statuses = (
+                () if check is None else run_health_checks(target, check, rtt_ps, start_ps, end_ps)
+            )
+            yield from _build_listing_commands(target, statuses, start_ps)
 
 
-def places(
+def _list_targets(
     model: Model,
-    reached: Reachability,
-    later: Collection[str],
-    changes: Sequence[Change],
-    away: Mapping[str, Spans],
+    route: Reachability,
+    runtime_tasks: Collection[str],
+    commands: Sequence[Change],
+    outages: Mapping[str, PeriodsPs],
     start_ps: int,
-) -> list[Place]:
-    """All addresses that a target has at some time, in the order of its tasks."""
-    begins = dict.fromkeys(reached.candidates, start_ps) | {
-        c.subject: c.at_ps for c in changes if c.what == What.TASK_LISTENS
-    }
-    ends: dict[str, int] = {}
-    for change in changes:
-        if change.what in ENDS:
-            ends.setdefault(change.subject, change.at_ps)
-    by_node = uses_node_address(model, reached)
-    result: dict[str, Place] = {}
-    for name in reached.candidates:
+) -> list[HostPortTarget]:
+    """Return every address at which a route has a task at some time."""
+    started_at_ps = dict.fromkeys(route.candidates, start_ps)
+    stopped_at_ps: dict[str, int] = {}
+    for command in commands:
+        if command.what == What.TASK_LISTENS:
+            started_at_ps[command.subject] = command.at_ps
+        elif command.what in (What.TASK_TERMS, What.TASK_GONE, What.SANDBOX_GONE):
+            stopped_at_ps.setdefault(command.subject, command.at_ps)
+    is_by_node = uses_node_address(model, route)
+    targets: dict[str, HostPortTarget] = {}
+    for name in route.candidates:
         node = model.tasks[name].node.name
-        place = result.setdefault(node if by_node else name, Place())
-        place.listed |= name not in later
-        place.tasks.append((begins[name], name))
-        place.tasks.sort()
-        place.listens.append((begins[name], ends.get(name, NEVER_PS)))
-        place.away = away.get(node, [])
-    return list(result.values())
+        target = targets.setdefault(node if is_by_node else name, HostPortTarget())
+        target.is_initially_listed |= name not in runtime_tasks
+        target.tasks = sorted([*target.tasks, (started_at_ps[name], name)])
+        target.listening_periods.append((started_at_ps[name], stopped_at_ps.get(name, NEVER_PS)))
+        target.outage_periods = outages.get(node, [])
+    return list(targets.values())
 
 
-def _rows(place: Place, checks: Iterable[tuple[int, bool]], start_ps: int) -> Iterator[Change]:
-    """Who of a place's tasks is in the list, as what the checks say and its holder change."""
-    states = [(start_ps, place.listed), *checks]
-    now = place.tasks[0][1] if place.listed else None
-    for _, name in place.tasks:
-        if name != now:
-            yield Change(What.PORT_REMOVE, name, start_ps)
-    times = [at for at, _ in states]
-    for at in sorted({*times, *(at for at, _ in place.tasks)}):
-        there = states[bisect_right(times, at) - 1][1]
-        new = place.task(at) if there else None
-        if new != now:
-            if now is not None:
-                yield Change(What.PORT_REMOVE, now, at)
-            if new is not None:
-                yield Change(What.PORT_ADD, new, at, value=1)
-            now = new
-
-
-def local_rows(
-    model: Model, later: Collection[str], changes: Sequence[Change], start_ps: int
+def _build_listing_commands(
+    target: HostPortTarget, status_changes: Iterable[tuple[int, bool]], start_ps: int
 ) -> Iterator[Change]:
-    """Of ports in mode host that a node asks at its own 127.0.0.1: the userland proxy of the port belongs to the task that has it,
-    and goes with it. So a new task on the node answers in its place, and between the two the kernel refuses."""
-    asking = {
+    """Keep the target's current owner listed for as long as the target is in rotation."""
+    statuses = [(start_ps, target.is_initially_listed), *status_changes]
+    listed = target.tasks[0][1] if target.is_initially_listed else None
+    for _, name in target.tasks:
+        if name != listed:
+            yield Change(What.PORT_REMOVE, name, start_ps)
+    for at_ps in sorted({at_ps for at_ps, _ in (*statuses, *target.tasks)}):
+        _, is_in_rotation = statuses[bisect_right(statuses, at_ps, key=itemgetter(0)) - 1]
+        owner = target.get_owner(at_ps) if is_in_rotation else None
+        if owner != listed:
+            if listed is not None:
+                yield Change(What.PORT_REMOVE, listed, at_ps)
+            if owner is not None:
+                yield Change(What.PORT_ADD, owner, at_ps, value=1)
+            listed = owner
+
+
+def build_localhost_commands(
+    model: Model, runtime_tasks: Collection[str], commands: Sequence[Change], start_ps: int
+) -> Iterator[Change]:
+    """Yield the commands that point a node's own 127.0.0.1 at the task that has a host-mode port.
+
+    The port's userland proxy starts and exits with its task. Between two tasks, the kernel refuses
+    connections. The arguments are those of `build_host_port_commands`.
+    """
+    local_clients = {
         (load.from_, load.to)
         for load in model.scenario.load.values()
         if load.from_ in model.nodes and load.to.partition(":")[0] == LOCALHOST
     }
-    for node, target in sorted(asking):
-        reached = resolve_target(model, node, target)
-        if reached.kind != "proxy":
+    for node, address in sorted(local_clients):
+        route = resolve_target(model, node, address)
+        if route.kind != "proxy":
             continue
-        (place,) = places(model, reached, later, changes, {}, start_ps)
-        for at, name in place.tasks:
-            told = np.full(len(model.nodes), NEVER_PS, np.int64)
-            told[model.nodes[node].index] = at
+        (target,) = _list_targets(model, route, runtime_tasks, commands, {}, start_ps)
+        for at_ps, name in target.tasks:
+            times_ps = np.full(len(model.nodes), NEVER_PS, np.int64)
+            times_ps[model.nodes[node].index] = at_ps
             yield Change(
                 What.HOLDER,
-                reached.candidates[0],
+                route.candidates[0],
                 value=Holder.TASK,
-                times_ps=told,
-                network=reached.network,
+                times_ps=times_ps,
+                network=route.network,
                 groups=((name,),),
             )

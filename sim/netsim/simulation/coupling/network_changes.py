@@ -1,12 +1,14 @@
-"""By which network new connections go from when on, as containers join and leave networks and updates give services others.
+"""Which network new connections use as containers and services join and leave networks.
 
-The control plane runs before the data plane, so all that decides is known: endpoints, and when each node's engine knows which
-name on which network. What is found is told to the data plane as changes (`What.MOVED`).
+The control plane runs first, so all endpoints and the times at which each node learns each name
+are known. The result is a list of `What.MOVED` commands for the data plane.
 """
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator, Sequence
+from itertools import groupby
 from operator import itemgetter
 
 from netsim.network.model.entities import Model
@@ -21,27 +23,41 @@ from netsim.network.path.reachability import can_publish_ports, strip_tasks_pref
 from netsim.scenario.call_graph import iter_calls
 from netsim.simulation.dataplane.commands import NEVER_PS, Change, What
 
-#: (when, network, whether it is an endpoint or a name, how many more)
-Step = tuple[int, str, str, int]
-OWN, KNOWN = "own", "known"
+#: A time (ps), a network, and the change in a number of endpoints or names on that network.
+CountChange = tuple[int, str, int]
 
 
-def moves(model: Model, changes: Sequence[Change], now_ps: int) -> Iterator[Change]:
-    """All changes of networks, for what the control plane's ``changes`` say from ``now_ps`` on."""
+def build_network_move_commands(
+    model: Model, commands: Sequence[Change], start_ps: int
+) -> Iterator[Change]:
+    """Yield a command whenever a client's connections to a target move to another network.
+
+    Args:
+        model: The model, including the tasks that start during the run.
+        commands: The control plane's journal.
+        start_ps: The start of the warm-up.
+    """
     if not any(
         o.connect or o.disconnect or o.list_network_updates() for o in model.scenario.operations
     ):
         return
-    changing = Moves(model, changes, now_ps)
-    for src, target in dict.fromkeys(_pairs(model)):
-        what = network_selector(model, src, target)
-        if what == NetworkSelector.DNS_NAME:
-            yield from changing.by_name(src, target)
-        elif what != NetworkSelector.FIXED:
-            yield from changing.by_default_route(src, target, what)
+    history = _AttachmentHistory(model, commands, start_ps)
+    for source, target in dict.fromkeys(_list_sources_and_targets(model)):
+        selector = network_selector(model, source, target)
+        if selector == NetworkSelector.FIXED:
+            continue
+        if selector == NetworkSelector.DNS_NAME:
+            moves = history.follow_dns_name(source, target)
+        else:
+            is_port = selector == NetworkSelector.PUBLISHED_PORT
+            moves = history.follow_default_route(source, target, is_published_port=is_port)
+        for at_ps, network in moves:
+            yield Change(
+                What.MOVED, source, max(at_ps, start_ps), network=network, groups=((target,),)
+            )
 
 
-def _pairs(model: Model) -> Iterator[tuple[str, str]]:
+def _list_sources_and_targets(model: Model) -> Iterator[tuple[str, str]]:
     for load in model.scenario.load.values():
         sources = [task.name for task in model.services.get(load.from_, ())] or [load.from_]
         yield from ((source, load.to) for source in sources)
@@ -49,97 +65,87 @@ def _pairs(model: Model) -> Iterator[tuple[str, str]]:
         yield from ((task.name, call.to) for _, call in iter_calls(task.spec))
 
 
-class Moves:
-    """Who is on which network and who knows which name, by time."""
+class _AttachmentHistory:
+    """The networks of each container, and the names that each node can resolve, over time."""
 
-    def __init__(self, model: Model, changes: Sequence[Change], now_ps: int) -> None:
+    def __init__(self, model: Model, commands: Sequence[Change], start_ps: int) -> None:
         self.model = model
-        self.now_ps = now_ps
-        self._endpoints: dict[str, list[tuple[int, str, int]]] = {}
-        self._names: dict[str, list[Change]] = {}
-        self._rows: dict[str, list[Change]] = {}
-        for change in changes:
-            if change.what in (What.ATTACH, What.DETACH):
-                step = change.at_ps, change.network, 1 if change.what == What.ATTACH else -1
-                self._endpoints.setdefault(change.subject, []).append(step)
-            elif change.what in (What.NAME_ADD, What.NAME_REMOVE):
-                self._names.setdefault(change.subject, []).append(change)
-            elif change.what in (What.BACKEND_ADD, What.BACKEND_REMOVE):
-                self._rows.setdefault(change.subject, []).append(change)
+        self.start_ps = start_ps
+        self._attachments: dict[str, list[CountChange]] = {}
+        self._name_commands: dict[str, list[Change]] = {}
+        self._backend_commands: dict[str, list[Change]] = {}
+        for command in commands:
+            if command.what in (What.ATTACH, What.DETACH):
+                change = command.at_ps, command.network, 1 if command.what == What.ATTACH else -1
+                self._attachments.setdefault(command.subject, []).append(change)
+            elif command.what in (What.NAME_ADD, What.NAME_REMOVE):
+                self._name_commands.setdefault(command.subject, []).append(command)
+            elif command.what in (What.BACKEND_ADD, What.BACKEND_REMOVE):
+                self._backend_commands.setdefault(command.subject, []).append(command)
 
-    def by_default_route(self, src: str, target: str, what: NetworkSelector) -> Iterator[Change]:
-        """Of a way out, or of published ports: where the default route is. Ports that are nowhere have the network \"\"."""
-        ports = what == NetworkSelector.PUBLISHED_PORT
-        mover = target.partition(":")[0] if ports else src
-        options = candidate_networks(self.model, src, target)
-        on, by = initial_networks(self.model, mover), options[0]
-        for at, network, more in sorted(self._endpoints.get(mover, ()), key=itemgetter(0)):
-            on = on | {network} if more > 0 else on - {network}
-            route = default_route(self.model, mover, on)
-            now = (
-                route
-                if route in options and (not ports or can_publish_ports(self.model, route))
-                else ""
-            )
-            if now != by and (now or ports):
-                by = now
-                yield self._moved(src, target, now, at)
+    def follow_default_route(
+        self, source: str, target: str, *, is_published_port: bool
+    ) -> Iterator[tuple[int, str]]:
+        """Yield the time and network of each move of a container's default route.
 
-    def by_name(self, src: str, target: str) -> Iterator[Change]:
-        """Of a name: the first network of the source's on which its node's engine knows it."""
-        options = candidate_networks(self.model, src, target)
-        if len(options) < 2:
+        The route carries the source's outbound traffic or the target's published ports. For ports,
+        the network "" means that they are not published anywhere.
+        """
+        container = target.partition(":")[0] if is_published_port else source
+        candidates = candidate_networks(self.model, source, target)
+        attached, current = initial_networks(self.model, container), candidates[0]
+        for at_ps, network, delta in sorted(
+            self._attachments.get(container, ()), key=itemgetter(0)
+        ):
+            attached = attached | {network} if delta > 0 else attached - {network}
+            route = default_route(self.model, container, attached)
+            if route not in candidates or (
+                is_published_port and not can_publish_ports(self.model, route)
+            ):
+                route = ""
+            if route != current and (route or is_published_port):
+                current = route
+                yield at_ps, route
+
+    def follow_dns_name(self, source: str, target: str) -> Iterator[tuple[int, str]]:
+        """Yield each change of the source's first network on which the target's name resolves."""
+        candidates = candidate_networks(self.model, source, target)
+        if len(candidates) < 2:
             return
-        party = strip_tasks_prefix(self.model, target.partition(":")[0])
-        count = {(network, what): 0 for network in options for what in (OWN, KNOWN)}
-        steps = sorted(
-            (*self._own(src, options), *self._known(src, party, options)), key=itemgetter(0)
-        )
-        by = options[0]
-        for place, (at, network, what, more) in enumerate(steps):
-            count[network, what] += more
-            if place + 1 < len(steps) and steps[place + 1][0] == at:
-                continue
-            now = next((n for n in options if count[n, OWN] > 0 and count[n, KNOWN] > 0), by)
-            if now != by:
-                by = now
-                yield self._moved(src, target, now, at)
+        name = strip_tasks_prefix(self.model, target.partition(":")[0])
+        task, endpoints, names = self.model.tasks[source], Counter[str](), Counter[str]()
+        initial = initial_networks(self.model, source) if task.service is None else task.networks
+        changes = [(self.start_ps, network, 1, endpoints) for network in set(initial)]
+        changes += [(*change, endpoints) for change in self._attachments.get(source, ())]
+        changes += [(*change, names) for change in self._list_name_changes(task.node.index, name)]
+        current = candidates[0]
+        for at_ps, simultaneous in groupby(sorted(changes, key=itemgetter(0)), itemgetter(0)):
+            for _, network, delta, counts in simultaneous:
+                counts[network] += delta
+            first = next((n for n in candidates if endpoints[n] > 0 and names[n] > 0), current)
+            if first != current:
+                current = first
+                yield at_ps, first
 
-    def _moved(self, src: str, target: str, network: str, at: int) -> Change:
-        return Change(What.MOVED, src, max(at, self.now_ps), network=network, groups=((target,),))
-
-    def _own(self, src: str, options: tuple[str, ...]) -> Iterator[Step]:
-        task = self.model.tasks[src]
-        there = initial_networks(self.model, src) if task.service is None else set(task.networks)
-        yield from ((self.now_ps, network, OWN, 1) for network in options if network in there)
-        yield from (
-            (at, network, OWN, more)
-            for at, network, more in self._endpoints.get(src, ())
-            if network in options
-        )
-
-    def _known(self, src: str, party: str, options: tuple[str, ...]) -> Iterator[Step]:
-        """When a name becomes known on a network, or is forgotten there: of a service, its tasks' rows in that network."""
-        model, node = self.model, self.model.tasks[src].node.index
-        if party in model.containers:
-            there = initial_networks(model, party)
-            yield from ((self.now_ps, network, KNOWN, 1) for network in options if network in there)
-            for change in self._names.get(party, ()):
-                at = change.at_ps if change.times_ps is None else int(change.times_ps[node])
-                if at < NEVER_PS and change.network in options:
-                    yield at, change.network, KNOWN, 1 if change.what == What.NAME_ADD else -1
+    def _list_name_changes(self, node: int, name: str) -> Iterator[CountChange]:
+        """Yield when a node learns or forgets a name. A service's name counts once per task."""
+        model = self.model
+        if name in model.containers:
+            yield from ((self.start_ps, network, 1) for network in initial_networks(model, name))
+            for command in self._name_commands.get(name, ()):
+                at_ps = command.at_ps if command.times_ps is None else int(command.times_ps[node])
+                if at_ps < NEVER_PS:
+                    yield at_ps, command.network, 1 if command.what == What.NAME_ADD else -1
             return
-        for task in [model.tasks[party]] if party in model.tasks else model.tasks_of(party):
-            mine = [network for network in options if network in task.networks]
-            rows = self._rows.get(task.name, [])
-            times = sorted(
-                (int(row.times_ps[node]), 1 if row.what == What.BACKEND_ADD else -1)
-                for row in rows
-                if row.times_ps is not None and row.times_ps[node] < NEVER_PS
+        for task in [model.tasks[name]] if name in model.tasks else model.tasks_of(name):
+            deltas = sorted(
+                (int(command.times_ps[node]), 1 if command.what == What.BACKEND_ADD else -1)
+                for command in self._backend_commands.get(task.name, ())
+                if command.times_ps is not None and command.times_ps[node] < NEVER_PS
             )
-            here = not times or times[0][1] < 0  # a task that is to come is added first
-            yield from ((self.now_ps, network, KNOWN, int(here)) for network in mine)
-            for at, more in times:
-                if here != (more > 0):
-                    here = more > 0
-                    yield from ((at, network, KNOWN, more) for network in mine)
+            is_known = not deltas or deltas[0][1] < 0  # A runtime task begins with an addition.
+            yield from ((self.start_ps, network, int(is_known)) for network in task.networks)
+            for at_ps, delta in deltas:
+                if is_known != (delta > 0):
+                    is_known = delta > 0
+                    yield from ((at_ps, network, delta) for network in task.networks)

@@ -18,7 +18,7 @@ from netsim.network.drivers.validation import DriverFacts
 from netsim.network.linux.conntrack import table
 from netsim.scenario.loader import parse_scenario
 from netsim.scenario.schema.root import Scenario
-from netsim.simulation.controlplane.simulate import simulate
+from netsim.simulation.controlplane.simulate import simulate_control_plane
 from netsim.simulation.dataplane.handlers import (
     arrivals,
     bulk,
@@ -137,7 +137,7 @@ def precompile_engine(
 def _compile_control_plane() -> None:
     """Compile the control plane's loops by running them, which reveals their argument types."""
     scenario = parse_scenario(NODE_CRASH_SCENARIO, driver_checks=DriverFacts)
-    simulate(scenario, build_model(scenario), 1, 0)
+    simulate_control_plane(scenario, build_model(scenario), 1, 0)
 
 
 def _list_entry_points(*modules: ModuleType) -> list[CompiledFunction]:

@@ -19,9 +19,9 @@ from netsim.results.records.run_record import RunRecord
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.analytic.simulate import simulate as simulate_fluid
 from netsim.simulation.analytic.supported_keys import find_unsupported_key
-from netsim.simulation.controlplane.simulate import simulate as simulate_control_plane
-from netsim.simulation.coupling.control_events import SameSwarm
-from netsim.simulation.coupling.fixed_point import simulate as simulate_coupled
+from netsim.simulation.controlplane.simulate import simulate_control_plane as simulate_control_plane
+from netsim.simulation.coupling.control_events import ControlPlaneCache
+from netsim.simulation.coupling.fixed_point import simulate_with_control_plane as simulate_coupled
 from netsim.simulation.dataplane.engine import DataPlane, plain_plane, simulate
 from netsim.simulation.runner.cost_model import RunCost, check_memory, estimate_cost
 from netsim.simulation.runner.executor import WorkerPool, worker_channel
@@ -105,7 +105,7 @@ def check_engine(engine: str, scenario: Scenario) -> str:
     return engine
 
 
-def get_simulator(engine: str, control_plane_cache: SameSwarm | None = None) -> Simulator:
+def get_simulator(engine: str, control_plane_cache: ControlPlaneCache | None = None) -> Simulator:
     """Return the function that simulates one replication.
 
     Args:
@@ -119,7 +119,7 @@ def get_simulator(engine: str, control_plane_cache: SameSwarm | None = None) -> 
         return simulate_fluid
     create_plane = plain_plane if engine.startswith("reference") else DataPlane
     if engine.endswith("-swarm"):
-        return partial(simulate_coupled, create_plane, same=control_plane_cache)
+        return partial(simulate_coupled, create_plane, cache=control_plane_cache)
     return partial(simulate, kind=create_plane)
 
 

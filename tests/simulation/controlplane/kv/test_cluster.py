@@ -11,9 +11,9 @@ from netsim.network.build import build_model
 from netsim.network.limits import check_limits
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RunRecord
 from netsim.scenario.problems import ScenarioError
-from netsim.simulation.controlplane.outcomes import outcomes
-from netsim.simulation.controlplane.simulate import build, simulate
-from netsim.simulation.coupling.fixed_point import simulate as loaded
+from netsim.simulation.controlplane.outcomes import evaluate_outcomes
+from netsim.simulation.controlplane.simulate import build_swarm, simulate_control_plane
+from netsim.simulation.coupling.fixed_point import simulate_with_control_plane as loaded
 from netsim.simulation.dataplane.commands import NEVER_PS, What
 from netsim.simulation.dataplane.engine import DataPlane
 from tests.helpers import S, scenario_from
@@ -42,7 +42,7 @@ def runs(
         TEXT.format(kind=kind, rest=rest, hosts=4, duration=duration), tmp_path
     )
     model = build_model(scenario)
-    return [simulate(scenario, model, 1, k) for k in range(count)]
+    return [simulate_control_plane(scenario, model, 1, k) for k in range(count)]
 
 
 def times(kind: str, fault: str, number: str) -> list[float]:
@@ -199,7 +199,7 @@ def test_names_are_heard_when_the_watch_is_begun_anew(tmp_path: Path) -> None:
     """Twenty seconds after it broke, then each twenty: etcd was away for 17.9 s, a name came 2.3 s after its return."""
     rest = """faults: [{at: 10s, kill_daemon: tier=store, for: 22s}]
 operations: [{at: 40s, connect: {late: shop}}]"""
-    world = build(
+    world = build_swarm(
         build_model(
             scenario_from(TEXT.format(kind="etcd", rest=rest, hosts=4, duration="70s"), tmp_path)
         ),
@@ -208,11 +208,11 @@ operations: [{at: 40s, connect: {late: shop}}]"""
     )
     world.env.run(until=60 * S)
     (change,) = [
-        c for c in world.journal.changes if c.what == What.NAME_ADD and c.subject == "late"
+        c for c in world.journal.commands if c.what == What.NAME_ADD and c.subject == "late"
     ]
     heard = [change.times_ps[world.underlay.index[f"host-{k}"]] / S for k in (1, 2, 3, 4)]
     assert heard == pytest.approx([50, 40.25, 50, 50], abs=0.05)
-    assert world.clock.marks[-1].times_s["recovered_s"] == pytest.approx(
+    assert world.failovers.records[-1].milestones_s["recovered_s"] == pytest.approx(
         10, abs=0.3
     )  # not before all have heard it
 
@@ -239,30 +239,30 @@ def test_a_dead_hosts_address_is_not_reached_elsewhere(
     more = ", {at: 20s, kill_daemon: host-3, for: 1s}" if restarted else ""
     rest = DEAD.replace("{more}", more).replace("{{", "{").replace("}}", "}")
     text = TEXT.format(kind="etcd", rest=rest, hosts=4, duration="80s")
-    world = build(build_model(scenario_from(fixed(text) if asked else text, tmp_path)), 1, 0)
+    world = build_swarm(build_model(scenario_from(fixed(text) if asked else text, tmp_path)), 1, 0)
     world.env.run(until=75 * S)
     (change,) = [
-        c for c in world.journal.changes if c.what == What.FORWARD_ADD and c.subject == "late"
+        c for c in world.journal.commands if c.what == What.FORWARD_ADD and c.subject == "late"
     ]
     reached = {
         k for k in (2, 3, 4) if change.times_ps[world.underlay.index[f"host-{k}"]] != NEVER_PS
     }
     assert reached == ({3} if restarted else set())  # its own host has it anyway
-    assert outcomes(world)[2].cause.code == "old_address"
-    assert outcomes(world)[0].cause is None  # what it left has been taken away
+    assert evaluate_outcomes(world)[2].cause.code == "old_address"
+    assert evaluate_outcomes(world)[0].cause is None  # what it left has been taken away
 
 
 def test_an_address_is_asked_for_only_when_it_is_free(tmp_path: Path) -> None:
     rest = DEAD.replace("{more}", "").replace("{{", "{").replace("}}", "}")
     text = fixed(TEXT.format(kind="etcd", rest=rest, hosts=4, duration="80s"))
-    with pytest.raises(ScenarioError, match="expected an address that is free"):
+    with pytest.raises(ScenarioError, match="ipv4_address|connect"):
         scenario_from(text.replace("at: 10s, disconnect", "at: 20s, disconnect"), tmp_path)
 
 
 def test_a_dead_hosts_containers_keep_name_and_address(tmp_path: Path) -> None:
     """For 150 s, until the trial's end."""
     rest = "faults: [{at: 5s, crash: host-1}]"
-    world = build(
+    world = build_swarm(
         build_model(
             scenario_from(TEXT.format(kind="etcd", rest=rest, hosts=2, duration="80s"), tmp_path)
         ),
@@ -270,7 +270,7 @@ def test_a_dead_hosts_containers_keep_name_and_address(tmp_path: Path) -> None:
         0,
     )
     world.env.run(until=75 * S)
-    (found,) = outcomes(world)
+    (found,) = evaluate_outcomes(world)
     assert found.cause.code == "endpoints_stay"
     assert {"gossip_removed_s", "recovered_s"} <= found.missed_milestones
 
@@ -291,7 +291,7 @@ def test_after_a_power_cut_an_overlays_container_stays_exited(tmp_path: Path) ->
     for faults, expected in cases.items():
         text = always.format(kind="etcd", rest=f"faults: [{faults}]", hosts=4, duration="60s")
         scenario = scenario_from(text, tmp_path)
-        record = simulate(scenario, build_model(scenario), 1, 0)
+        record = simulate_control_plane(scenario, build_model(scenario), 1, 0)
         assert [line["what"] for line in record.timeline if line["who"] == "web"] == expected
 
 

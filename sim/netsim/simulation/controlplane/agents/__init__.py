@@ -1,9 +1,12 @@
-"""What dockerd does on each node. An assigned task passes through it in this order:
+"""The work of dockerd on each node. A task passes through the modules in this order.
 
-1. `agent` takes it; `pulls` fetches its image, and `bindings` brings its networks and their services to the node.
-2. Creating and starting it is work on the node's cores (`dockerd_cpu`), which are shared max-min fairly (`sharing`).
-3. While it runs, `health` checks it, `memory` may kill it, and its threads may compute (`computing`).
-4. `agent` stops it, and reports each state to the managers.
+1. `agent` receives the task and creates its `container`. `pulls` fetches the image, and
+   `service_bindings` sets up the overlay networks on the node.
+2. Creating and starting the container takes CPU time (`node_cpus`, `dockerd_cpu`), which is
+   divided with max-min fairness (`fair_share`).
+3. While the container runs, `health` checks it, `memory` may kill it, and its own threads may use
+   the CPU (`cpu_bound_tasks`).
+4. `agent` stops the container. It reports each change of state to the managers.
 
-`standalone` has the containers outside any service, of which no manager knows.
+`standalone` handles containers that belong to no service, which the managers do not know about.
 """

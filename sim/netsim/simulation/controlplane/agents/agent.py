@@ -1,496 +1,353 @@
-"""What an agent does with a task: pull, create, start, watch, stop. One SimPy process for each container."""
+"""The Swarm agents, which pull, create, start, watch and stop the containers of tasks."""
 
 from __future__ import annotations
 
 from collections.abc import Generator, Iterable
 from functools import partial
-from typing import TYPE_CHECKING
 
 import simpy
 
-from netsim.simulation.controlplane.agents.cpu_bound_tasks import Computing, machines
-from netsim.simulation.controlplane.agents.dockerd_cpu import Cores, OtherWork
-from netsim.simulation.controlplane.agents.health import Checks
-from netsim.simulation.controlplane.agents.memory import Memory, Process
-from netsim.simulation.controlplane.agents.pulls import Pulls
-from netsim.simulation.controlplane.cpu_feedback import Left, Use
-from netsim.simulation.controlplane.environment import Environment
-from netsim.simulation.controlplane.managers.store import State, TaskRow
+from netsim.core.messages import Message, message
+from netsim.simulation.controlplane.agents.container import TaskContainer
+from netsim.simulation.controlplane.agents.health import HealthMonitor
+from netsim.simulation.controlplane.agents.memory import OomKiller
+from netsim.simulation.controlplane.agents.node_cpus import NodeCpus
+from netsim.simulation.controlplane.agents.pulls import ImagePulls
+from netsim.simulation.controlplane.agents.service_bindings import ServiceBindings
+from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
+from netsim.simulation.controlplane.environment import ProcessSteps
+from netsim.simulation.controlplane.gossip.networkdb import NetworkDB
+from netsim.simulation.controlplane.managers.store import StoredTask, TaskState
+from netsim.simulation.controlplane.managers.tasks import TaskLifecycle
 from netsim.simulation.dataplane.commands import What
 
-if TYPE_CHECKING:
-    from netsim.simulation.controlplane.swarm import Swarm
 
-Steps = Generator[simpy.Event, object, None]
+class Agents(SwarmComponent):
+    """The agents of all nodes. Each container is managed by one SimPy process, its controller.
 
-
-def has_rows(task: TaskRow) -> bool:
-    """Whether a task is in the tables of a network, so that its stop waits for gossip."""
-    return bool(task.spec.networks) or any(port.mode == "ingress" for port in task.spec.ports)
-
-
-class Container:
-    """A container on a node. ``alive``: its process runs; ``joined``: it has endpoints in its networks; ``wake`` is
-    fired when something may have changed. ``process``: who follows it; ``calm``: nobody yet, since nothing has happened to it.
-
-    ``checked``: when a health check last succeeded (ps); ``ill``: how long each of the faults lets a check take that
-    fails (ps); ``unhealthy``: enough of them have failed; ``checks``: who follows them meanwhile; ``computes``: its threads;
-    ``memory``: what its process takes.
+    Attributes:
+        containers: The containers on each node, by task.
+        images: The images that each node has.
+        final_states: How tasks have ended, even if the managers do not know yet. An agent never
+            starts these tasks again.
+        is_registry_up: Whether images can be pulled.
     """
 
-    __slots__ = (
-        "alive",
-        "calm",
-        "checked",
-        "checks",
-        "computes",
-        "ended",
-        "ill",
-        "joined",
-        "memory",
-        "process",
-        "task",
-        "unhealthy",
-        "wake",
-    )
+    def __init__(
+        self,
+        context: SwarmContext,
+        tasks: TaskLifecycle,
+        networkdb: NetworkDB,
+        bindings: ServiceBindings,
+        cpus: NodeCpus,
+        oom_killer: OomKiller,
+    ) -> None:
+        super().__init__(context)
+        self.tasks = tasks
+        self.allocator, self.blockers = tasks.allocator, tasks.blockers
+        self.networkdb = networkdb
+        self.bindings = bindings
+        self.cpus = cpus
+        self.oom_killer = oom_killer
+        self.containers: list[dict[StoredTask, TaskContainer]] = [{} for _ in self.model.nodes]
+        self.images: list[set[str]] = [set() for _ in self.model.nodes]
+        self.final_states: dict[StoredTask, TaskState] = {}
+        self.is_registry_up = True
+        self.pulls = ImagePulls(context)
+        self.health = HealthMonitor(context, cpus, self._on_unhealthy)
 
-    def __init__(self, env: Environment, task: TaskRow) -> None:
-        self.task = task
-        self.alive = False
-        self.joined = False
-        self.ended: State | None = None
-        self.wake: simpy.Event | None = None
-        self.process: simpy.Process | None = None
-        self.calm = False
-        self.checked = env.now
-        self.checks: simpy.Process | None = None
-        self.computes: simpy.Process | None = None
-        self.memory: Process | None = None
-        self.ill: list[int] = []
-        self.unhealthy = False
-
-
-class Agents:
-    """All agents. ``containers``: by node, what is or was there; ``outcomes``: how tasks have ended, which their
-    agents know and do not start again, whether the managers have heard of it or not."""
-
-    def __init__(self, swarm: Swarm) -> None:
-        self.swarm = swarm
-        self.env = swarm.env
-        self.table = swarm.table
-        self.underlay = swarm.underlay
-        self.chance = swarm.chance
-        count = len(self.underlay.names)
-        self.containers: list[dict[TaskRow, Container]] = [{} for _ in range(count)]
-        self.images: list[set[str]] = [set() for _ in range(count)]
-        self.outcomes: dict[TaskRow, State] = {}
-        self.registry = True
-        self.cores = self._machines()
-        self.computing = machines(self.env, swarm.model.nodes.values())
-        self.memory = Memory(swarm)
-        self.pulls = Pulls(swarm)
-        self.checks = Checks(self)
-
-    def _machines(self) -> list[Cores]:
-        """The cores on which containers are started: a node's, or those of the machine that nodes share."""
-        machines: dict[str, Cores] = {}
-        guests: dict[str, list[int]] = {}
-        for node in self.swarm.model.nodes.values():
-            guests.setdefault(node.machine, []).append(node.index)
-            if node.machine not in machines:
-                machines[node.machine] = Cores(
-                    self.env, node.machine_cores, self._others(node.machine)
-                )
-        for name, cores in machines.items():
-            cores.busy = partial(self._busy, guests[name])
-        return [machines[node.machine] for node in self.swarm.model.nodes.values()]
-
-    def _busy(self, nodes: list[int], ratios: dict[int, float]) -> None:
-        """Messages wait for a dockerd that starts many containers, in steps as behind data."""
-        step = self.table.heeded_wait_ps
-        for node in nodes:
-            late = round(self.table.message_work_ps * ratios.get(node, 0.0)) // step * step
-            if late != self.underlay.daemon_ps[node]:
-                slow, self.underlay.daemon_ps[node] = self.underlay.slow, late
-                self.underlay.look()
-                if not slow:
-                    self.swarm.members.wake()
-
-    def by_machine(self) -> list[tuple[Cores, Computing]]:
-        """Of each machine, in the order of the nodes, who starts and stops containers and who computes."""
-        return list(dict.fromkeys(zip(self.cores, self.computing, strict=True)))
-
-    def beside(self, use: Use) -> None:
-        """What the data's load takes of the cores is known."""
-        for place, (cores, computing) in enumerate(self.by_machine()):
-            cores.left = computing.left = Left(use, place, computing.whole)
-
-    def _others(self, machine: str) -> OtherWork:
-        luck = partial(self.chance.arrays, f"other work {machine}")
-        return OtherWork(luck, self.table.other_work, self.table.other_work_stay_ps, self.env.now)
-
-    def adopt(self, tasks: Iterable[TaskRow]) -> None:
-        """Tasks that run when the clock starts."""
+    def adopt(self, tasks: Iterable[StoredTask]) -> None:
+        """Create running containers for tasks that exist when the simulation starts."""
         for task in tasks:
-            assert task.node is not None
-            container = self._container(task)
-            container.alive = container.joined = container.calm = True
-            self.images[task.node].add(task.spec.image.name)
-            self.checks.adopt(container)
-            self._begins(container, task.node)
+            container = self._add_container(task)
+            container.is_alive = container.is_attached = container.is_dormant = True
+            self.images[container.node].add(task.spec.image.name)
+            self.health.adopt(container)
+            self._on_process_start(container)
 
-    def assigned(self, task: TaskRow) -> None:
-        """An assignment has arrived, new or changed."""
-        assert task.node is not None
-        known = self.containers[task.node].get(task)
-        if known is not None:
-            self.wake(known)
-        elif (
-            task.state < State.RUNNING
-            and task.desired <= State.RUNNING
-            and task not in self.outcomes
-        ):
-            container = self._container(task)
-            container.process = self.env.process(self._life(container, task.node))
+    def get_container(self, task: StoredTask) -> TaskContainer | None:
+        """Return a task's container, or None if its node has none."""
+        return None if task.node is None else self.containers[task.node].get(task)
 
-    def _begins(self, container: Container, node: int, start_ps: int = 0) -> None:
-        """Its process has just begun, and serves and computes ``start_ps`` later. Some end after a time, with
-        success, whether dockerd runs then or not; where threads of it compute, that is their processor
-        time."""
-        task, spec, lasts = container.task, container.task.spec, None
-        container.memory = self.memory.begins(
-            self.swarm.journal.name(task), node, spec, lambda why: self._too_large(task, why)
-        )
-        if not container.alive:
-            return
-        if spec.image.job_duration is not None:
-            lasts = max(
-                1,
-                self.chance.draw(self.swarm.label(container.task), "run", spec.image.job_duration),
-            )
-        container.computes = self.computing[node].begin(
-            node, spec, lasts, lambda: self.kill(container.task, State.COMPLETE), start_ps
-        )
-        if lasts is not None and container.computes is None:
-            self.env.process(self._ends(container.task, lasts))
+    def handle_assignment(self, task: StoredTask) -> None:
+        """Start a controller for a new task, or notify the controller of a changed one."""
+        if container := self.get_container(task):
+            self._wake(container)
+        elif task.state < TaskState.RUNNING and task.is_runnable and task not in self.final_states:
+            container = self._add_container(task)
+            container.controller = self.env.process(self._run_controller(container))
 
-    def _ends(self, task: TaskRow, lasts_ps: int) -> Steps:
-        yield self.env.timeout(lasts_ps)
-        self.kill(task, State.COMPLETE)
+    def kill(self, task: StoredTask, state: TaskState = TaskState.FAILED) -> None:
+        """End a task's process, if it is running, with the given final state."""
+        container = self.get_container(task)
+        if container is not None and container.is_alive:
+            self._on_process_exit(container)
+            container.exit_state = state
+            if state == TaskState.COMPLETE and not task.spec.is_job:
+                self.blockers.report_failure(task, "exit_code", message("cause.exits_by_itself"))
+            self._wake(container)
 
-    def _too_large(self, task: TaskRow, why: str) -> None:
-        """The kernel kills a process for its memory. The first time that befalls a service is an event."""
-        swarm = self.swarm
-        swarm.log("oom_kill", swarm.label(task), f"{why} (exit code 137)")
-        swarm.clock.out_of_memory(task)
-        swarm.obstacles.ended(task, "memory", f"{why} (exit code 137)")
-        self.kill(task)
-
-    def _dies(self, container: Container, node: int) -> None:
-        """Its process has ended, and its threads and memory with it."""
-        container.alive = False
-        self.memory.ends(container.memory)
-        self.computing[node].end(container.computes)
-
-    def kill(self, task: TaskRow, state: State = State.FAILED) -> None:
-        """The task's process ends."""
-        container = self.container(task)
-        if container is not None and container.alive:
-            assert task.node is not None
-            self._dies(container, task.node)
-            container.ended = state
-            if state == State.COMPLETE and not task.spec.is_job:
-                self.swarm.obstacles.ended(task, "exit_code", "it ends by itself, with exit code 0")
-            self.swarm.journal.task(What.TASK_GONE, task)
-            self.wake(container)
-
-    def lose(self, node: int) -> None:
-        """The node's power is gone: nothing of it is left."""
-        self.swarm.alone.lose(node)
+    def on_power_loss(self, node: int) -> None:
+        """Discard all containers of a node that has lost power."""
         for task, container in self.containers[node].items():
-            self._dies(container, node)
-            task.bound = False
-            self._vanish(task)
-            self._unwatch(container)
+            self._release_resources(container)
+            task.is_published = False
+            self._remove_sandbox(task)
+            self._stop_controller(container)
         self.containers[node].clear()
 
     def shut_down(self, node: int) -> list[simpy.Process]:
-        """dockerd ends in order: all containers at the same time get SIGTERM, and SIGKILL when their grace is over (MB
-        daemon/daemon.go Shutdown). Their rows go with them, not before as in a stop that the managers ask for, and whom they served
-        last is refused meanwhile. The managers hear of it when the node is back."""
-        stops = []
+        """Stop all containers of a node in parallel, as dockerd does when it exits gracefully.
+
+        Unlike in a stop that the managers request, the containers stay in the load balancers until
+        they exit, so connections are refused meanwhile (Moby daemon/daemon.go, Shutdown). The
+        managers learn of the exits when the node returns.
+
+        Returns:
+            One process for each container, which ends when the container is gone.
+        """
+        processes = []
         for container in list(self.containers[node].values()):
-            self._unwatch(container)
-            self.checks.end(container)
-            stops.append(self.env.process(self._shut_down(container, node)))
-        return stops + self.swarm.alone.shut_down(node)
+            self._stop_controller(container)
+            self.health.stop_monitoring(container)
+            processes.append(self.env.process(self._shut_down_container(container)))
+        return processes
 
-    def _shut_down(self, container: Container, node: int) -> Steps:
-        """Who ends by itself does so with exit code 0."""
+    def _shut_down_container(self, container: TaskContainer) -> ProcessSteps:
         task = container.task
-        if container.alive:
-            takes, grace = yield from self._terminate(container)
-            self.outcomes[task] = State.COMPLETE if takes <= grace else State.FAILED
-            self._dies(container, node)
-            self.swarm.journal.task(What.TASK_GONE, task)
-            yield from self._clean_up(task, node)
-        self.containers[node].pop(task, None)
-        self._vanish(task)
+        if container.is_alive:
+            is_graceful = yield from self._terminate(container)
+            self.final_states[task] = TaskState.COMPLETE if is_graceful else TaskState.FAILED
+            yield from self._clean_up_after_exit(container)
+        self.containers[container.node].pop(task, None)
+        self._remove_sandbox(task)
 
-    def daemon_gone(self, node: int) -> None:
-        """dockerd is killed: containers run on, nobody watches them."""
-        self.swarm.alone.daemon_gone(node)
+    def on_daemon_stop(self, node: int) -> None:
+        """Stop managing the containers of a node whose dockerd was killed. They keep running."""
         for container in self.containers[node].values():
-            self.checks.end(container)
-            self._unwatch(container)
+            self.health.stop_monitoring(container)
+            self._stop_controller(container)
 
-    def daemon_back(self, node: int) -> None:
-        """dockerd starts: with live-restore it takes up what ran on; without, it ends that, and the agent tells."""
-        name = self.underlay.names[node]
-        keeps = self.swarm.scenario.nodes[self.swarm.model.nodes[name].group].live_restore
-        self.swarm.alone.daemon_back(node, keeps)
-        if keeps:
-            for container in self.containers[node].values():
-                container.process = self.env.process(self._resume(container, node))
-            return
+    def on_daemon_start(self, node: int, *, live_restore: bool) -> None:
+        """Resume the containers that outlived dockerd, or kill them without live-restore."""
         for task, container in list(self.containers[node].items()):
-            self._dies(container, node)
+            if live_restore:
+                container.controller = self.env.process(self._resume_controller(container))
+                continue
+            self._on_process_exit(container)
             del self.containers[node][task]
-            self.swarm.journal.task(What.TASK_GONE, task)
-            self._vanish(task)
-            if task.bound:
-                self.swarm.rows_removed(task)
-                task.bound = False
-            if task.state <= State.RUNNING:
-                self.outcomes[task] = container.ended or State.FAILED
-                self.env.process(self._report(task, self.outcomes[task], node))
+            self._remove_sandbox(task)
+            self.networkdb.unpublish_task(task)
+            if task.state <= TaskState.RUNNING:
+                state = self.final_states[task] = container.exit_state or TaskState.FAILED
+                self.env.process(self.tasks.report_status(task, state, node))
 
-    def _container(self, task: TaskRow) -> Container:
+    def _add_container(self, task: StoredTask) -> TaskContainer:
         assert task.node is not None
-        container = Container(self.env, task)
-        self.containers[task.node][task] = container
+        container = self.containers[task.node][task] = TaskContainer(task, task.node, self.env.now)
         return container
 
-    def container(self, task: TaskRow) -> Container | None:
-        """The task's container, if its node has one."""
-        return None if task.node is None else self.containers[task.node].get(task)
+    def _wake(self, container: TaskContainer) -> None:
+        if container.is_dormant:
+            container.is_dormant = False
+            container.controller = self.env.process(self._supervise(container))
+        else:
+            container.notify_change()
 
-    def wake(self, container: Container) -> None:
-        """Something may have changed."""
-        if container.calm:
-            assert container.task.node is not None
-            container.calm = False
-            container.process = self.env.process(self._run(container, container.task.node))
-        elif container.wake is not None and not container.wake.triggered:
-            container.wake.succeed()
+    def _stop_controller(self, container: TaskContainer) -> None:
+        if container.controller is not None and container.controller.is_alive:
+            container.controller.interrupt()
+        container.is_dormant, container.controller = False, None
 
-    def pause(self, container: Container) -> simpy.Event:
-        """What is fired when something may have changed."""
-        if container.wake is None or container.wake.triggered:
-            container.wake = self.env.event()
-        return container.wake
+    def _on_process_start(self, container: TaskContainer, startup_ps: int = 0) -> None:
+        """Account for a new process's memory and threads, and schedule its exit if it has one.
 
-    def _unwatch(self, container: Container) -> None:
-        """dockerd follows it no more."""
-        container.calm = False
-        if container.process is not None and container.process.is_alive:
-            container.process.interrupt()
-        container.process = None
-
-    def works(self, node: int, purpose: str, mean_ps: int, width: float = 1.0) -> Steps:
-        """A node's dockerd does something that takes so much processor time in the mean."""
-        yield from self._do(node, self._amount(node, purpose, mean_ps), width)
-
-    def _do(self, node: int, amount_ps: int, width: float = 1.0) -> Steps:
-        """dockerd works, and takes processor time from what runs there."""
-        self.swarm.journal.daemon_works(node, amount_ps)
-        yield from self.cores[node].work(node, amount_ps, width)
-
-    def _amount(self, node: int, purpose: str, mean_ps: int) -> int:
-        name = self.underlay.names[node]
-        takes_ps = mean_ps / self.swarm.model.nodes[name].profile.speed
-        return round(self.chance.lognormal(name, purpose, takes_ps, self.table.work_cv))
-
-    def starts(self, node: int, overlays: int) -> Steps:
-        """The work of starting a container on so many overlay networks: that of a release has one in it."""
-        work_ps = (
-            self.swarm.engines[node].start_work_ps + (overlays - 1) * self.table.attach_work_ps
+        The process exits after its run time even if dockerd is down. For a process with busy
+        threads, the run time is CPU time.
+        """
+        task, node, spec = container.task, container.node, container.task.spec
+        name, on_oom_kill = self.journal.task_names[task], partial(self._on_oom_kill, task)
+        container.memory = self.oom_killer.add_process(name, node, spec, on_oom_kill)
+        if not container.is_alive:
+            return  # It ran out of memory immediately.
+        run_ps = None
+        if spec.image.job_duration is not None:
+            run_ps = max(1, self.rng.draw_duration_ps(task.name, "run", spec.image.job_duration))
+        container.busy_threads = self.cpus.busy_threads[node].start_threads(
+            node, spec, run_ps, lambda: self.kill(task, TaskState.COMPLETE), startup_ps
         )
-        yield from self.works(node, "start", work_ps, self.table.start_width)
+        if run_ps is not None and container.busy_threads is None:
+            self.env.process(self._complete_after(task, run_ps))
 
-    def _overlays(self, task: TaskRow) -> int:
-        """On how many overlay networks a task is, that of published ports among them."""
-        plans = [self.swarm.model.networks.get(name) for name in task.spec.networks]
-        meshed = any(port.mode == "ingress" for port in task.spec.ports)
-        return meshed + sum(plan is not None and plan.driver.scope == "swarm" for plan in plans)
+    def _complete_after(self, task: StoredTask, run_ps: int) -> ProcessSteps:
+        yield self.env.timeout(run_ps)
+        self.kill(task, TaskState.COMPLETE)
 
-    def _report(self, task: TaskRow, state: State, node: int) -> Steps:
-        """The status goes to the dispatcher, waits for its batch, and is committed."""
-        if task.state >= state:
-            return
-        while not self.swarm.dispatcher.reachable(node):
-            yield self.env.timeout(self.table.tick_ps)
-            if not self.underlay.serves(node):
-                return
-        batch = self.chance.uniform(
-            self.underlay.names[node], "status batch", 0, self.table.status_batch_ps
-        )
-        late = self.swarm.streams.late("report", *self.swarm.dispatcher.path(node))
-        yield self.env.timeout(max(1, round(batch) + self.underlay.base_ps + late))
-        yield from self.swarm.raft.commit()
-        self.swarm.task_reported(task, state)
+    def _on_oom_kill(self, task: StoredTask, reason: Message) -> None:
+        self.log("oom_kill", task.name, reason)
+        self.tasks.failovers.on_oom_kill(task)
+        self.blockers.report_failure(task, "memory", reason)
+        self.kill(task)
 
-    def _life(self, container: Container, node: int) -> Steps:
+    def _on_unhealthy(self, container: TaskContainer, reason: Message) -> None:
+        container.is_unhealthy = True
+        location = message("swarm.on_node", node=self.underlay.names[container.node])
+        self.log("unhealthy", container.task.name, location)
+        self.blockers.report_failure(container.task, "unhealthy", reason)
+        self._wake(container)
+
+    def _on_process_exit(self, container: TaskContainer) -> None:
+        self._release_resources(container)
+        self.journal.record_task_event(What.TASK_GONE, container.task)
+
+    def _release_resources(self, container: TaskContainer) -> None:
+        container.is_alive = False
+        self.oom_killer.remove_process(container.memory)
+        self.cpus.busy_threads[container.node].stop_threads(container.busy_threads)
+
+    def _run_controller(self, container: TaskContainer) -> ProcessSteps:
+        """Take a container from its assignment to its removal."""
         task = container.task
         try:
-            if not (yield from self._prepare(container, node)):
+            if final_state := (yield from self._prepare(container)):
+                yield from self._finish(container, final_state)
                 return
-            while task.desired < State.RUNNING:
-                yield self.pause(container)
-            if task.desired == State.RUNNING:
-                yield from self.starts(node, self._overlays(task))
-                if not self.swarm.allocator.enter(task):
-                    self.swarm.obstacles.homeless(task)
-                    yield from self._end(container, node, State.FAILED)
+            self.env.process(self.tasks.report_status(task, TaskState.READY, container.node))
+            while task.desired_state < TaskState.RUNNING:
+                yield container.wait_for_change(self.env)
+            if task.desired_state == TaskState.RUNNING:
+                yield from self.cpus.start_container(container.node, self._count_overlays(task))
+                if not self.allocator.allocate_local(task):
+                    self.blockers.report_address_failure(task)
+                    yield from self._finish(container, TaskState.FAILED)
                     return
-                container.alive = container.joined = True
-                self.swarm.journal.listens(task, self.env.now + task.spec.image.startup_time)
-                self._begins(container, node, task.spec.image.startup_time)
-                yield from self.checks.first(container)
-            yield from self._run(container, node, announce=True)
+                container.is_alive = container.is_attached = True
+                self.journal.record_task_start(task, self.allocator.format_addresses(task))
+                self.networkdb.views.add_tasks([task])
+                self._on_process_start(container, task.spec.image.startup_time)
+                yield from self.health.wait_until_healthy(container)
+            yield from self._supervise(container, announce=True)
         except simpy.Interrupt:
             return
 
-    def _resume(self, container: Container, node: int) -> Steps:
-        """A dockerd that has been away goes on where it was; of checks it knows nothing any more."""
-        task = container.task
-        if not container.alive and container.ended is None:
-            yield from self._life(container, node)
+    def _resume_controller(self, container: TaskContainer) -> ProcessSteps:
+        """Continue managing a container after a live restore. Its health check history is lost."""
+        if not container.is_alive and container.exit_state is None:
+            yield from self._run_controller(container)
             return
-        container.checked = self.env.now
+        container.last_check_ps = self.env.now
         try:
-            if task.started is None:
-                yield from self.checks.first(container)
-            self.checks.watch(container)
+            if container.task.started_at_ps is None:
+                yield from self.health.wait_until_healthy(container)
+            self.health.monitor_failures(container)
         except simpy.Interrupt:
             return
-        yield from self._run(container, node, announce=task.started is None)
+        yield from self._supervise(container, announce=container.task.started_at_ps is None)
 
-    def _prepare(self, container: Container, node: int) -> Generator[simpy.Event, object, bool]:
-        """Wait for the node's balancers, pull and create; tells READY. False if that failed."""
-        task, image = container.task, container.task.spec.image
-        until = self.env.now + self.table.attach_timeout_ps
-        while self.swarm.allocator.lacks(task):
-            if self.env.now >= until:
-                self.swarm.obstacles.homeless(task)
-                yield from self._end(container, node, State.REJECTED)
-                return False
-            yield self.env.timeout(self.table.attach_poll_ps)
+    def _count_overlays(self, task: StoredTask) -> int:
+        """Count a task's overlay networks, including the ingress network."""
+        networks = [self.model.networks.get(name) for name in task.spec.networks]
+        uses_ingress = any(port.mode == "ingress" for port in task.spec.ports)
+        return uses_ingress + sum(n is not None and n.driver.scope == "swarm" for n in networks)
+
+    def _prepare(
+        self, container: TaskContainer
+    ) -> Generator[simpy.Event, object, TaskState | None]:
+        """Pull the image and create the container. Return a final state if it must not start."""
+        task, node, image = container.task, container.node, container.task.spec.image
+        deadline_ps = self.env.now + self.constants.attach_timeout_ps
+        while self.allocator.is_attachment_pending(task):
+            if self.env.now >= deadline_ps:
+                self.blockers.report_address_failure(task)
+                return TaskState.REJECTED
+            yield self.env.timeout(self.constants.attach_poll_ps)
         if image.size and image.name not in self.images[node]:
-            if not self.registry:
-                yield self.env.timeout(self.table.redial_ps)
-                self.swarm.obstacles.ended(
-                    task, "no_image", f"no registry answers that has {image.name}"
-                )
-                yield from self._end(container, node, State.REJECTED)
-                return False
+            if not self.is_registry_up:
+                yield self.env.timeout(self.constants.redial_ps)
+                reason = message("cause.no_image", image=image.name)
+                self.blockers.report_failure(task, "no_image", reason)
+                return TaskState.REJECTED
             yield from self.pulls.pull(node, image.name, image.size)
         self.images[node].add(image.name)
-        yield from self.swarm.bindings.joins(task, node)
-        yield from self.works(node, "create", self.table.create_work_ps)
-        if task.desired > State.RUNNING:
-            yield from self._end(container, node, State.SHUTDOWN)
-            return False
-        self.env.process(self._report(task, State.READY, node))
-        return True
+        yield from self.bindings.join_networks(task, node)
+        yield from self.cpus.run_work(node, "create", self.constants.create_work_ps)
+        return TaskState.SHUTDOWN if task.desired_state > TaskState.RUNNING else None
 
-    def _run(self, container: Container, node: int, announce: bool = False) -> Steps:
-        """From running to the end, whatever ends it."""
+    def _supervise(self, container: TaskContainer, *, announce: bool = False) -> ProcessSteps:
+        """Watch a started container until it ends. With `announce`, first report it as running."""
         task = container.task
         try:
-            if (
-                announce
-                and container.alive
-                and not container.unhealthy
-                and task.desired == State.RUNNING
-            ):
-                if has_rows(task):
-                    self.swarm.rows_added(task)
-                    task.bound = True
-                task.started = self.env.now
-                self.env.process(self._report(task, State.RUNNING, node))
-            while container.alive and not container.unhealthy and task.desired <= State.RUNNING:
-                yield self.pause(container)
-            if container.alive and container.unhealthy:
-                # The controller shuts it down itself, and tells its end as soon as the process has ended.
-                yield from self._stop(container, node)
-                yield from self._end(container, node, State.FAILED)
-            elif container.alive:
-                yield self.env.timeout(self.table.controller_retry_ps)
-                yield from self._stop(container, node)
-                yield from self._leave(container, node)
-                yield from self._end(container, node, State.SHUTDOWN)
+            if announce and container.is_serving and task.desired_state == TaskState.RUNNING:
+                self.networkdb.publish_task(task)
+                task.started_at_ps = self.env.now
+                self.env.process(self.tasks.report_status(task, TaskState.RUNNING, container.node))
+            while container.is_serving and task.desired_state <= TaskState.RUNNING:
+                yield container.wait_for_change(self.env)
+            if not container.is_alive:
+                yield from self._clean_up_after_exit(container)
+                yield from self._finish(container, container.exit_state or TaskState.SHUTDOWN)
+            elif container.is_unhealthy:
+                yield from self._stop(container)
+                yield from self._finish(container, TaskState.FAILED)
             else:
-                yield from self._clean_up(task, node)
-                yield from self._end(container, node, container.ended or State.SHUTDOWN)
+                yield self.env.timeout(self.constants.controller_retry_ps)
+                yield from self._stop(container)
+                yield from self._remove_unused_networks(container)
+                yield from self._finish(container, TaskState.SHUTDOWN)
         except simpy.Interrupt:
             return
 
-    def _clean_up(self, task: TaskRow, node: int) -> Steps:
-        """What dockerd does about a process that has ended: its rows go first, its sandbox when all is done."""
-        amount = self._amount(node, "stop", self.table.stop_work_ps)
-        if task.bound:
-            first = round(self.table.unbind_share * amount)
-            yield from self._do(node, first)
-            self.swarm.rows_removed(task)
-            task.bound, amount = False, amount - first
-        yield from self._do(node, amount)
+    def _clean_up_after_exit(self, container: TaskContainer) -> ProcessSteps:
+        """Run dockerd's cleanup, which withdraws the task from NetworkDB partway through."""
+        work_ps = self.cpus.draw_work_ps(container.node, "stop", self.constants.stop_work_ps)
+        if container.task.is_published:
+            unbind_ps = round(self.constants.unbind_work_fraction * work_ps)
+            yield from self.cpus.consume(container.node, unbind_ps)
+            self.networkdb.unpublish_task(container.task)
+            work_ps -= unbind_ps
+        yield from self.cpus.consume(container.node, work_ps)
 
-    def _stop(self, container: Container, node: int) -> Steps:
-        """Weight 0 and out of DNS, 2 s, SIGTERM, what the process takes to end, at most the grace, SIGKILL."""
-        task = container.task
-        if task.bound:
-            self.swarm.rows_removed(task, stopping=True)
-        if has_rows(task):
-            yield self.env.timeout(self.table.binding_drain_ps)
-        self.checks.end(container)
+    def _stop(self, container: TaskContainer) -> ProcessSteps:
+        """Take a container out of load balancing and DNS, wait for gossip, and terminate it."""
+        self.networkdb.drain_task(container.task)
+        if container.task.has_service_binding:
+            yield self.env.timeout(self.constants.binding_drain_ps)
+        self.health.stop_monitoring(container)
         yield from self._terminate(container)
-        self._dies(container, node)
-        self.swarm.journal.task(What.TASK_GONE, task)
-        yield from self.works(node, "stop", self.table.stop_work_ps)
-        container.joined = False
+        yield from self.cpus.run_work(container.node, "stop", self.constants.stop_work_ps)
+        container.is_attached = False
 
-    def _terminate(self, container: Container) -> Generator[simpy.Event, object, tuple[float, int]]:
-        """SIGTERM, and the time until the process ends or is killed: how long it would take and may take (ps)."""
+    def _terminate(self, container: TaskContainer) -> Generator[simpy.Event, object, bool]:
+        """Send SIGTERM, and SIGKILL after the grace period. Return whether SIGTERM was enough."""
         task = container.task
-        grace, takes = task.spec.stop_grace_period, task.spec.image.shutdown_time
-        if takes is not None:  # else the process ignores the signal
-            self.swarm.journal.task(What.TASK_TERMS, task)
-            if takes > grace:
-                self.swarm.obstacles.cut_short(task)
-        yield self.env.timeout(max(1, grace if takes is None else min(grace, takes)))
-        return float("inf") if takes is None else takes, grace
+        grace_ps, shutdown_ps = task.spec.stop_grace_period, task.spec.image.shutdown_time
+        if shutdown_ps is not None:  # Otherwise the process ignores SIGTERM.
+            self.journal.record_task_event(What.TASK_TERMS, task)
+            if shutdown_ps > grace_ps:
+                self.blockers.report_forced_kill(task)
+        yield self.env.timeout(
+            max(1, grace_ps if shutdown_ps is None else min(grace_ps, shutdown_ps))
+        )
+        self._on_process_exit(container)
+        return shutdown_ps is not None and shutdown_ps <= grace_ps
 
-    def _leave(self, container: Container, node: int) -> Steps:
-        """A shutdown that was asked for is over, and told, only when networks that nobody on the node needs are gone."""
+    def _remove_unused_networks(self, container: TaskContainer) -> ProcessSteps:
+        """Remove the networks that no other container on the node uses."""
+        neighbors = self.containers[container.node].values()
         for network in container.task.spec.networks:
-            if not any(
-                c.joined and network in c.task.spec.networks for c in self.containers[node].values()
-            ):
-                yield from self.works(node, "network", self.table.network_removal_work_ps)
-                self.swarm.traffic.leaves(node, network)
+            if not any(c.is_attached and network in c.task.spec.networks for c in neighbors):
+                yield from self.bindings.leave_network(container.node, network)
 
-    def _end(self, container: Container, node: int, state: State) -> Steps:
+    def _finish(self, container: TaskContainer, state: TaskState) -> ProcessSteps:
+        """Remove a container and report its task's final state."""
         task = container.task
-        self.containers[node].pop(task, None)
-        self.outcomes[task] = state
-        if task.bound:
-            self.swarm.rows_removed(task)
-            task.bound = False
-        self._vanish(task)
-        yield from self._report(task, state, node)
+        self.containers[container.node].pop(task, None)
+        self.final_states[task] = state
+        self.networkdb.unpublish_task(task)
+        self._remove_sandbox(task)
+        yield from self.tasks.report_status(task, state, container.node)
 
-    def _vanish(self, task: TaskRow) -> None:
-        """A container's sandbox is gone: its addresses answer no more."""
-        self.swarm.journal.task(What.SANDBOX_GONE, task)
-        self.swarm.allocator.leave(task)
+    def _remove_sandbox(self, task: StoredTask) -> None:
+        """Delete a container's network namespace, after which its addresses stop responding."""
+        self.journal.record_task_event(What.SANDBOX_GONE, task)
+        self.allocator.release_local(task)

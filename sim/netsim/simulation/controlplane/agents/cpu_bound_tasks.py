@@ -1,145 +1,151 @@
-"""Containers whose threads compute (`work.background_threads`) share the cores of their machine, so a task that ends by
-itself needs longer beside others.
+"""Shares a machine's cores among containers with CPU-bound threads (`work.background_threads`).
 
-Each container is a control group of the same weight (Docker's cpu-shares, 1024), and so is each virtual
-machine on a hypervisor; the kernel shares cores between groups before it shares them between threads
-(Documentation/scheduler/sched-design-CFS.rst, group scheduling). None has more than its threads, its limit or
-its node's cores can use. Where requests use these cores, all have as much less as the threads had in the data
-plane (`netsim.simulation.controlplane.cpu_feedback`).
+Each container is a cgroup with the same weight (Docker's cpu-shares of 1024), and so is each
+virtual machine on a hypervisor. The kernel divides CPU time between groups first and between
+threads second (Documentation/scheduler/sched-design-CFS.rst, group scheduling). A container never
+gets more than its threads, its CPU limit or its node's cores allow. Where requests compete for
+the cores, `netsim.simulation.controlplane.cpu_feedback` reduces all shares.
 """
 
 from __future__ import annotations
 
+import math
 from bisect import bisect_left, bisect_right
-from collections.abc import Callable, Generator, Iterable, Iterator
+from collections.abc import Callable, Iterator
 
 import numpy as np
 import simpy
 
 from netsim.core.arrays import Floats
-from netsim.network.model.entities import SwarmNode
 from netsim.scenario.schema.services import ContainerSpec, ServiceSpec
-from netsim.simulation.controlplane.agents.dockerd_cpu import SharedCores
-from netsim.simulation.controlplane.agents.fair_share import Job, level
-from netsim.simulation.controlplane.cpu_feedback import MIN_SHARE
-from netsim.simulation.controlplane.environment import Environment
+from netsim.simulation.controlplane.agents.dockerd_cpu import MachineCpu
+from netsim.simulation.controlplane.agents.fair_share import SharedJob, compute_fair_share
+from netsim.simulation.controlplane.cpu_feedback import MIN_CPU_FRACTION
+from netsim.simulation.controlplane.environment import PicosecondEnvironment, ProcessSteps
 from netsim.simulation.dataplane.commands import NEVER_PS
 
 
-class Computing(SharedCores):
-    """``nodes``: cores of each node on the machine, by index; ``runs``: from when to when tasks computed that
-    end by themselves (ps)."""
+class BusyThreadCpu(MachineCpu):
+    """The cores of a machine as CPU-bound container threads share them.
 
-    def __init__(self, env: Environment, cores: float, nodes: dict[int, int]) -> None:
+    Attributes:
+        node_cores: The number of cores of each node on the machine, by node index.
+        run_periods_ps: The start and end time of each task that computes until it is done.
+    """
+
+    def __init__(
+        self, env: PicosecondEnvironment, cores: float, node_cores: dict[int, int]
+    ) -> None:
         super().__init__(env, cores)
-        self.nodes = nodes
-        self.runs: list[list[int]] = []
+        self.node_cores = node_cores
+        self.run_periods_ps: list[list[int]] = []
 
-    def begin(
+    def start_threads(
         self,
         node: int,
         spec: ServiceSpec | ContainerSpec,
-        lasts_ps: int | None = None,
-        done: Callable[[], None] | None = None,
-        later_ps: int = 0,
+        cpu_time_ps: int | None = None,
+        on_done: Callable[[], None] | None = None,
+        delay_ps: int = 0,
     ) -> simpy.Process | None:
-        """The threads of a container compute from now or so much later on, if it has such; ``done()`` when
-        each has had so much processor time (None: for ever)."""
-        return (
-            self.env.process(self._run(node, spec, lasts_ps, done, later_ps))
-            if spec.work.background_threads
-            else None
-        )
+        """Start the busy threads of a container.
 
-    def end(self, process: simpy.Process | None) -> None:
-        """They compute no more; nothing if they were done."""
+        Args:
+            node: The index of the container's node.
+            spec: The container's spec, which gives its number of threads and its CPU limit.
+            cpu_time_ps: The CPU time that each thread needs; None if the threads never finish.
+            on_done: Called when the threads have finished.
+            delay_ps: The time until the threads start.
+
+        Returns:
+            The process to pass to `stop_threads`, or None if the container has no busy threads.
+        """
+        threads = spec.work.background_threads
+        if not threads:
+            return None
+        work_ps = math.inf if cpu_time_ps is None else float(cpu_time_ps * threads)
+        max_cores = min(threads, self.node_cores[node], spec.resources.limits.cpus or math.inf)
+        job = SharedJob(node, work_ps, float(max_cores))
+        return self.env.process(self._run_threads(job, on_done, delay_ps))
+
+    def stop_threads(self, process: simpy.Process | None) -> None:
+        """Stop a container's threads, unless they have already finished."""
         if process is not None and process.is_alive and process is not self.env.active_process:
             process.interrupt()
 
-    def _run(
-        self,
-        node: int,
-        spec: ServiceSpec | ContainerSpec,
-        lasts_ps: int | None,
-        done: Callable[[], None] | None,
-        later_ps: int,
-    ) -> Generator[simpy.Event, object, None]:
-        threads, limit = spec.work.background_threads, spec.resources.limits.cpus
-        left = float("inf") if lasts_ps is None else float(lasts_ps * threads)
-        width = float(min(threads, self.nodes[node]))
-        job = Job(node, left, width if limit is None else min(width, limit))
-        run = [self.env.now + later_ps, NEVER_PS]
-        if lasts_ps is not None:
-            self.runs.append(run)
+    def _run_threads(
+        self, job: SharedJob, on_done: Callable[[], None] | None, delay_ps: int
+    ) -> ProcessSteps:
+        period_ps = [self.env.now + delay_ps, NEVER_PS]
+        if job.remaining < math.inf:
+            self.run_periods_ps.append(period_ps)
         try:
-            if later_ps:
-                yield self.env.timeout(later_ps)
-            yield from self.do(job)
+            if delay_ps:
+                yield self.env.timeout(delay_ps)
+            yield from self.run_job(job)
         except simpy.Interrupt:
-            run[1] = 0  # who is killed is not late
+            period_ps[1] = 0  # A killed task has no completion time that could be delayed.
             return
-        run[1] = self.env.now
-        if done is not None:
-            done()
+        period_ps[1] = self.env.now
+        if on_done is not None:
+            on_done()
 
-    def lasts(self) -> float:
-        """Who never ends does not ask."""
-        return (
-            super().lasts()
-            if any(job.left < float("inf") for job in self.jobs.values())
-            else float("inf")
-        )
+    def get_allocation_lifetime_ps(self) -> float:
+        """Return the time until the spare CPU changes, which matters only to jobs that end."""
+        has_finite_job = any(job.remaining < math.inf for job in self.jobs.values())
+        return super().get_allocation_lifetime_ps() if has_finite_job else math.inf
 
-    def wanted(self, edges_ps: list[int], got: bool = False) -> Floats:
-        """What all threads can use up to each of these times, or what they were taken to get of it (core
-        ps)."""
-        since = np.array(
-            [*(at for at, _, _ in self.wants), max(edges_ps[-1], self.env.now)], np.float64
-        )
-        rates = np.array([cores * share if got else cores for _, cores, share in self.wants])
-        done = np.append(0.0, np.cumsum(np.diff(since) * rates))
-        return np.asarray(np.interp(edges_ps, since, done), np.float64)
+    def integrate_demand(self, times_ps: list[int], *, granted_only: bool = False) -> Floats:
+        """Return the CPU time (ps) that the threads demanded, or were granted, up to each time."""
+        end_ps = max(times_ps[-1], self.env.now)
+        edges_ps = np.array([*(at_ps for at_ps, _, _ in self.demand_history), end_ps], np.float64)
+        rates = [
+            cores * granted if granted_only else cores for _, cores, granted in self.demand_history
+        ]
+        cumulative_ps = np.append(0.0, np.cumsum(np.diff(edges_ps) * np.array(rates)))
+        return np.asarray(np.interp(times_ps, edges_ps, cumulative_ps), np.float64)
 
-    def late(self, edges_ps: list[int], had: Floats) -> Iterator[tuple[int, float]]:
-        """What runs have taken together, and how much longer they take if all threads had so much up to each
-        edge (ps); after each run that began before the last edge."""
-        if not self.runs:
+    def estimate_delays(
+        self, edges_ps: list[int], measured_ps: Floats
+    ) -> Iterator[tuple[int, float]]:
+        """Estimate how much later tasks would complete with the CPU time that was measured.
+
+        Args:
+            edges_ps: The times at which the data plane was sampled.
+            measured_ps: The CPU time that all busy threads had received by each of these times.
+
+        Yields:
+            After each task, the total run time so far and the total additional time (ps).
+        """
+        if not self.run_periods_ps:
             return
-        given, took, late = self.wanted(edges_ps, got=True), 0, 0.0
-        for began, ended in self.runs:
-            until = min(ended, edges_ps[-1])
-            first, last = bisect_right(edges_ps, began) - 1, bisect_left(edges_ps, until)
-            if began < until:
-                share = float((had[last] - had[first]) / (given[last] - given[first]))
-                took += until - began
-                late += (until - began) * (1 / max(MIN_SHARE, share) - 1)
-                yield took, late
+        granted_ps, total_ps, delay_ps = self.integrate_demand(edges_ps, granted_only=True), 0, 0.0
+        for start_ps, finish_ps in self.run_periods_ps:
+            end_ps = min(finish_ps, edges_ps[-1])
+            first, last = bisect_right(edges_ps, start_ps) - 1, bisect_left(edges_ps, end_ps)
+            if start_ps < end_ps:
+                ratio = (measured_ps[last] - measured_ps[first]) / (
+                    granted_ps[last] - granted_ps[first]
+                )
+                total_ps += end_ps - start_ps
+                delay_ps += (end_ps - start_ps) * (1 / max(MIN_CPU_FRACTION, float(ratio)) - 1)
+                yield total_ps, delay_ps
 
-    def share(self) -> None:
-        """Max-min fair between nodes, and on each between its containers."""
-        here: dict[int, list[Job]] = {}
+    def allocate_rates(self) -> None:
+        """Divide the cores max-min fairly between nodes, and then between their containers."""
+        jobs_by_node: dict[int, list[SharedJob]] = {}
         for job in self.jobs.values():
-            here.setdefault(job.node, []).append(job)
-        wanted = {
-            node: min(self.nodes[node], sum(job.width for job in jobs))
-            for node, jobs in here.items()
+            jobs_by_node.setdefault(job.node, []).append(job)
+        demands = {
+            node: min(self.node_cores[node], sum(job.max_rate for job in jobs))
+            for node, jobs in jobs_by_node.items()
         }
-        total = min(self.whole, sum(wanted.values()))
-        most = level(self.cores, [(1.0, width) for width in wanted.values()])
-        for node, jobs in here.items():
-            each = level(min(most, wanted[node]), [(1.0, job.width) for job in jobs])
+        node_share = compute_fair_share(self.cores, [(1.0, demand) for demand in demands.values()])
+        for node, jobs in jobs_by_node.items():
+            available = min(node_share, demands[node])
+            container_share = compute_fair_share(available, [(1.0, job.max_rate) for job in jobs])
             for job in jobs:
-                job.speed = min(each, job.width)
-        self.beside(total, 1.0 if self.left is None else self.left.got(self.env.now, total))
-
-
-def machines(env: Environment, nodes: Iterable[SwarmNode]) -> list[Computing]:
-    """For each node, the cores of its machine."""
-    nodes = list(nodes)
-    guests: dict[str, dict[int, int]] = {}
-    for node in nodes:
-        guests.setdefault(node.machine, {})[node.index] = node.cores
-    shared = {
-        node.machine: Computing(env, node.machine_cores, guests[node.machine]) for node in nodes
-    }
-    return [shared[node.machine] for node in nodes]
+                job.rate = min(container_share, job.max_rate)
+        total = min(self.total_cores, sum(demands.values()))
+        granted = 1.0 if self.spare is None else self.spare.get_job_fraction(self.env.now, total)
+        self.apply_contention(total, granted)

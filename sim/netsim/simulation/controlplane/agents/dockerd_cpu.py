@@ -1,157 +1,191 @@
-"""Starting and stopping containers takes processor time: the cores of a machine, shared as Linux shares them,
-and with the data's load."""
+"""Shares a machine's cores among the daemons that start and stop containers, as Linux does."""
 
 from __future__ import annotations
 
 import math
 from collections import Counter
-from collections.abc import Callable, Generator, Iterator
+from collections.abc import Callable, Iterator
 from functools import cached_property
 from itertools import pairwise
 
 import numpy as np
-import simpy
 
-from netsim.simulation.controlplane.agents.fair_share import Job, Shared, level
-from netsim.simulation.controlplane.cpu_feedback import Left
-from netsim.simulation.controlplane.environment import Environment
+from netsim.simulation.controlplane.agents.fair_share import (
+    SharedCapacity,
+    SharedJob,
+    compute_fair_share,
+)
+from netsim.simulation.controlplane.cpu_feedback import SpareCpu
+from netsim.simulation.controlplane.environment import PicosecondEnvironment, ProcessSteps
 
-#: How often other work is looked at in the time in which one change of it is expected.
-LOOKS = 4
+#: How often the background threads are sampled per expected change of their number.
+SAMPLES_PER_CHANGE = 4
 
 
-class OtherWork:
-    """What else wants a machine's cores: threads in groups of their own, which come at random times and stay for a time
-    that is exponential (an M/M/inf queue): ``mean`` of them on average, each for ``stay_ps`` on average.
+class BackgroundThreads:
+    """Unrelated threads that compete for a machine's cores, modeled as an M/M/infinity queue.
 
-    Only how many there are is kept, and it is drawn only when somebody looks.
+    Only their number is tracked, and it is drawn lazily, because most machines never start a
+    container during a run.
+
+    Args:
+        create_rng: Creates the random generator on first use.
+        mean_count: The average number of threads.
+        lifetime_ps: The mean of a thread's exponentially distributed lifetime.
+        now_ps: The current time.
     """
 
     def __init__(
-        self, luck: Callable[[], np.random.Generator], mean: float, stay_ps: int, now_ps: int
+        self,
+        create_rng: Callable[[], np.random.Generator],
+        mean_count: float,
+        lifetime_ps: int,
+        now_ps: int,
     ) -> None:
-        self._begin = luck
-        self.mean = mean
-        self.stay_ps = stay_ps
-        self._at_ps = now_ps
+        self._create_rng = create_rng
+        self.mean_count = mean_count
+        self.lifetime_ps = lifetime_ps
+        self._sampled_at_ps = now_ps
 
     @cached_property
-    def luck(self) -> np.random.Generator:
-        """Made when somebody looks, since on most machines nobody does."""
-        return self._begin()
+    def _rng(self) -> np.random.Generator:
+        return self._create_rng()
 
     @cached_property
     def _count(self) -> int:
-        return int(self.luck.poisson(self.mean))
+        return int(self._rng.poisson(self.mean_count))
 
-    def running(self, now_ps: int) -> int:
-        """How many there are now: those that stayed since the last look, and those that came."""
-        if now_ps > self._at_ps:
-            stays = math.exp((self._at_ps - now_ps) / self.stay_ps)
-            self._count = int(
-                self.luck.binomial(self._count, stays) + self.luck.poisson(self.mean * (1 - stays))
-            )
-            self._at_ps = now_ps
+    def sample_count(self, now_ps: int) -> int:
+        """Draw the current number of threads: survivors of the last sample plus new arrivals."""
+        if now_ps > self._sampled_at_ps:
+            survival = math.exp((self._sampled_at_ps - now_ps) / self.lifetime_ps)
+            survivors = self._rng.binomial(self._count, survival)
+            self._count = int(survivors + self._rng.poisson(self.mean_count * (1 - survival)))
+            self._sampled_at_ps = now_ps
         return self._count
 
-    def lasts(self) -> float:
-        """When to look again: often enough that a change in between is rare (ps)."""
-        return self.stay_ps / (LOOKS * (self.mean + self._count)) if self.mean else float("inf")
+    def get_sample_interval_ps(self) -> float:
+        """Return a time in which the number of threads is unlikely to change."""
+        if not self.mean_count:
+            return math.inf
+        return self.lifetime_ps / (SAMPLES_PER_CHANGE * (self.mean_count + self._count))
 
 
-class SharedCores(Shared):
-    """The cores of a machine. ``left``: what the data's load leaves of them, if that is known; ``wants``:
-    from when on (ps) how many cores the jobs had if there were no such load, and the share of it that they
-    are taken to get."""
+class MachineCpu(SharedCapacity):
+    """The cores of a machine, shared among jobs and with the load.
 
-    def __init__(self, env: Environment, cores: float) -> None:
-        super().__init__(env)
-        self.cores = self.whole = cores
-        self.left: Left | None = None
-        self.wants: list[tuple[int, float, float]] = [(env.now, 0.0, 1.0)]
-
-    def change(self, cores: float) -> None:
-        """More or fewer cores from now on."""
-        self.cores = cores
-        self.changed()
-
-    def lasts(self) -> float:
-        """The load takes something else in each second."""
-        return float("inf") if self.left is None else self.left.lasts(self.env.now)
-
-    def beside(self, wanted: float, got: float) -> None:
-        """The jobs have so much less than they ``wanted`` together from now on."""
-        self.wants.append((self.env.now, wanted, got))
-        if got < 1:
-            for job in self.jobs.values():
-                job.speed *= got
-
-    def _next(self) -> None:
-        if not self.jobs:
-            self.wants.append((self.env.now, 0.0, 1.0))
-        super()._next()
-
-
-class Cores(SharedCores):
-    """Processor sharing between groups, and within a group between its jobs.
-
-    The daemon of each node is a scheduling group of its own (``sched_autogroup``, man 7 sched; a container or
-    a virtual machine has a control group anyway), so a node with four starts gets no more than one with one
-    while there are too few cores. ``others``: what else runs on the machine, of which the data's load may be
-    a part: the jobs have what either leaves. ``busy``: is told of each node how much longer dockerd takes for so much work as it has
-    while it does all this at the same time, as a ratio.
+    Attributes:
+        total_cores: The number of cores that the machine has.
+        cores: The number of cores that CPU steal currently leaves.
+        spare: The CPU that the load leaves unused, if an earlier pass has measured it.
+        demand_history: An entry for each reallocation: its time (ps), the cores that the jobs
+            would get without the load, and the fraction of those that they were granted.
     """
 
-    def __init__(self, env: Environment, cores: float, others: OtherWork | None = None) -> None:
+    def __init__(self, env: PicosecondEnvironment, cores: float) -> None:
+        super().__init__(env)
+        self.cores = self.total_cores = cores
+        self.spare: SpareCpu | None = None
+        self.demand_history: list[tuple[int, float, float]] = [(env.now, 0.0, 1.0)]
+
+    def set_cores(self, cores: float) -> None:
+        """Change the number of available cores from now on."""
+        self.cores = cores
+        self.reallocate()
+
+    def get_allocation_lifetime_ps(self) -> float:
+        """Return the time until the load's CPU usage changes."""
+        return math.inf if self.spare is None else self.spare.get_time_to_change_ps(self.env.now)
+
+    def apply_contention(self, demand_cores: float, granted_fraction: float) -> None:
+        """Scale all rates to the fraction that the load leaves, and record the demand."""
+        self.demand_history.append((self.env.now, demand_cores, granted_fraction))
+        if granted_fraction < 1:
+            for job in self.jobs.values():
+                job.rate *= granted_fraction
+
+    def _reschedule(self) -> None:
+        if not self.jobs:
+            self.demand_history.append((self.env.now, 0.0, 1.0))
+        super()._reschedule()
+
+
+class DockerdCpu(MachineCpu):
+    """The cores of a machine as the daemons of its nodes share them.
+
+    Each daemon is its own scheduling group (`sched_autogroup`, man 7 sched). When cores are scarce,
+    a node that starts four containers therefore gets no more CPU than a node that starts one.
+
+    Args:
+        env: The simulation environment.
+        cores: The number of cores.
+        background: Unrelated threads on the machine, each in a group of its own.
+        on_slowdown: Receives, after each reallocation, the factor by which each busy node's
+            dockerd is slowed down in handling a message.
+    """
+
+    def __init__(
+        self,
+        env: PicosecondEnvironment,
+        cores: float,
+        background: BackgroundThreads | None = None,
+        on_slowdown: Callable[[dict[int, float]], None] = lambda slowdowns: None,
+    ) -> None:
         super().__init__(env, cores)
-        self.others = others
-        self.busy: Callable[[dict[int, float]], None] | None = None
+        self.background = background
+        self._on_slowdown = on_slowdown
 
-    def work(
-        self, node: int, amount_ps: int, width: float = 1.0
-    ) -> Generator[simpy.Event, object, None]:
-        """Wait until ``amount_ps`` of one core's time is done, on at most ``width`` cores at once."""
-        yield from self.do(Job(node, float(amount_ps), width))
+    def run_work(self, node: int, work_ps: int, max_cores: float = 1.0) -> ProcessSteps:
+        """Wait until a node's dockerd has used `work_ps` of CPU time on at most `max_cores`."""
+        yield from self.run_job(SharedJob(node, float(work_ps), max_cores))
 
-    def late(self, left: Left) -> Iterator[tuple[float, float]]:
-        """Of each time in which something was done, how long it was, and how much longer it is if that is
-        left (ps)."""
-        took = late = 0.0
-        for (since, wanted, got), (until, *_) in pairwise([*self.wants, (self.env.now, 0.0, 1.0)]):
-            if wanted:
-                took += until - since
-                late += (until - since) * (got / left.spared(since, wanted) - 1)
-            elif took:
-                yield took, late
-                took = late = 0.0
-        yield took, late
+    def estimate_delays(self, spare: SpareCpu) -> Iterator[tuple[float, float]]:
+        """Yield each busy period's length and its extra time if only `spare` is available (ps)."""
+        busy_ps = delay_ps = 0.0
+        history = [*self.demand_history, (self.env.now, 0.0, 1.0)]
+        for (start_ps, demand, granted), (end_ps, _, _) in pairwise(history):
+            if demand:
+                available = spare.get_available_fraction(start_ps, demand)
+                busy_ps += end_ps - start_ps
+                delay_ps += (end_ps - start_ps) * (granted / available - 1)
+            elif busy_ps:
+                yield busy_ps, delay_ps
+                busy_ps = delay_ps = 0.0
+        yield busy_ps, delay_ps
 
-    def share(self) -> None:
-        """The groups' shares, max-min fair, and within a group by what each can use."""
-        wanted: dict[int, float] = {}
-        threads = Counter[int]()
+    def allocate_rates(self) -> None:
+        """Divide the cores max-min fairly between daemons, and by demand within each daemon."""
+        demands: dict[int, float] = {}
         for job in self.jobs.values():
-            wanted[job.node] = wanted.get(job.node, 0.0) + job.width
-            threads[job.node] += 1
-        groups = [(1.0, width) for width in wanted.values()]
-        if self.others is not None:
-            groups += [(1.0, 1.0)] * self.others.running(self.env.now)
-        most = level(self.cores, groups)
+            demands[job.node] = demands.get(job.node, 0.0) + job.max_rate
+        groups = [(1.0, demand) for demand in demands.values()]
+        if self.background is not None:
+            groups += [(1.0, 1.0)] * self.background.sample_count(self.env.now)
+        share = compute_fair_share(self.cores, groups)
         for job in self.jobs.values():
-            job.speed = job.width * min(1.0, most / wanted[job.node])
-        given = sum(job.speed for job in self.jobs.values())
-        got = 1.0 if self.left is None else self.left.spared(self.env.now, given)
-        self.beside(given, got)
-        if self.busy is not None:  # a message is one thread more among those of its daemon
-            self.busy(
-                {node: threads[node] / (min(most, width) * got) for node, width in wanted.items()}
-            )
+            job.rate = job.max_rate * min(1.0, share / demands[job.node])
+        total = sum(job.rate for job in self.jobs.values())
+        granted = (
+            1.0 if self.spare is None else self.spare.get_available_fraction(self.env.now, total)
+        )
+        self.apply_contention(total, granted)
+        # A message competes with the other threads of its daemon.
+        threads = Counter(job.node for job in self.jobs.values())
+        self._on_slowdown(
+            {
+                node: threads[node] / (min(share, demand) * granted)
+                for node, demand in demands.items()
+            }
+        )
 
-    def _next(self) -> None:
-        super()._next()
-        if not self.jobs and self.busy is not None:
-            self.busy({})
+    def _reschedule(self) -> None:
+        super()._reschedule()
+        if not self.jobs:
+            self._on_slowdown({})
 
-    def lasts(self) -> float:
-        """Other work comes and goes, too."""
-        return min(super().lasts(), float("inf") if self.others is None else self.others.lasts())
+    def get_allocation_lifetime_ps(self) -> float:
+        """Return the time until the load or the number of background threads may change."""
+        sample_ps = (
+            math.inf if self.background is None else self.background.get_sample_interval_ps()
+        )
+        return min(super().get_allocation_lifetime_ps(), sample_ps)

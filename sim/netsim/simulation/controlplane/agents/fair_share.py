@@ -1,102 +1,116 @@
-"""What shares one capacity: max-min fair shares, and jobs that last until their work is done at such a share."""
+"""Max-min fair sharing of a capacity, such as CPU cores or bandwidth, among concurrent jobs."""
 
 from __future__ import annotations
 
+import math
 from abc import ABC, abstractmethod
-from collections.abc import Generator, Iterable
+from collections.abc import Iterable
 from dataclasses import dataclass
 
 import simpy
 
-from netsim.simulation.controlplane.environment import Environment
+from netsim.simulation.controlplane.environment import PicosecondEnvironment, ProcessSteps
 
 
-def level(capacity: float, groups: Iterable[tuple[float, float]]) -> float:
-    """The share of a group of weight 1, if none gets more than it can use.
+def compute_fair_share(capacity: float, groups: Iterable[tuple[float, float]]) -> float:
+    """Return the max-min fair share per unit of weight.
 
-    ``groups``: weight and the most that a group can use, in the unit of ``capacity``. A group gets the smaller of its
-    weight times the level and what it can use; infinite if all of them get what they can use.
+    Args:
+        capacity: The capacity to divide.
+        groups: The weight and the demand of each group, in the unit of `capacity`.
+
+    Returns:
+        The share: each group gets its demand or its weight times the share, whichever is smaller.
+        Infinite if all demands can be met.
     """
-    left = capacity
-    waiting = sorted(groups, key=lambda group: group[1] / group[0])
-    weights = sum(weight for weight, _ in waiting)
-    for weight, most in waiting:
-        if most * weights > left * weight:
-            return left / weights
-        left -= most
-        weights -= weight
-    return float("inf")
+    by_demand = sorted(groups, key=lambda group: group[1] / group[0])
+    total_weight = sum(weight for weight, _ in by_demand)
+    for weight, demand in by_demand:
+        if demand * total_weight > capacity * weight:
+            return capacity / total_weight
+        capacity -= demand
+        total_weight -= weight
+    return math.inf
 
 
 @dataclass(slots=True)
-class Job:
-    """Something that a node does: what is left of it, the most of the capacity that it can use, and its present share (all
-    in the unit of the capacity; ``left`` times ps, infinite if it never ends)."""
+class SharedJob:
+    """Work of one node on a shared capacity.
+
+    Attributes:
+        node: The index of the node.
+        remaining: The work left, in the unit of the rates times ps; infinite if it never ends.
+        max_rate: The most capacity that the job can use at once.
+        rate: The capacity that the job currently gets.
+    """
 
     node: int
-    left: float
-    width: float
-    speed: float = 0.0
+    remaining: float
+    max_rate: float
+    rate: float = 0.0
 
 
-class Shared(ABC):
-    """One capacity and the jobs on it; shares are made anew when a job comes, ends or is given up."""
+class SharedCapacity(ABC):
+    """A capacity whose rates are reallocated whenever a job starts, ends or is interrupted."""
 
-    def __init__(self, env: Environment) -> None:
+    def __init__(self, env: PicosecondEnvironment) -> None:
         self.env = env
-        self.jobs: dict[simpy.Event, Job] = {}
-        self._since = env.now
-        self._turn = 0
+        self.jobs: dict[simpy.Event, SharedJob] = {}  # By the event that signals completion.
+        self._updated_at_ps = env.now
+        self._allocation_count = 0
 
     @abstractmethod
-    def share(self) -> None:
-        """Set each job's speed, which is more than 0."""
+    def allocate_rates(self) -> None:
+        """Set the rate of each job to a positive value."""
 
-    def lasts(self) -> float:
-        """How long shares are good for at most (ps), if no job comes or ends."""
-        return float("inf")
+    @abstractmethod
+    def get_allocation_lifetime_ps(self) -> float:
+        """Return how long the current rates stay valid if no job starts or ends."""
 
-    def do(self, job: Job) -> Generator[simpy.Event, object, None]:
-        """Wait until the job is done."""
-        if job.left <= 0:
+    def run_job(self, job: SharedJob) -> ProcessSteps:
+        """Wait until a job's work is done."""
+        if job.remaining <= 0:
             return
         done = self.env.event()
-        self._progress()
+        self._account_progress()
         self.jobs[done] = job
-        self._next()
+        self._reschedule()
         try:
             yield done
         finally:
-            if done in self.jobs:  # interrupted: its share goes to the others
-                self._progress()
+            if done in self.jobs:  # The process was interrupted.
+                self._account_progress()
                 self.jobs.pop(done, None)
-                self._next()
+                self._reschedule()
 
-    def changed(self) -> None:
-        """The capacity, or what somebody can use of it, is another from now on."""
-        self._progress()
-        self._next()
+    def reallocate(self) -> None:
+        """Recompute the rates after a change of the capacity or of a job's limit."""
+        self._account_progress()
+        self._reschedule()
 
-    def _progress(self) -> None:
-        gone = self.env.now - self._since
-        self._since = self.env.now
+    def _account_progress(self) -> None:
+        elapsed_ps, self._updated_at_ps = self.env.now - self._updated_at_ps, self.env.now
         for job in self.jobs.values():
-            job.left -= gone * job.speed
+            job.remaining -= elapsed_ps * job.rate
 
-    def _next(self) -> None:
-        self._turn += 1
+    def _reschedule(self) -> None:
+        """Allocate the rates and set a timer for the next completion or change."""
+        self._allocation_count += 1
         if self.jobs:
-            self.share()
-            soonest = min(self.lasts(), *(job.left / job.speed for job in self.jobs.values()))
-            if soonest < float("inf"):
-                self.env.process(self._wait(self._turn, max(1, round(soonest))))
+            self.allocate_rates()
+            finish_ps = min(job.remaining / job.rate for job in self.jobs.values())
+            delay_ps = min(self.get_allocation_lifetime_ps(), finish_ps)
+            if delay_ps < math.inf:
+                self.env.process(
+                    self._finish_jobs_after(max(1, round(delay_ps)), self._allocation_count)
+                )
 
-    def _wait(self, turn: int, delay: int) -> Generator[simpy.Event, object, None]:
-        yield self.env.timeout(delay)
-        if turn != self._turn:
+    def _finish_jobs_after(self, delay_ps: int, allocation_count: int) -> ProcessSteps:
+        yield self.env.timeout(delay_ps)
+        if allocation_count != self._allocation_count:
             return
-        self._progress()
-        for done in [done for done, job in self.jobs.items() if job.left < max(1.0, job.speed)]:
+        self._account_progress()
+        for done in [done for done, job in self.jobs.items() if job.remaining < max(1.0, job.rate)]:
             del self.jobs[done]
             done.succeed()
-        self._next()
+        self._reschedule()

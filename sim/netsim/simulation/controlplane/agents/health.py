@@ -1,126 +1,120 @@
-"""Health checks by the rules of dockerd's monitor: the first check one interval after the start, the next one interval
-after the end of the last, so many failures in a row (MB daemon/health.go monitor, handleProbeResult).
+"""Container health checks as dockerd runs them (Moby daemon/health.go).
 
-Of checks that succeed the first one takes what starting a process in a container takes, since a new task waits for it. The others cost
-nothing here, so those of a healthy container are not events: when the last one was follows from the first.
+The first check comes one interval after the start, and each later one an interval after the end
+of the previous check. The first successful check takes CPU time, because a new task waits for it.
+Later successful checks change nothing and are not simulated as events.
 """
 
 from __future__ import annotations
 
-from collections.abc import Generator
-from typing import TYPE_CHECKING
+from collections.abc import Callable
 
 import simpy
 
+from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
-from netsim.scenario.schema.services import Healthcheck, ServiceSpec
-from netsim.simulation.controlplane.managers.store import State
+from netsim.scenario.schema.services import Healthcheck
+from netsim.simulation.controlplane.agents.container import TaskContainer
+from netsim.simulation.controlplane.agents.node_cpus import NodeCpus
+from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
+from netsim.simulation.controlplane.environment import ProcessSteps
+from netsim.simulation.controlplane.managers.store import TaskState
 
-if TYPE_CHECKING:
-    from netsim.simulation.controlplane.agents.agent import Agents, Container
 
-Steps = Generator[simpy.Event, object, None]
-
-
-def check_of(spec: ServiceSpec) -> Healthcheck | None:
-    """The health check of a service, None without one."""
-    check = spec.healthcheck
+def get_healthcheck(container: TaskContainer) -> Healthcheck | None:
+    """Return a container's health check, or None if it has none or it is disabled."""
+    check = container.task.spec.healthcheck
     return None if check is None or check.disable else check
 
 
-class Checks:
-    """The health checks of all containers."""
+class HealthMonitor(SwarmComponent):
+    """Runs the health checks of all containers, and calls `on_unhealthy` with the reason."""
 
-    def __init__(self, agents: Agents) -> None:
-        self.agents = agents
-        self.env = agents.env
+    def __init__(
+        self,
+        context: SwarmContext,
+        cpus: NodeCpus,
+        on_unhealthy: Callable[[TaskContainer, Message], None],
+    ) -> None:
+        super().__init__(context)
+        self.cpus = cpus
+        self._on_unhealthy = on_unhealthy
 
-    def adopt(self, container: Container) -> None:
-        """A container that is healthy when the clock starts: its last check was at some time within an interval."""
-        check = check_of(container.task.spec)
-        if check is not None:
-            name = self.agents.swarm.label(container.task)
-            ago = self.agents.chance.uniform(name, "health phase", 0, check.interval)
-            container.checked = self.env.now - round(ago)
+    def adopt(self, container: TaskContainer) -> None:
+        """Give a container that is healthy at the start a random phase in its check interval."""
+        if check := get_healthcheck(container):
+            age_ps = self.rng.uniform(container.task.name, "health phase", 0, check.interval)
+            container.last_check_ps = self.env.now - round(age_ps)
 
-    def first(self, container: Container) -> Steps:
-        """Wait until a new container is found healthy or unhealthy, or ends, or is wanted no more.
+    def wait_until_healthy(self, container: TaskContainer) -> ProcessSteps:
+        """Wait until a new container is healthy, is unhealthy, exits or is told to shut down.
 
-        Checks fail until the process can serve; those within the start period do not count.
+        Checks fail until the process has started up. Failures in the start period do not count.
         """
-        task, check = container.task, check_of(container.task.spec)
+        task, check = container.task, get_healthcheck(container)
         if check is None:
             return
-        assert task.node is not None
-        often = self.agents.swarm.engines[task.node].supports_start_interval
-        began, failures = self.env.now, 0
+        has_start_interval = self.context.engines[container.node].supports_start_interval
+        start_ps, failures = self.env.now, 0
         while failures < check.retries:
-            starting = often and self.env.now - began < check.start_period
-            until = self.env.now + (check.start_interval if starting else check.interval)
-            while self.env.now < until:
-                if not container.alive or task.desired > State.RUNNING:
+            is_starting = has_start_interval and self.env.now - start_ps < check.start_period
+            due_ps = self.env.now + (check.start_interval if is_starting else check.interval)
+            while self.env.now < due_ps:
+                if not container.is_alive or task.desired_state > TaskState.RUNNING:
                     return
-                yield self.env.any_of(
-                    [self.env.timeout(until - self.env.now), self.agents.pause(container)]
-                )
-            if self.env.now >= began + task.spec.image.startup_time:
-                yield from self.agents.works(task.node, "check", self.agents.table.check_work_ps)
-                container.checked = self.env.now
+                timer = self.env.timeout(due_ps - self.env.now)
+                yield self.env.any_of([timer, container.wait_for_change(self.env)])
+            if self.env.now >= start_ps + task.spec.image.startup_time:
+                yield from self.cpus.run_work(container.node, "check", self.constants.check_work_ps)
+                container.last_check_ps = self.env.now
                 return
-            failures += self.env.now - began >= check.start_period
-        gives_up, answers = (
-            f"{ps / PS_PER_S:.3g} s" for ps in (self.env.now - began, task.spec.image.startup_time)
+            failures += self.env.now - start_ps >= check.start_period
+        reason = message(
+            "cause.slow_startup",
+            unhealthy_after_s=(self.env.now - start_ps) / PS_PER_S,
+            startup_s=task.spec.image.startup_time / PS_PER_S,
         )
-        why = f"its health check gives up {gives_up} after the start, and it answers after {answers} (start_period)"
-        self._unhealthy(container, why)
+        self._on_unhealthy(container, reason)
 
-    def falls_ill(self, container: Container, takes_ps: int) -> None:
-        """Checks of a running container fail from now on, each after ``takes_ps``, at most its timeout."""
-        container.ill.append(takes_ps)
-        self.watch(container)
+    def start_failing(self, container: TaskContainer, check_duration_ps: int) -> None:
+        """Make a container's checks fail, each after the given time or the check's timeout."""
+        container.check_faults_ps.append(check_duration_ps)
+        self.monitor_failures(container)
 
-    def watch(self, container: Container) -> None:
-        """Follow the checks of a container that is ill."""
-        if container.ill and (container.checks is None or not container.checks.is_alive):
-            container.checks = self.env.process(self._failing(container))
+    def stop_failing(self, container: TaskContainer, check_duration_ps: int) -> ProcessSteps:
+        """Undo `start_failing`, and wait until a check succeeds or the container is unhealthy."""
+        container.check_faults_ps.remove(check_duration_ps)
+        monitor = container.health_monitor
+        if not container.check_faults_ps and monitor is not None and monitor.is_alive:
+            yield monitor
 
-    def recovers(self, container: Container, takes_ps: int) -> Steps:
-        """Checks succeed again; wait until one has, or until it is too late."""
-        container.ill.remove(takes_ps)
-        if not container.ill and container.checks is not None and container.checks.is_alive:
-            yield container.checks
+    def monitor_failures(self, container: TaskContainer) -> None:
+        """Start simulating a container's checks if a fault makes them fail."""
+        monitor = container.health_monitor
+        if container.check_faults_ps and (monitor is None or not monitor.is_alive):
+            container.health_monitor = self.env.process(self._run_failing_checks(container))
 
-    def end(self, container: Container) -> None:
-        """Nobody checks a container any more: it is about to get SIGTERM, or its dockerd is gone."""
-        if container.checks is not None and container.checks.is_alive:
-            container.checks.interrupt()
-        container.checks = None
+    def stop_monitoring(self, container: TaskContainer) -> None:
+        """Stop the checks of a container that is being stopped or whose dockerd has exited."""
+        if container.health_monitor is not None and container.health_monitor.is_alive:
+            container.health_monitor.interrupt()
+        container.health_monitor = None
 
-    def _failing(self, container: Container) -> Steps:
-        """Check after check, until one succeeds, or the container is unhealthy or gone."""
-        check = check_of(container.task.spec)
+    def _run_failing_checks(self, container: TaskContainer) -> ProcessSteps:
+        check = get_healthcheck(container)
         assert check is not None
-        failures = 0
-        wait = check.interval - (self.env.now - container.checked) % check.interval
+        wait_ps = check.interval - (self.env.now - container.last_check_ps) % check.interval
         try:
-            while failures < check.retries:
-                yield self.env.timeout(wait)
-                if not container.alive:
+            for _ in range(check.retries):
+                yield self.env.timeout(wait_ps)
+                if not container.is_alive:
                     return
-                if not container.ill:
-                    container.checked = self.env.now
+                if not container.check_faults_ps:
+                    container.last_check_ps = self.env.now
                     return
-                yield self.env.timeout(min(max(container.ill), check.timeout))
-                failures, wait = failures + 1, check.interval
+                yield self.env.timeout(min(max(container.check_faults_ps), check.timeout))
+                wait_ps = check.interval
         except simpy.Interrupt:
             return
-        if container.alive:
-            self._unhealthy(container, "its health check fails")
-
-    def _unhealthy(self, container: Container, why: str) -> None:
-        swarm, task = self.agents.swarm, container.task
-        container.unhealthy = True
-        assert task.node is not None
-        swarm.log("unhealthy", swarm.label(task), f"on {swarm.underlay.names[task.node]}")
-        swarm.obstacles.ended(task, "unhealthy", why)
-        self.agents.wake(container)
+        if container.is_alive:
+            self._on_unhealthy(container, message("cause.unhealthy"))

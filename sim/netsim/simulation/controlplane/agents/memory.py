@@ -1,180 +1,181 @@
-"""Memory that processes take, and whom the kernel kills for it: who is beyond the limit of its container, and on a node without any
-left who has most (mm/oom_kill.c oom_badness: pages, as dockerd leaves the oom_score_adj of containers at 0). Exit code 137.
+"""Memory usage of containers, and the kernel's out-of-memory (OOM) killer.
 
-Nobody has swap. What processes take for requests is seen in the data plane alone, which runs after the control plane: kills for it
-are found in passes, like the decisions of rules (`netsim.simulation.controlplane.managers.autoscale`).
+The kernel kills a process that exceeds its container's limit. On a node without free memory it
+kills the largest process, because dockerd leaves `oom_score_adj` at 0 (mm/oom_kill.c,
+oom_badness). There is no swap. Memory used by requests is known only in the data plane, so those
+kills are found in passes, like the decisions of the autoscaler.
 """
 
 from __future__ import annotations
 
+import math
 from collections import defaultdict
-from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
+from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
-from netsim.core.units import format_memory
 from netsim.network.model.entities import Model
 from netsim.scenario.schema.services import ContainerSpec, ServiceSpec
+from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
+from netsim.simulation.controlplane.environment import ProcessSteps
 from netsim.simulation.dataplane.commands import NEVER_PS
 from netsim.simulation.dataplane.engine import DataPlane
 
-if TYPE_CHECKING:
-    import simpy
-
-    from netsim.simulation.controlplane.swarm import Swarm
-
-#: How often is looked what requests take.
-LOOK_PS = PS_PER_S
-#: So many times at the most somebody is killed for what requests take; each costs a run from the beginning.
-MAX_KILLS = 12
+MEMORY_SAMPLE_INTERVAL_PS = PS_PER_S
+#: The most rounds of kills caused by requests that are simulated. Each costs one more pass.
+MAX_OOM_KILL_ROUNDS = 12
 
 
 @dataclass(eq=False, slots=True)
-class Process:
-    """The process of a container. ``name``: as a data plane has it; ``kill``: ends it for the reason that is given."""
+class ContainerProcess:
+    """The process of a container that uses memory. `name` is its name in the data plane."""
 
     name: str
     node: int
     spec: ServiceSpec | ContainerSpec
-    since_ps: int
-    kill: Callable[[str], None]
-    until_ps: int = NEVER_PS
-
-    def takes(self, requests: float = 0) -> float:
-        """Bytes, with so many requests at the same time."""
-        return self.spec.memory.base + requests * self.spec.memory.per_request
-
-    @property
-    def limit(self) -> float:
-        """Bytes that its container may have."""
-        return self.spec.resources.limits.memory or float("inf")
+    started_at_ps: int
+    on_oom_kill: Callable[[Message], None]
+    ended_at_ps: int = NEVER_PS
 
 
-class Killed(NamedTuple):
-    """Processes that took too much for their requests at ``at_ps``, by name, each with the reason."""
+class OomKills(NamedTuple):
+    """The names of the processes that requests drove out of memory at one time, with the reasons."""
 
     at_ps: int
-    victims: tuple[tuple[str, str], ...]
+    victims: tuple[tuple[str, Message], ...]
 
 
-def victims(
-    model: Model, taken: Iterable[tuple[Process, float]], requests: str = ""
-) -> Iterator[tuple[Process, str]]:
-    """Who is killed of those that take so many bytes now, and why; those on full nodes largest first."""
-    here: dict[int, list[tuple[Process, float]]] = defaultdict(list)
-    for process, used in taken:
-        if used > process.limit:
-            most = format_memory(process.limit)
-            yield (
-                process,
-                f"its process takes {format_memory(used)}{requests}, and its limit is {most}",
+def select_oom_victims(
+    model: Model, usage_bytes: Mapping[ContainerProcess, float], *, under_load: bool = False
+) -> Iterator[tuple[ContainerProcess, Message]]:
+    """Yield the processes that the kernel kills at the given memory usage, each with the reason."""
+    by_node: dict[int, list[ContainerProcess]] = defaultdict(list)
+    for process, used_bytes in usage_bytes.items():
+        limit_bytes = process.spec.resources.limits.memory or math.inf
+        if used_bytes > limit_bytes:
+            reason = message(
+                "cause.memory_limit",
+                used_bytes=used_bytes,
+                limit_bytes=limit_bytes,
+                under_load=under_load,
             )
+            yield process, reason
         else:
-            here[process.node].append((process, used))
+            by_node[process.node].append(process)
     nodes = list(model.nodes.values())
-    for number, residents in here.items():
-        node, total = nodes[number], sum(used for _, used in residents)
-        if node.memory_bytes is None:
-            continue
-        for process, used in sorted(
-            residents, key=lambda one: (-one[1], -one[0].since_ps, one[0].name)
-        ):
-            if total <= node.memory_bytes:
+    for index, processes in by_node.items():
+        node, total_bytes = nodes[index], sum(usage_bytes[process] for process in processes)
+        for process in sorted(processes, key=lambda p: (-usage_bytes[p], -p.started_at_ps, p.name)):
+            if node.memory_bytes is None or total_bytes <= node.memory_bytes:
                 break
-            yield (
-                process,
-                (
-                    f"the processes on {node.name} take {format_memory(total)}{requests}, it has {format_memory(node.memory_bytes)}, "
-                    "and this one had most"
-                ),
+            reason = message(
+                "cause.node_memory",
+                node=node.name,
+                used_bytes=total_bytes,
+                memory_bytes=node.memory_bytes,
+                under_load=under_load,
             )
-            total -= used
+            yield process, reason
+            total_bytes -= usage_bytes[process]
 
 
-class Memory:
-    """What has run where in a replication (``processes``), and who is killed."""
+class OomKiller(SwarmComponent):
+    """Tracks the processes on each node and kills those whose base memory does not fit.
 
-    def __init__(self, swarm: Swarm) -> None:
-        self.swarm = swarm
-        self.processes: list[Process] = []
-        self._here: dict[int, list[Process]] = defaultdict(list)
+    Attributes:
+        processes: All processes that have used memory during the run.
+    """
 
-    def begins(
-        self, name: str, node: int, spec: ServiceSpec | ContainerSpec, kill: Callable[[str], None]
-    ) -> Process | None:
-        """A process has started. One that was there when the clock started is looked at when the measured time begins, so that
-        what becomes of it is seen."""
+    def __init__(self, context: SwarmContext) -> None:
+        super().__init__(context)
+        self.processes: list[ContainerProcess] = []
+        self._running_by_node: dict[int, list[ContainerProcess]] = defaultdict(list)
+
+    def add_process(
+        self,
+        name: str,
+        node: int,
+        spec: ServiceSpec | ContainerSpec,
+        on_oom_kill: Callable[[Message], None],
+    ) -> ContainerProcess | None:
+        """Register a new process, which may be killed at once. Return None if it uses no memory.
+
+        Processes that exist from the start are checked when the warm-up ends, so that their kills
+        appear in the results.
+        """
         if not (spec.memory.base or spec.memory.per_request):
             return None
-        process = Process(name, node, spec, self.swarm.env.now, kill)
+        process = ContainerProcess(name, node, spec, self.env.now, on_oom_kill)
         self.processes.append(process)
-        self._here[node].append(process)
-        if self.swarm.env.now > -self.swarm.scenario.warmup_ps:
-            self._look(node)
+        self._running_by_node[node].append(process)
+        if self.env.now > -self.scenario.warmup_ps:
+            self._check_node(node)
         else:
-            self.swarm.env.process(self._first(process))
+            self.env.process(self._check_after_warmup(node))
         return process
 
-    def _first(self, process: Process) -> Generator[simpy.Event, object, None]:
-        yield self.swarm.env.timeout(max(0, -self.swarm.env.now))
-        self._look(process.node)
+    def remove_process(self, process: ContainerProcess | None) -> None:
+        """Free the memory of a process, unless it has already ended."""
+        if process is not None and process.ended_at_ps == NEVER_PS:
+            process.ended_at_ps = self.env.now
+            self._running_by_node[process.node].remove(process)
 
-    def ends(self, process: Process | None) -> None:
-        """It has ended; nothing if it had."""
-        if process is not None and process in self._here[process.node]:
-            process.until_ps = self.swarm.env.now
-            self._here[process.node].remove(process)
+    def replay_kills(self, kills: OomKills) -> None:
+        """Kill the processes that ran out of memory at this time in an earlier data plane pass."""
+        for name, reason in kills.victims:
+            for process in [
+                p for p in self.processes if p.name == name and p.ended_at_ps == NEVER_PS
+            ]:
+                self._kill(process, reason)
 
-    def _look(self, node: int) -> None:
-        taken = [(process, process.takes()) for process in self._here[node]]
-        for process, why in list(victims(self.swarm.model, taken)):
-            self._kill(process, why)
+    def _check_after_warmup(self, node: int) -> ProcessSteps:
+        yield self.env.timeout(max(0, -self.env.now))
+        self._check_node(node)
 
-    def _kill(self, process: Process, why: str) -> None:
-        self.ends(process)
-        process.kill(why)
+    def _check_node(self, node: int) -> None:
+        usage_bytes = {process: process.spec.memory.base for process in self._running_by_node[node]}
+        for process, reason in list(select_oom_victims(self.model, usage_bytes)):
+            self._kill(process, reason)
 
-    def kill(self, killed: Killed) -> None:
-        """These processes take too much for their requests."""
-        for name, why in killed.victims:
-            for process in [p for p in self.processes if p.name == name and p.until_ps == NEVER_PS]:
-                self._kill(process, why)
+    def _kill(self, process: ContainerProcess, reason: Message) -> None:
+        self.remove_process(process)
+        process.on_oom_kill(reason)
 
 
-class Filling:
-    """Looks at a data plane, which has run up to then, for what requests take in these ``processes``."""
+class MemoryUsageMonitor:
+    """Samples the memory that requests hold in a data plane, to find new OOM kills."""
 
     def __init__(
-        self, model: Model, processes: Sequence[Process], killed: Sequence[Killed]
+        self, model: Model, processes: Sequence[ContainerProcess], known_kills: Sequence[OomKills]
     ) -> None:
         self.model = model
         self.processes = processes
-        self.settled_ps = max((one.at_ps for one in killed), default=-1)
-        self.full = len(killed) >= MAX_KILLS
-        self._busy: dict[str, int] = {}
+        self.known_kills = known_kills
+        self._previous_busy_ps: dict[str, int] = {}
 
-    def looks(self, duration_ps: int) -> range:
-        """When it has to be looked."""
-        asked = any(process.spec.memory.per_request for process in self.processes)
-        return range(0, duration_ps if asked and not self.full else 0, LOOK_PS)
+    def list_sample_times(self, duration_ps: int) -> range:
+        """Return the times (ps) at which to call `sample`; none if requests use no memory."""
+        is_needed = any(process.spec.memory.per_request for process in self.processes)
+        can_kill = len(self.known_kills) < MAX_OOM_KILL_ROUNDS
+        return range(0, duration_ps if is_needed and can_kill else 0, MEMORY_SAMPLE_INTERVAL_PS)
 
-    def look(self, plane: DataPlane, at_ps: int) -> Killed | None:
-        """Who is killed now; None: nobody, or that is known already."""
-        taken = []
+    def sample(self, plane: DataPlane, at_ps: int) -> OomKills | None:
+        """Return the processes to kill now, or None if there are no kills that are new."""
+        usage_bytes = {}
         for process in self.processes:
-            if not process.since_ps <= at_ps < process.until_ps:
-                continue
-            at_once = 0.0
-            if process.spec.memory.per_request:
-                # Of those that have ended since the last look: by Little's law, how many there were at a time.
-                _, busy = plane.pool(process.name)
-                at_once = (busy - self._busy.get(process.name, busy)) / LOOK_PS
-                self._busy[process.name] = busy
-            taken.append((process, process.takes(at_once)))
-        if at_ps <= self.settled_ps:
+            if process.started_at_ps <= at_ps < process.ended_at_ps:
+                memory, concurrency = process.spec.memory, 0.0
+                if memory.per_request:
+                    # By Little's law, busy time per elapsed time is the mean concurrency.
+                    _, busy_ps = plane.pool(process.name)
+                    previous_ps = self._previous_busy_ps.get(process.name, busy_ps)
+                    concurrency = (busy_ps - previous_ps) / MEMORY_SAMPLE_INTERVAL_PS
+                    self._previous_busy_ps[process.name] = busy_ps
+                usage_bytes[process] = memory.base + concurrency * memory.per_request
+        if any(at_ps <= kills.at_ps for kills in self.known_kills):
             return None
-        killed = tuple(
-            (process.name, why) for process, why in victims(self.model, taken, " with its requests")
-        )
-        return Killed(at_ps, killed) if killed else None
+        selected = select_oom_victims(self.model, usage_bytes, under_load=True)
+        victims = tuple((process.name, reason) for process, reason in selected)
+        return OomKills(at_ps, victims) if victims else None

@@ -1,116 +1,128 @@
-"""Image pulls: transfers that share the registry's line and each node's link, that with the data."""
+"""Image pulls, which share the registry's bandwidth and compete with the load for node links."""
 
 from __future__ import annotations
 
+import math
 from collections import Counter, defaultdict
 from collections.abc import Generator
-from typing import TYPE_CHECKING
+from itertools import pairwise
 
 import simpy
 
 from netsim.core.time_units import PS_PER_S
-from netsim.simulation.controlplane.agents.fair_share import Job, Shared, level
-from netsim.simulation.controlplane.link_feedback import Load
-from netsim.simulation.controlplane.reachability import RECEIVES
+from netsim.simulation.controlplane.agents.fair_share import (
+    SharedCapacity,
+    SharedJob,
+    compute_fair_share,
+)
+from netsim.simulation.controlplane.context import SwarmContext
+from netsim.simulation.controlplane.link_feedback import LinkLoadTrace
+from netsim.simulation.controlplane.reachability import RX
 
-if TYPE_CHECKING:
-    from netsim.simulation.controlplane.swarm import Swarm
 
+class ImagePulls(SharedCapacity):
+    """All pulls in progress, as connections of equal weight on the registry's link.
 
-class Pulls(Shared):
-    """All pulls at once, max-min fair: each is a connection of equal weight on the registry's line, and those of one node
-    together get no more than its card takes, or what a fault or the data leave of its link.
+    The pulls of one node together are limited by what faults and the load leave of its link.
 
-    ``load``: what the data's load is, if it is known; ``spans``: of each node, from when on (ps) its pulls took how much
-    (bit/s).
+    Attributes:
+        link_load: The load on the links, if an earlier data plane pass has measured it.
+        rate_history: The time (ps) and new value (bit/s) of each change of a node's pull rate.
     """
 
-    def __init__(self, swarm: Swarm) -> None:
-        super().__init__(swarm.env)
-        self.swarm = swarm
-        self.rates = [node.nic.rate for node in swarm.model.nodes.values()]
-        self.load: Load | None = None
-        self.spans: dict[int, list[tuple[int, int]]] = defaultdict(list)
-        self._told: dict[int, int] = {}
-        self._under_way: dict[tuple[int, str], simpy.Event] = {}
+    def __init__(self, context: SwarmContext) -> None:
+        super().__init__(context.env)
+        self.constants, self.underlay, self.journal = (
+            context.constants,
+            context.underlay,
+            context.journal,
+        )
+        self.nic_rates_bps = [node.nic.rate for node in context.model.nodes.values()]
+        self.link_load: LinkLoadTrace | None = None
+        self.rate_history: dict[int, list[tuple[int, int]]] = defaultdict(list)
+        self._reported_bps: dict[int, int] = {}
+        self._in_progress: dict[tuple[int, str], simpy.Event] = {}
 
     def pull(self, node: int, image: str, size_bytes: int) -> Generator[simpy.Event, object, None]:
-        """Wait until the node has the image. Who wants one that is already on its way waits for that
-        (MB distribution/xfer: one transfer for all who watch it), and pulls it himself if it is given up."""
-        while (transfer := self._under_way.get((node, image))) is not None:
+        """Wait until a node has an image.
+
+        Concurrent pulls of the same image share one transfer (Moby distribution/xfer). If that
+        transfer is interrupted, the next waiter starts its own.
+        """
+        while (transfer := self._in_progress.get((node, image))) is not None:
             if (yield transfer):
                 return
-        over = self._under_way[node, image] = self.env.event()
-        there = False
+        ended = self._in_progress[node, image] = self.env.event()
+        succeeded = False
         try:
-            yield from self.do(Job(node, float(size_bytes * 8 * PS_PER_S), float(self._most(node))))
-            there = True
+            work = float(size_bytes * 8 * PS_PER_S)
+            yield from self.run_job(SharedJob(node, work, float(self._get_available_bps(node))))
+            succeeded = True
         finally:
-            del self._under_way[node, image]
-            over.succeed(there)
+            del self._in_progress[node, image]
+            ended.succeed(succeeded)
 
-    def _line(self, node: int) -> int:
-        """The rate of the link to a node (bit/s)."""
-        left = int(self.swarm.underlay.rate_bps[RECEIVES, node])
-        return min(self.rates[node], left) if left else self.rates[node]
+    def _get_link_bps(self, node: int) -> int:
+        limit_bps = int(self.underlay.rate_limit_bps[RX, node])
+        return min(self.nic_rates_bps[node], limit_bps) if limit_bps else self.nic_rates_bps[node]
 
-    def _most(self, node: int) -> int:
-        """What the data leave of it: of a link that both want, each has its share at least."""
-        line = self._line(node)
-        data = None if self.load is None else self.load.received(self.env.now)
-        return line if data is None else max(line - int(data[node]), self._own(line))
+    def _get_guaranteed_bps(self, node: int) -> int:
+        """Return the bandwidth that pulls get on a link which the load also saturates."""
+        return max(1, round(self._get_link_bps(node) * self.constants.pull_link_fraction))
 
-    def _own(self, line_bps: int) -> int:
-        return max(1, round(line_bps * self.swarm.table.pull_share))
+    def _get_available_bps(self, node: int) -> int:
+        load_bps = None if self.link_load is None else self.link_load.get_received_bps(self.env.now)
+        if load_bps is None:
+            return self._get_link_bps(node)
+        return max(self._get_link_bps(node) - int(load_bps[node]), self._get_guaranteed_bps(node))
 
-    def share(self) -> None:
-        """Each pull's rate (bit/s)."""
-        count = Counter(job.node for job in self.jobs.values())
-        groups = [(float(pulls), float(self._most(node))) for node, pulls in count.items()]
-        most = level(self.swarm.table.registry_rate_bps, groups)
+    def allocate_rates(self) -> None:
+        """Divide the registry's bandwidth max-min fairly between the pulls."""
+        counts = Counter(job.node for job in self.jobs.values())
+        groups = [(float(n), float(self._get_available_bps(node))) for node, n in counts.items()]
+        share_bps = compute_fair_share(self.constants.registry_rate_bps, groups)
         for job in self.jobs.values():
-            job.speed = min(most, self._most(job.node) / count[job.node])
+            job.rate = min(share_bps, self._get_available_bps(job.node) / counts[job.node])
 
-    def lasts(self) -> float:
-        """What data leave is another in each gossip tick."""
-        if self.load is None or not self.load.data_bps:
-            return float("inf")
-        return float(self.load.tick_ps - self.env.now % self.load.tick_ps)
+    def get_allocation_lifetime_ps(self) -> float:
+        """Return the time until the next sample of the load, if the load is known."""
+        if self.link_load is None or not self.link_load.received_bps:
+            return math.inf
+        return float(self.link_load.tick_ps - self.env.now % self.link_load.tick_ps)
 
-    def _next(self) -> None:
-        super()._next()
-        total: dict[int, float] = defaultdict(float)
+    def _reschedule(self) -> None:
+        super()._reschedule()
+        rates_bps: dict[int, float] = defaultdict(float)
         for job in self.jobs.values():
-            total[job.node] += job.speed
-        for node in sorted(total.keys() | self._told.keys()):
-            self._tell(node, total.get(node, 0.0))
+            rates_bps[job.node] += job.rate
+        for node in sorted(rates_bps.keys() | self._reported_bps.keys()):
+            self._report_rate(node, rates_bps[node])
 
-    def _tell(self, node: int, rate_bps: float) -> None:
-        """The data have so much less, but not less than their share; little is not heeded, nor are small changes."""
-        line = self._line(node)
-        least, before = line * self.swarm.table.heeded_share, self._told.get(node, 0)
-        rate = round(rate_bps) if rate_bps >= least else 0
-        if rate == before or (rate and before and abs(rate - before) < least):
+    def _report_rate(self, node: int, exact_bps: float) -> None:
+        """Record a node's pull rate as background traffic, ignoring small rates and changes."""
+        threshold_bps = self._get_link_bps(node) * self.constants.min_link_fraction
+        old_bps = self._reported_bps.get(node, 0)
+        new_bps = round(exact_bps) if exact_bps >= threshold_bps else 0
+        if new_bps == old_bps or (new_bps and old_bps and abs(new_bps - old_bps) < threshold_bps):
             return
-        self.spans[node].append((self.env.now, rate))
-        if min(rate, self._own(line)) != min(before, self._own(line)):
-            self.swarm.journal.background(
-                "pulls", len(self.rates) + node, min(rate, self._own(line))
-            )
-        if rate:
-            self._told[node] = rate
+        self.rate_history[node].append((self.env.now, new_bps))
+        # The load keeps its own fair share of the link, whatever the pulls would like to use.
+        cap_bps = self._get_guaranteed_bps(node)
+        if min(new_bps, cap_bps) != min(old_bps, cap_bps):
+            switch_port = len(self.nic_rates_bps) + node
+            self.journal.record_background_rate("pulls", switch_port, min(new_bps, cap_bps))
+        if new_bps:
+            self._reported_bps[node] = new_bps
         else:
-            del self._told[node]
+            del self._reported_bps[node]
 
-    def squeezed(self, load: Load) -> bool:
-        """Whether data that came then would have left pulls less than they had."""
-        for node, spans in self.spans.items():
-            ends = [at for at, _ in spans[1:]] + [self.env.now]
-            for (since, rate), until in zip(spans, ends, strict=True):
-                least = self.rates[node] * self.swarm.table.heeded_share
-                if rate and any(
-                    rate + float(data[node]) > self.rates[node] + least
-                    for data in load.between(since, until)
-                ):
+    def is_limited_by(self, link_load: LinkLoadTrace) -> bool:
+        """Return whether the given load would have left any pull less bandwidth than it used."""
+        for node, history in self.rate_history.items():
+            nic_bps = self.nic_rates_bps[node]
+            max_bps = nic_bps + nic_bps * self.constants.min_link_fraction
+            for (start_ps, pull_bps), (end_ps, _) in pairwise([*history, (self.env.now, 0)]):
+                samples = link_load.list_received_bps(start_ps, end_ps)
+                if pull_bps and any(pull_bps + float(load[node]) > max_bps for load in samples):
                     return True
         return False

@@ -1,112 +1,119 @@
-"""What it costs a node that services are on its overlay networks.
+"""The time that dockerd needs to program overlay networks and their services on a node.
 
-The first task of a network on a node brings the network there, with a balancer of its own (MB libnetwork/controller.go NewNetwork). Of each service dockerd then
-makes the rules that mark packets to its virtual address, one service after the other (libnetwork/service_common.go addServiceBinding holds the network's lock), and
-so it does whenever a service comes up that had no task before. Until its turn a service has neither name nor address on that node. Before 24.0 each takes a new
-process of dockerd, and that is what attaching to a network with hundreds of services costs.
+The first task on a network creates the network and its load balancer on the node (Moby
+libnetwork/controller.go, NewNetwork). dockerd then adds the VIP rules of each service, one service
+at a time, because addServiceBinding holds the network's lock (libnetwork/service_common.go). It
+does the same whenever a service gets its first task. Until then, the node can neither resolve nor
+reach the service. Before Docker 24.0 each service needs a new dockerd process, which makes it slow
+to join a network with hundreds of services.
 """
 
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Generator, Iterator
-from typing import TYPE_CHECKING
+from collections.abc import Iterator
 
 import numpy as np
-import simpy
 
 from netsim.core.arrays import Ints
-from netsim.simulation.controlplane.managers.store import TaskRow
+from netsim.simulation.controlplane.agents.node_cpus import NodeCpus
+from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
+from netsim.simulation.controlplane.environment import ProcessSteps
+from netsim.simulation.controlplane.gossip.backend_views import BackendViews
+from netsim.simulation.controlplane.gossip.traffic import GossipTraffic
+from netsim.simulation.controlplane.managers.store import StoredTask
 
-if TYPE_CHECKING:
-    from netsim.simulation.controlplane.swarm import Swarm
 
-#: A node and a service.
-Key = tuple[int, str]
+class ServiceBindings(SwarmComponent):
+    """Keeps a service's backends unusable on a node until dockerd has programmed its VIP there."""
 
+    def __init__(
+        self, context: SwarmContext, views: BackendViews, traffic: GossipTraffic, cpus: NodeCpus
+    ) -> None:
+        super().__init__(context)
+        self.views = views
+        self.traffic = traffic
+        self.cpus = cpus
+        views.select_ready_nodes = self._select_ready_nodes
+        # The backends that are held back, by node and service.
+        self._held_tasks: dict[tuple[int, str], list[StoredTask]] = {}
+        # The services that each node has yet to program, with their number of networks.
+        self._queues: dict[int, deque[tuple[str, int]]] = {}
 
-class Bindings:
-    """``waiting``: of each node's dockerd, the services whose turn comes, and their tasks of which it has heard meanwhile."""
+    def has_pending_work(self) -> bool:
+        """Return whether any live node has yet to program a service that it has learned of."""
+        return any(self.underlay.is_live(node) for node, _ in self._held_tasks)
 
-    def __init__(self, swarm: Swarm) -> None:
-        self.swarm = swarm
-        self.waiting: dict[Key, list[TaskRow]] = {}
-        self.turns: dict[int, deque[tuple[str, int]]] = {}
+    def on_daemon_start(self, node: int) -> None:
+        """Forget the backends that a restarted dockerd was holding back."""
+        self._held_tasks = {key: tasks for key, tasks in self._held_tasks.items() if key[0] != node}
 
-    @property
-    def busy(self) -> bool:
-        """Whether some node that runs does not have all services yet of which it has heard."""
-        return any(self.swarm.underlay.lives(node) for node, _ in self.waiting)
+    def join_networks(self, task: StoredTask, node: int) -> ProcessSteps:
+        """Create the networks of a task that its node does not have yet."""
+        for network in self.traffic.join_networks(node, task.spec.networks):
+            yield from self.cpus.run_work(
+                node, "network", self.context.engines[node].network_work_ps
+            )
+            for service, backends in self._find_new_services(network, node):
+                for backend in backends:
+                    self.views.hold_backend(node, backend)
+                self._enqueue(node, service, backends, 1)
 
-    def restarted(self, node: int) -> None:
-        """The daemon of a node starts anew, and knows what it hears then."""
-        for key in [key for key in self.waiting if key[0] == node]:
-            del self.waiting[key]
+    def leave_network(self, node: int, network: str) -> ProcessSteps:
+        """Remove a network from a node."""
+        yield from self.cpus.run_work(node, "network", self.constants.network_removal_work_ps)
+        self.traffic.leave_network(node, network)
 
-    def joins(self, task: TaskRow, node: int) -> Generator[simpy.Event, object, None]:
-        """A task is prepared on a node, which gets the networks that it does not have."""
-        engine = self.swarm.engines[node]
-        for network in self.swarm.traffic.joins(node, task.spec.networks):
-            yield from self.swarm.agents.works(node, "network", engine.network_work_ps)
-            for service, tasks in self._strangers(network, node):
-                for other in tasks:
-                    self.swarm.journal.hides(other, node)
-                self._turn(node, service, tasks, 1)
-
-    def ready(self, task: TaskRow, nodes: Ints) -> Ints:
-        """Of nodes that hear of a task, those that can send to it at once. The others do when the rules of its service are made."""
+    def _select_ready_nodes(self, task: StoredTask, nodes: Ints) -> Ints:
+        """Return the nodes that can use a new backend at once, and queue it on the others."""
         if task.spec.endpoint_mode != "vip" or not task.spec.networks:
             return nodes
-        here = self.swarm.journal.backends[task.service][nodes]
-        if np.count_nonzero(here) == len(here):
+        backend_counts = self.views.backend_counts[task.service][nodes]
+        if np.count_nonzero(backend_counts) == len(nodes):
             return nodes
-        new = here == 0
-        for node in nodes[new].tolist():
-            key = node, task.service
-            if key in self.waiting:
-                self.waiting[key].append(task)
-            elif networks := self._networks(task, node):
-                self._turn(node, task.service, [task], networks)
+        must_wait = backend_counts == 0
+        for node in nodes[must_wait].tolist():
+            if (node, task.service) in self._held_tasks:
+                self._held_tasks[node, task.service].append(task)
+            elif network_count := self._count_shared_networks(task, node):
+                self._enqueue(node, task.service, [task], network_count)
             else:
-                new[nodes == node] = False
-        at_once: Ints = nodes[~new]
-        return at_once
+                must_wait[nodes == node] = False
+        ready: Ints = nodes[~must_wait]
+        return ready
 
-    def _networks(self, task: TaskRow, node: int) -> int:
-        """On how many networks of a task a node is."""
-        members = self.swarm.traffic.tables.nodes
+    def _count_shared_networks(self, task: StoredTask, node: int) -> int:
+        members = self.traffic.tables.nodes
         return sum(node in members.get(network, ()) for network in task.spec.networks)
 
-    def _strangers(self, network: str, node: int) -> Iterator[tuple[str, list[TaskRow]]]:
-        """The services of a network that a node reaches in no other way, and their tasks that it is to know."""
-        for name, service in self.swarm.services.items():
+    def _find_new_services(self, network: str, node: int) -> Iterator[tuple[str, list[StoredTask]]]:
+        """Yield the VIP services that a node reaches only through `network`, with their backends."""
+        for name, service in self.store.services.items():
             spec = service.spec
             if (
-                network not in spec.networks
-                or spec.endpoint_mode != "vip"
-                or (node, name) in self.waiting
+                network in spec.networks
+                and spec.endpoint_mode == "vip"
+                and (node, name) not in self._held_tasks
+                and not any(port.mode == "ingress" for port in spec.ports)
             ):
-                continue
-            if any(port.mode == "ingress" for port in spec.ports):
-                continue
-            tasks = [task for task in service.tasks if self.swarm.journal.has(task, node)]
-            if tasks and self._networks(tasks[0], node) == 1:
-                yield name, tasks
+                backends = [task for task in service.tasks if self.views.has_backend(node, task)]
+                if backends and self._count_shared_networks(backends[0], node) == 1:
+                    yield name, backends
 
-    def _turn(self, node: int, service: str, tasks: list[TaskRow], networks: int) -> None:
-        """The rules of a service are made after those of the services before it."""
-        self.waiting[node, service] = list(tasks)
-        if node in self.turns:
-            self.turns[node].append((service, networks))
-        else:
-            self.turns[node] = deque([(service, networks)])
-            self.swarm.env.process(self._run(node))
+    def _enqueue(
+        self, node: int, service: str, tasks: list[StoredTask], network_count: int
+    ) -> None:
+        self._held_tasks[node, service] = tasks
+        if node not in self._queues:
+            self._queues[node] = deque()
+            self.env.process(self._program_services(node))
+        self._queues[node].append((service, network_count))
 
-    def _run(self, node: int) -> Generator[simpy.Event, object, None]:
-        turns, work_ps = self.turns[node], self.swarm.engines[node].service_work_ps
-        while turns:
-            service, networks = turns.popleft()
-            yield from self.swarm.agents.works(node, "service", networks * work_ps)
-            for task in self.waiting.pop((node, service), ()):
-                self.swarm.journal.shows(task, node)
-        del self.turns[node]
+    def _program_services(self, node: int) -> ProcessSteps:
+        queue, work_ps = self._queues[node], self.context.engines[node].service_work_ps
+        while queue:
+            service, network_count = queue.popleft()
+            yield from self.cpus.run_work(node, "service", network_count * work_ps)
+            for task in self._held_tasks.pop((node, service), ()):
+                self.views.release_backend(node, task)
+        del self._queues[node]

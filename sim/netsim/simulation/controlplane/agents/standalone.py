@@ -1,200 +1,213 @@
-"""Containers outside any service: no manager knows of them, dockerd alone starts them again, as their restart policy says
-(MB daemon/restartmanager and daemon.restore)."""
+"""Containers that belong to no service. Only dockerd restarts them, by their restart policy.
+
+Sources: Moby daemon/restartmanager and `restore` in daemon/daemon.go.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Generator
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING
+from functools import partial
+from typing import Protocol
 
 import simpy
 
-from netsim.network.model.entities import DEFAULT_BRIDGE, Task
+from netsim.core.messages import Message
+from netsim.network.model.entities import DEFAULT_BRIDGE
 from netsim.scenario.schema.services import ContainerSpec
-from netsim.simulation.controlplane.agents.memory import Process
+from netsim.simulation.controlplane.agents.memory import ContainerProcess, OomKiller
+from netsim.simulation.controlplane.agents.node_cpus import NodeCpus
+from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
+from netsim.simulation.controlplane.environment import ProcessSteps
 from netsim.simulation.dataplane.commands import What
 
-if TYPE_CHECKING:
-    from netsim.simulation.controlplane.swarm import Swarm
+#: The policies that start a container with dockerd. They differ only after a manual stop, which a
+#: scenario cannot express.
+RESTORED_POLICIES = ("always", "unless-stopped")
 
-#: Policies that start a container when dockerd starts; one that was stopped by hand, where they differ, is not in the language.
-ALWAYS = ("always", "unless-stopped")
+
+class EndpointAnnouncer(Protocol):
+    """A callback that adds or removes a container's endpoint on a network."""
+
+    def __call__(self, container: str, network: str, *, attached: bool) -> None:
+        """Announce that the container has joined or left the network."""
 
 
 @dataclass(eq=False, slots=True)
-class Alone:
-    """One container. ``since``: when it was started last; ``tries``: restarts after failures so far; ``wait_ps``: the last
-    back-off; ``turn``: what was to start it again is out of date when this has changed. ``networks``: those it is on now;
-    ``computes``: its threads; ``memory``: what its process takes."""
+class StandaloneContainer:
+    """A container outside any service.
+
+    Attributes:
+        networks: The networks that the container is connected to.
+        lost_power: Whether the node lost power while the container was running.
+        restart_count: The number of restarts after failures.
+        backoff_ps: The delay before the latest restart.
+        epoch: Incremented to cancel a pending restart.
+        withdrawn_networks: The networks on which its name is withdrawn while it is stopped.
+        busy_threads: The SimPy process that models its CPU-bound threads.
+        memory: Its entry in the node's memory accounting.
+    """
 
     name: str
     node: int
     spec: ContainerSpec
-    since: int
+    started_at_ps: int
     networks: set[str]
-    runs: bool = True
-    torn: bool = False
-    tries: int = 0
-    wait_ps: int = 0
-    turn: int = 0
-    off: list[str] = field(default_factory=list)  # networks whose names are gone while it is down
-    computes: simpy.Process | None = None
-    memory: Process | None = None
-
-    @property
-    def policy(self) -> str:
-        """Without the number of tries."""
-        return self.spec.restart.partition(":")[0]
-
-    @property
-    def most(self) -> int | None:
-        """Tries at most after failures; None: any number."""
-        number = self.spec.restart.partition(":")[2]
-        return int(number) if number else None
+    is_running: bool = True
+    lost_power: bool = False
+    restart_count: int = 0
+    backoff_ps: int = 0
+    epoch: int = 0
+    withdrawn_networks: list[str] = field(default_factory=list)
+    busy_threads: simpy.Process | None = None
+    memory: ContainerProcess | None = None
 
 
-class Containers:
-    """All of them, by name."""
+class StandaloneContainers(SwarmComponent):
+    """Stops and restarts the standalone containers of all nodes."""
 
-    def __init__(self, swarm: Swarm) -> None:
-        self.swarm = swarm
-        self.env = swarm.env
-        self.table = swarm.table
-        self.by_name = {task.name: self._adopt(task) for task in swarm.model.containers.values()}
-
-    def _adopt(self, task: Task) -> Alone:
-        assert isinstance(task.spec, ContainerSpec)
-        one = Alone(task.name, task.node.index, task.spec, self.env.now, set(task.spec.networks))
-        self._computes(one)
-        return one
-
-    def _computes(self, one: Alone) -> None:
-        """Its process has begun."""
-        one.memory = self.swarm.agents.memory.begins(
-            one.name, one.node, one.spec, lambda why: self._too_large(one, why)
-        )
-        if not one.runs:
-            return
-        one.computes = self.swarm.agents.computing[one.node].begin(one.node, one.spec)
-
-    def _too_large(self, one: Alone, why: str) -> None:
-        self.swarm.log("oom_kill", one.name, f"{why} (exit code 137)")
-        self.kill(one.name)
-
-    def _computes_no_more(self, one: Alone) -> None:
-        self.swarm.agents.memory.ends(one.memory)
-        self.swarm.agents.computing[one.node].end(one.computes)
-
-    def on(self, node: int) -> list[Alone]:
-        """Those on a node."""
-        return [one for one in self.by_name.values() if one.node == node]
-
-    def attached(self, name: str, network: str, present: bool) -> None:
-        """One joins or leaves a network."""
-        if name in self.by_name:
-            (self.by_name[name].networks.add if present else self.by_name[name].networks.discard)(
-                network
+    def __init__(
+        self,
+        context: SwarmContext,
+        cpus: NodeCpus,
+        oom_killer: OomKiller,
+        announce_endpoint: EndpointAnnouncer,
+    ) -> None:
+        super().__init__(context)
+        self.cpus = cpus
+        self.oom_killer = oom_killer
+        self._announce_endpoint = announce_endpoint
+        self.overlays = {
+            name
+            for name, network in self.model.networks.items()
+            if network.driver.scope == "swarm" and name != DEFAULT_BRIDGE
+        }
+        self.by_name: dict[str, StandaloneContainer] = {}
+        for task in self.model.containers.values():
+            assert isinstance(task.spec, ContainerSpec)
+            container = self.by_name[task.name] = StandaloneContainer(
+                task.name, task.node.index, task.spec, self.env.now, set(task.spec.networks)
             )
+            self._on_process_start(container)
+
+    def list_on_node(self, node: int) -> list[StandaloneContainer]:
+        """Return a node's containers, whether or not they are running."""
+        return [container for container in self.by_name.values() if container.node == node]
+
+    def set_attachment(self, name: str, network: str, *, attached: bool) -> None:
+        """Record that a container has been connected to a network or disconnected from it."""
+        networks = self.by_name[name].networks
+        (networks.add if attached else networks.discard)(network)
 
     def kill(self, name: str) -> bool:
-        """The process of one ends with a failure, and dockerd starts it again if its policy says so. False: it does not run."""
-        one = self.by_name[name]
-        if not one.runs:
+        """Make a container exit with an error. Return False if it was not running."""
+        container = self.by_name[name]
+        if not container.is_running:
             return False
-        self._end(one)
-        if self._served(one):
-            self._after_failure(one)
+        self._on_exit(container)
+        if self.underlay.is_daemon_up(container.node):
+            self._apply_restart_policy(container)
         return True
 
-    def _served(self, one: Alone) -> bool:
-        """Whether its node's dockerd runs, in a swarm or not."""
-        return self.swarm.underlay.serves(one.node)
-
-    def _after_failure(self, one: Alone) -> None:
-        """The first wait is 100 ms, each further one twice the one before, up to a minute, and begins anew after a run of
-        10 s (MB restartmanager.go)."""
-        if one.policy == "no" or (
-            one.policy == "on-failure" and one.most is not None and one.tries >= one.most
-        ):
+    def _apply_restart_policy(self, container: StandaloneContainer) -> None:
+        """Restart a failed container with exponential backoff (restartmanager.go)."""
+        policy, _, max_retries = container.spec.restart.partition(":")
+        if policy == "no" or (max_retries and container.restart_count >= int(max_retries)):
             return
-        if self.env.now - one.since >= self.table.restart_reset_ps:
-            one.wait_ps = 0
-        one.wait_ps = min(
-            2 * one.wait_ps or self.table.restart_first_ps, self.table.restart_most_ps
+        if self.env.now - container.started_at_ps >= self.constants.restart_backoff_reset_ps:
+            container.backoff_ps = 0
+        container.backoff_ps = min(
+            2 * container.backoff_ps or self.constants.restart_backoff_initial_ps,
+            self.constants.restart_backoff_max_ps,
         )
-        one.tries += 1
-        self.env.process(self._start(one, one.wait_ps))
+        container.restart_count += 1
+        self.env.process(self._start(container, container.backoff_ps))
 
     def shut_down(self, node: int) -> list[simpy.Process]:
-        """dockerd ends in order, and all containers with it."""
-        return [self.env.process(self._shut_down(one)) for one in self.on(node) if one.runs]
+        """Stop a node's containers gracefully, and return a process for each that is running."""
+        return [self.env.process(self._stop(c)) for c in self.list_on_node(node) if c.is_running]
 
-    def _shut_down(self, one: Alone) -> Generator[simpy.Event, object, None]:
-        one.turn += 1
-        grace, takes = self.table.stop_timeout_ps, one.spec.image.shutdown_time
-        if takes is not None:  # else the process ignores the signal
-            self.swarm.journal.alone(What.TASK_TERMS, one.name)
-        yield self.env.timeout(max(1, grace if takes is None else min(grace, takes)))
-        if one.runs:
-            self._end(one)
-
-    def lose(self, node: int) -> None:
-        """The node's power is gone."""
-        for one in self.on(node):
-            one.torn, one.runs, one.turn = one.torn or one.runs, False, one.turn + 1
-            self._computes_no_more(one)
-
-    def daemon_gone(self, node: int) -> None:
-        """Nobody starts anything again meanwhile."""
-        for one in self.on(node):
-            one.turn += 1
-
-    def daemon_back(self, node: int, keeps: bool) -> None:
-        """dockerd starts: without live-restore it ends what ran on, then starts what its policy says; what has failed while it was
-        away is not told from what it ended (docs.docker.com: on-failure does not restart when the daemon does)."""
-        for one in self.on(node):
-            if one.runs and not keeps:
-                self._end(one)
-        wanted = [one for one in self.on(node) if not one.runs and one.policy in ALWAYS]
-        for one in self.swarm.restored(node, wanted):
-            self.env.process(self._start(one, 0))
-
-    def _end(self, one: Alone) -> None:
-        """Its process has ended, and with it its endpoints: their addresses answer no more, their names are gone. A port that
-        it published is refused by its node."""
-        swarm = self.swarm
-        one.runs, one.turn = False, one.turn + 1
-        self._computes_no_more(one)
-        swarm.log("exited", one.name)
-        swarm.journal.alone(What.TASK_GONE, one.name)
-        if not one.spec.ports:
-            swarm.journal.alone(What.SANDBOX_GONE, one.name)
-        if one.policy != "no":
-            one.off = sorted(one.networks & self._named())
-            for network in one.off:
-                swarm.endpoint(one.name, network, False)
-
-    def _named(self) -> set[str]:
-        """Networks whose names all nodes on them keep."""
-        addresses = self.swarm.model.networks
-        return {
-            name
-            for name, plan in addresses.items()
-            if plan.driver.scope == "swarm" and name != DEFAULT_BRIDGE
-        }
-
-    def _start(self, one: Alone, wait_ps: int) -> Generator[simpy.Event, object, None]:
-        swarm, turn = self.swarm, one.turn
+    def _stop(self, container: StandaloneContainer) -> ProcessSteps:
+        container.epoch += 1
+        wait_ps, shutdown_ps = self.constants.stop_timeout_ps, container.spec.image.shutdown_time
+        if shutdown_ps is not None:  # Otherwise the process ignores SIGTERM.
+            self.journal.record_container_event(What.TASK_TERMS, container.name)
+            wait_ps = min(wait_ps, shutdown_ps)
         yield self.env.timeout(max(1, wait_ps))
-        if one.turn != turn:
+        if container.is_running:
+            self._on_exit(container)
+
+    def on_power_loss(self, node: int) -> None:
+        """End the containers of a node that has lost power, without any cleanup."""
+        for container in self.list_on_node(node):
+            container.lost_power |= container.is_running
+            self._release_resources(container)
+
+    def on_daemon_stop(self, node: int) -> None:
+        """Cancel the pending restarts on a node whose dockerd was killed."""
+        for container in self.list_on_node(node):
+            container.epoch += 1
+
+    def on_daemon_start(self, node: int, *, live_restore: bool) -> list[StandaloneContainer]:
+        """Kill surviving containers unless `live_restore` is set, and return those to restore.
+
+        The `on-failure` policy does not apply when the daemon restarts (Docker documentation).
+        """
+        containers = self.list_on_node(node)
+        for container in containers:
+            if container.is_running and not live_restore:
+                self._on_exit(container)
+        return [c for c in containers if not c.is_running and c.spec.restart in RESTORED_POLICIES]
+
+    def restore(self, containers: list[StandaloneContainer]) -> None:
+        """Start containers without delay, as dockerd does when it starts."""
+        for container in containers:
+            self.env.process(self._start(container, 0))
+
+    def _on_process_start(self, container: StandaloneContainer) -> None:
+        name, node, spec = container.name, container.node, container.spec
+        container.memory = self.oom_killer.add_process(
+            name, node, spec, partial(self._on_oom_kill, name)
+        )
+        if container.is_running:
+            container.busy_threads = self.cpus.busy_threads[node].start_threads(node, spec)
+
+    def _on_oom_kill(self, name: str, reason: Message) -> None:
+        self.log("oom_kill", name, reason)
+        self.kill(name)
+
+    def _release_resources(self, container: StandaloneContainer) -> None:
+        container.is_running = False
+        container.epoch += 1
+        self.oom_killer.remove_process(container.memory)
+        self.cpus.busy_threads[container.node].stop_threads(container.busy_threads)
+
+    def _on_exit(self, container: StandaloneContainer) -> None:
+        """Remove an exited container's endpoints. Its node refuses its published ports."""
+        self._release_resources(container)
+        self.log("exited", container.name)
+        self.journal.record_container_event(What.TASK_GONE, container.name)
+        if not container.spec.ports:
+            self.journal.record_container_event(What.SANDBOX_GONE, container.name)
+        if container.spec.restart != "no":
+            container.withdrawn_networks = sorted(container.networks & self.overlays)
+            for network in container.withdrawn_networks:
+                self._announce_endpoint(container.name, network, attached=False)
+
+    def _start(self, container: StandaloneContainer, delay_ps: int) -> ProcessSteps:
+        epoch = container.epoch
+        yield self.env.timeout(max(1, delay_ps))
+        if container.epoch != epoch:
             return
-        yield from swarm.agents.starts(one.node, len(one.networks & self._named()))
-        if one.turn != turn or not self._served(one):
+        yield from self.cpus.start_container(
+            container.node, len(container.networks & self.overlays)
+        )
+        if container.epoch != epoch or not self.underlay.is_daemon_up(container.node):
             return
-        one.runs, one.since = True, self.env.now
-        swarm.log("started again", one.name)
-        for network in one.off:
-            swarm.endpoint(one.name, network, True)
-        one.off = []
-        swarm.journal.alone(What.TASK_AGAIN, one.name, one.spec.image.startup_time)
-        self._computes(one)
+        container.is_running, container.started_at_ps = True, self.env.now
+        self.log("started again", container.name)
+        for network in container.withdrawn_networks:
+            self._announce_endpoint(container.name, network, attached=True)
+        container.withdrawn_networks = []
+        startup_ps = container.spec.image.startup_time
+        self.journal.record_container_event(What.TASK_AGAIN, container.name, startup_ps)
+        self._on_process_start(container)

@@ -1,6 +1,6 @@
-"""What is done to a running swarm. `injection` makes each fault happen at its time (what a kind of fault does stands in `netsim.scenario.faults`),
-`operations` each command of an operator; `targets` finds whom they mean.
+"""Faults and operations, and the components outside the swarm that react to them.
 
-What they act on: `power` (machines and daemons) and `bonds` (cables of a card). Who notices outside the swarm: `entry_checks` (a balancer in front)
-and `vrrp` (keepalived).
+`injection` runs the scenario's faults and `operations` its operator commands; `targets` resolves
+the nodes and tasks that they name. They act through `power` (hosts and daemons) and `bonds` (bonded
+NICs). `lb_health_checks` models the external load balancer, and `vrrp` models keepalived.
 """

@@ -1,62 +1,51 @@
-"""Bonded cards whose cables fail one at a time: the driver looks at them every ``miimon`` and moves what went over a dead
-one (Linux, Documentation/networking/bonding.rst). Until then it is lost."""
+"""Link failures within bonded NICs.
+
+The bonding driver polls its links every `miimon` interval and then moves traffic off a failed link
+(Linux Documentation/networking/bonding.rst). Until then, packets on that link are lost.
+"""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from collections.abc import Callable
 
-from netsim.scenario.schema.nodes import BondSpec
-
-if TYPE_CHECKING:
-    from collections.abc import Generator
-
-    import simpy
-
-    from netsim.simulation.controlplane.swarm import Swarm
+from netsim.core.messages import message
+from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
+from netsim.simulation.controlplane.environment import ProcessSteps
+from netsim.simulation.dataplane.commands import LinkState, What
 
 
-class Bonds:
-    """The cables of all bonded cards: which are unplugged, and which their drivers use."""
+class BondDrivers(SwarmComponent):
+    """Tracks which links of each bond are down and which are in use. Links count from 1."""
 
-    def __init__(self, swarm: Swarm) -> None:
-        self.swarm = swarm
-        self.bonds: dict[int, BondSpec] = {
-            node.index: node.nic.bond
-            for node in swarm.model.nodes.values()
-            if node.nic.bond is not None
+    def __init__(self, context: SwarmContext, on_topology_change: Callable[[], None]) -> None:
+        super().__init__(context)
+        self._on_topology_change = on_topology_change
+        self.bonds = {n.index: n.nic.bond for n in self.model.nodes.values() if n.nic.bond}
+        self.down_links: dict[int, set[int]] = {node: set() for node in self.bonds}
+        self.active_links = {
+            node: [1] if bond.mode == "active-backup" else list(range(1, bond.links + 1))
+            for node, bond in self.bonds.items()
         }
-        self.cut: dict[int, set[int]] = {node: set() for node in self.bonds}
-        self.used = {node: first_used(bond) for node, bond in self.bonds.items()}
 
-    def plug(self, node: int, cable: int, there: bool) -> None:
-        """A cable is pulled or plugged in, from 1; a node without any left is cut off."""
-        cut, bond = self.cut[node], self.bonds[node]
-        (cut.discard if there else cut.add)(cable)
-        self.swarm.journal.cable(node, cable, there)
-        last = len(cut) == bond.links - there
-        if last:  # the last one that was there, or the first that is again
-            self.swarm.underlay.sends[node] = self.swarm.underlay.receives[node] = there
-            self.swarm.rewired()
-        self.swarm.env.process(self._looks(node))
+    def set_link(self, node: int, link: int, *, up: bool) -> None:
+        """Bring one link of a bond up or down. A node without any link is cut off."""
+        down_links = self.down_links[node]
+        (down_links.discard if up else down_links.add)(link)
+        self.journal.record_node_event(What.CABLE, node, link, LinkState(up))
+        # Connectivity changes when the last link goes down or the first one comes back.
+        if len(down_links) == self.bonds[node].links - up:
+            self.underlay.tx_up[node] = self.underlay.rx_up[node] = up
+            self._on_topology_change()
+        self.env.process(self._poll_links(node))
 
-    def _looks(self, node: int) -> Generator[simpy.Event, object, None]:
-        """The next time that the driver looks at its cables."""
-        bond = self.bonds[node]
-        name = self.swarm.underlay.names[node]
-        yield self.swarm.env.timeout(
-            round(self.swarm.chance.uniform(name, "miimon", 0, bond.miimon))
-        )
-        alive = [k for k in range(1, bond.links + 1) if k not in self.cut[node]]
-        if not alive:
-            return
-        if bond.mode == "active-backup":  # it stays with the one that it uses as long as that lives
-            alive = self.used[node] if self.used[node][0] in alive else alive[:1]
-        if alive != self.used[node]:
-            self.used[node] = alive
-            self.swarm.journal.lanes(node, alive)
-            self.swarm.log("bond", name, f"uses {', '.join(f'cable {k}' for k in alive)}")
-
-
-def first_used(bond: BondSpec) -> list[int]:
-    """The cables that a bond uses while all are there, from 1."""
-    return [1] if bond.mode == "active-backup" else list(range(1, bond.links + 1))
+    def _poll_links(self, node: int) -> ProcessSteps:
+        """Wait for the driver's next poll, and then update the links in use."""
+        bond, name = self.bonds[node], self.underlay.names[node]
+        yield self.env.timeout(round(self.rng.uniform(name, "miimon", 0, bond.miimon)))
+        links = [link for link in range(1, bond.links + 1) if link not in self.down_links[node]]
+        if bond.mode == "active-backup":  # The driver keeps its active link while that works.
+            links = self.active_links[node] if self.active_links[node][0] in links else links[:1]
+        if links and links != self.active_links[node]:
+            self.active_links[node] = links
+            self.journal.record_node_event(What.LANES, node, sum(1 << (link - 1) for link in links))
+            self.log("bond", name, message("swarm.bond_links", links=links))

@@ -2,20 +2,23 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Generator, Iterable
+from collections.abc import Callable, Iterable
 
+import numpy as np
 import simpy
 
 from netsim.network.model.fabric import nodes_by_rack
 from netsim.scenario.schema.fault_spec import FaultSpec
 from netsim.scenario.validation.targets import RANDOM_TARGET
-from netsim.simulation.controlplane.failover_timeline import Mark
-from netsim.simulation.controlplane.faults.bonds import Bonds
-from netsim.simulation.controlplane.faults.targets import nodes_of, task_of
-from netsim.simulation.controlplane.managers.store import TaskRow
-from netsim.simulation.controlplane.swarm import Swarm
-
-Steps = Generator[simpy.Event, object, None]
+from netsim.simulation.controlplane.context import SwarmComponent
+from netsim.simulation.controlplane.environment import ProcessSteps
+from netsim.simulation.controlplane.failover_timeline import FailoverRecord
+from netsim.simulation.controlplane.faults.bonds import BondDrivers
+from netsim.simulation.controlplane.faults.power import NodePower
+from netsim.simulation.controlplane.faults.targets import resolve_nodes, resolve_task
+from netsim.simulation.controlplane.managers.store import StoredTask
+from netsim.simulation.controlplane.reachability import RX, TX
+from netsim.simulation.controlplane.swarm import SwarmCluster
 
 DEFAULT_FLAP_CYCLES = 5
 DEFAULT_FLAP_PERIOD_PS = 2 * 10**12
@@ -23,7 +26,7 @@ DEFAULT_STEAL_FRACTION = 0.5
 DEFAULT_DISK_SLOWDOWN = 10.0
 
 
-class FaultInjector:
+class FaultInjector(SwarmComponent):
     """Runs one SimPy process for each fault of the scenario.
 
     Each public method is named after a fault's key in the scenario. It starts the fault, waits
@@ -31,43 +34,45 @@ class FaultInjector:
     are resolved when the fault starts.
     """
 
-    def __init__(self, swarm: Swarm) -> None:
+    def __init__(self, swarm: SwarmCluster, power: NodePower) -> None:
+        super().__init__(swarm.context)
         self.swarm = swarm
-        self.env = swarm.env
-        self.underlay = swarm.underlay
-        self.power = swarm.power
-        self.bonds = Bonds(swarm)
+        self.power = power
+        self.bonds = BondDrivers(swarm.context, swarm.on_topology_change)
         for fault in swarm.scenario.faults:
             self.env.process(self._inject(fault))
 
-    def _inject(self, fault: FaultSpec) -> Steps:
+    def _inject(self, fault: FaultSpec) -> ProcessSteps:
         yield self.env.timeout(max(0, fault.at - self.env.now))
         inject = getattr(self, fault.verb)
         if not fault.kind.targets_nodes:
             yield from inject(fault)
-        elif nodes := nodes_of(self.swarm, fault.target):
+        elif nodes := resolve_nodes(self.swarm, fault.target):
             yield from inject(fault, nodes)
         else:
-            self.swarm.log("no target", fault.label)
+            self.log("no target", fault.label)
 
-    def crash(self, fault: FaultSpec, nodes: list[int]) -> Steps:
+    def crash(self, fault: FaultSpec, nodes: list[int]) -> ProcessSteps:
         """Cut the power of the nodes, and boot them when the fault ends."""
         yield from self._take_down(
-            fault, nodes, self.power.off, lambda node: self.env.process(self.power.on(node))
+            fault,
+            nodes,
+            self.power.power_off,
+            lambda node: self.env.process(self.power.power_on(node)),
         )
 
-    def reboot(self, fault: FaultSpec, nodes: list[int]) -> Steps:
+    def reboot(self, fault: FaultSpec, nodes: list[int]) -> ProcessSteps:
         """Shut the nodes down gracefully, and boot them after the fault's duration, if any."""
         self._start_failover(fault.label, nodes)
         for node in nodes:
             self.env.process(self.power.reboot(node, fault.for_ or 0))
         yield self.env.timeout(0)
 
-    def kill_daemon(self, fault: FaultSpec, nodes: list[int]) -> Steps:
+    def kill_daemon(self, fault: FaultSpec, nodes: list[int]) -> ProcessSteps:
         """Kill dockerd on the nodes, and start it again when the fault ends."""
-        yield from self._take_down(fault, nodes, self.power.daemon_off, self.power.daemon_on)
+        yield from self._take_down(fault, nodes, self.power.kill_daemon, self.power.start_daemon)
 
-    def link_down(self, fault: FaultSpec, nodes: list[int]) -> Steps:
+    def link_down(self, fault: FaultSpec, nodes: list[int]) -> ProcessSteps:
         """Take down the network links of the nodes, or one link of their bonds."""
         if fault.cable is None:
             self._start_failover(fault.label, nodes)
@@ -78,12 +83,12 @@ class FaultInjector:
         bonded = [node for node in nodes if node in self.bonds.bonds]
         self._start_failover(f"{fault.label} cable {fault.cable}")
         for node in bonded:
-            self.bonds.plug(node, fault.cable, False)
+            self.bonds.set_link(node, fault.cable, up=False)
         yield from self._wait_for_end(fault)
         for node in bonded:
-            self.bonds.plug(node, fault.cable, True)
+            self.bonds.set_link(node, fault.cable, up=True)
 
-    def flap(self, fault: FaultSpec, nodes: list[int]) -> Steps:
+    def flap(self, fault: FaultSpec, nodes: list[int]) -> ProcessSteps:
         """Take the links of the nodes down for the first half of each period."""
         period_ps = fault.period or DEFAULT_FLAP_PERIOD_PS
         cycles = DEFAULT_FLAP_CYCLES if fault.for_ is None else max(1, fault.for_ // period_ps)
@@ -94,167 +99,165 @@ class FaultInjector:
             self._set_links(nodes, up=True, one_way=fault.one_way)
             yield self.env.timeout(max(1, period_ps - period_ps // 2))
 
-    def link(self, fault: FaultSpec, nodes: list[int]) -> Steps:
+    def link(self, fault: FaultSpec, nodes: list[int]) -> ProcessSteps:
         """Add loss or delay to the links of the nodes, or limit their bandwidth."""
         underlay = self.underlay
         self._start_failover(fault.label, nodes)
-        links = underlay.directions(nodes, fault.one_way)
+        links = np.ix_([TX] if fault.one_way else [TX, RX], nodes)
         saved = [
-            column[links].copy() for column in (underlay.loss, underlay.delay_ps, underlay.rate_bps)
+            column[links].copy()
+            for column in (underlay.loss_rate, underlay.link_delay_ps, underlay.rate_limit_bps)
         ]
-        underlay.loss[links] = fault.loss or 0.0
-        underlay.delay_ps[links] += fault.delay or 0
+        underlay.loss_rate[links] = fault.loss or 0.0
+        underlay.link_delay_ps[links] += fault.delay or 0
         if fault.rate is not None:
-            underlay.rate_bps[links] = fault.rate
-        self.swarm.rewired()
+            underlay.rate_limit_bps[links] = fault.rate
+        self.swarm.on_topology_change()
         yield from self._wait_for_end(fault)
-        underlay.loss[links], underlay.delay_ps[links], underlay.rate_bps[links] = saved
-        self.swarm.rewired()
+        underlay.loss_rate[links], underlay.link_delay_ps[links], underlay.rate_limit_bps[links] = (
+            saved
+        )
+        self.swarm.on_topology_change()
 
-    def partition(self, fault: FaultSpec) -> Steps:
+    def partition(self, fault: FaultSpec) -> ProcessSteps:
         """Split the network. Nodes that the Raft quorum cannot reach count as failed."""
         underlay, raft = self.underlay, self.swarm.raft
-        saved = underlay.group.copy()
+        saved = underlay.partition_side.copy()
         underlay.partition([underlay.index[name] for name in group] for group in fault.target)
-        sides = underlay.group.tolist()
-        if raft.acting is not None:
-            quorum_side = sides[raft.acting]
+        sides = underlay.partition_side.tolist()
+        if raft.active_leader is not None:
+            quorum_side = sides[raft.active_leader]
         else:
             manager_sides = [sides[node] for node in raft.peers]
             quorum_side = max(sorted(set(manager_sides)), key=manager_sides.count)
-            if manager_sides.count(quorum_side) < raft.majority:
+            if manager_sides.count(quorum_side) < raft.quorum:
                 quorum_side = None
         isolated = [node for node, side in enumerate(sides) if quorum_side not in (None, side)]
         self._start_failover(fault.label, isolated)
-        self.swarm.rewired()
+        self.swarm.on_topology_change()
         yield from self._wait_for_end(fault)
-        underlay.group[:] = saved
-        self.swarm.rewired()
+        underlay.partition_side[:] = saved
+        self.swarm.on_topology_change()
 
-    def switch_down(self, fault: FaultSpec) -> Steps:
+    def switch_down(self, fault: FaultSpec) -> ProcessSteps:
         """Take down the leaf switch of a rack, or all switches."""
-        if rack := nodes_by_rack(self.swarm.model).get(str(fault.target)):
+        if rack := nodes_by_rack(self.model).get(str(fault.target)):
             yield from self.link_down(fault, [node.index for node in rack])
             return
         self._start_failover(fault.verb, range(len(self.underlay.names)))
-        self.underlay.switch = False
-        self.swarm.rewired()
+        self.underlay.fabric.switch_up = False
+        self.swarm.on_topology_change()
         yield from self._wait_for_end(fault)
-        self.underlay.switch = True
-        self.swarm.rewired()
+        self.underlay.fabric.switch_up = True
+        self.swarm.on_topology_change()
 
-    def kill_task(self, fault: FaultSpec) -> Steps:
+    def kill_task(self, fault: FaultSpec) -> ProcessSteps:
         """Kill the process of a task or of a standalone container."""
         swarm = self.swarm
-        if fault.target in swarm.alone.by_name:
+        if fault.target in swarm.standalone.by_name:
             self._start_failover(fault.label)
-            if not swarm.alone.kill(fault.target):
-                swarm.log("no target", fault.label)
-        elif task := task_of(swarm, fault.target):
+            if not swarm.standalone.kill(fault.target):
+                self.log("no target", fault.label)
+        elif task := resolve_task(swarm, fault.target):
             self._start_failover(fault.label, tasks=[task])
             swarm.agents.kill(task)
             yield self.env.timeout(0)
         else:
-            swarm.log("no target", fault.label)
+            self.log("no target", fault.label)
 
-    def unhealthy(self, fault: FaultSpec) -> Steps:
+    def unhealthy(self, fault: FaultSpec) -> ProcessSteps:
         """Make the health checks of a task fail while it keeps serving requests."""
         swarm, check_ps = self.swarm, fault.delay or 0
-        task = task_of(swarm, fault.target)
+        task = resolve_task(swarm, fault.target)
         healthcheck = task and task.spec.healthcheck
-        container = task and swarm.agents.container(task)
+        container = task and swarm.agents.get_container(task)
         if not (task and container and healthcheck) or healthcheck.disable:
-            swarm.log("no target", fault.label)
+            self.log("no target", fault.label)
             return
         failover = self._start_failover(fault.label, tasks=[task])
-        swarm.agents.checks.falls_ill(container, check_ps)
+        swarm.agents.health.start_failing(container, check_ps)
         yield from self._wait_for_end(fault)
-        yield from swarm.agents.checks.recovers(container, check_ps)
-        if container.alive and not container.unhealthy:
+        yield from swarm.agents.health.stop_failing(container, check_ps)
+        if container.is_serving:
             # Too few checks failed, so there is no replacement to wait for.
-            failover.tasks = failover.counts = ()
-            swarm.log("healthy again", swarm.label(task))
+            failover.ended_tasks = failover.services = ()
+            self.log("healthy again", task.name)
 
-    def random(self, fault: FaultSpec) -> Steps:
+    def random(self, fault: FaultSpec) -> ProcessSteps:
         """Fail the nodes of a group or the tasks of a service independently of each other.
 
         The times between failures and the repair times are exponentially distributed.
         """
         name = RANDOM_TARGET.sub(r"\1", fault.target)
-        if name in self.swarm.services:
+        if name in self.store.services:
             yield from self._stop_at_end(fault, self._kill_tasks_at_random(fault, name))
             return
-        for node in self.swarm.model.nodes.values():
+        for node in self.model.nodes.values():
             if name in (node.group, node.role, node.name):
                 self.env.process(self._stop_at_end(fault, self._crash_at_random(fault, node.index)))
         yield self.env.timeout(0)
 
-    def steal(self, fault: FaultSpec, nodes: list[int]) -> Steps:
+    def steal(self, fault: FaultSpec, nodes: list[int]) -> ProcessSteps:
         """Take a fraction of the nodes' CPU time. Close to 100%, freeze the nodes."""
-        agents, journal = self.swarm.agents, self.swarm.journal
+        cpus = self.swarm.cpus
         fraction = DEFAULT_STEAL_FRACTION if fault.share is None else fault.share
-        freezes = self.swarm.table.stands_still(fraction)
+        freezes = self.constants.stands_still(fraction)
         self._start_failover(fault.label, nodes if freezes else ())
         if freezes:
             fraction = 1
-        pools = (pool[node] for node in nodes for pool in (agents.cores, agents.computing))
+        pools = (pool[node] for node in nodes for pool in (cpus.dockerd, cpus.busy_threads))
         saved_cores = {pool: pool.cores for pool in pools}
         for pool, cores in saved_cores.items():
-            pool.change(cores * max(1e-6, 1 - fraction))
+            pool.set_cores(cores * max(1e-6, 1 - fraction))
         for node in nodes:
-            journal.steals(node, fraction)
+            self.journal.record_cpu_steal(node, fraction)
             if freezes:
-                self.power.halt(node)
+                self.power.freeze(node)
         yield from self._wait_for_end(fault)
         for pool, cores in saved_cores.items():
-            pool.change(cores)
+            pool.set_cores(cores)
         for node in nodes:
-            journal.steals(node, 0)
+            self.journal.record_cpu_steal(node, 0)
             if freezes:
-                self.power.resume(node)
+                self.power.unfreeze(node)
 
-    def slow_disk(self, fault: FaultSpec, nodes: list[int]) -> Steps:
+    def slow_disk(self, fault: FaultSpec, nodes: list[int]) -> ProcessSteps:
         """Slow down the Raft log writes of the nodes."""
         raft = self.swarm.raft
         self._start_failover(fault.label)
         slowdown = fault.factor or (DEFAULT_DISK_SLOWDOWN if fault.delay is None else 1.0)
-        raft.slow |= dict.fromkeys(nodes, slowdown)
-        raft.late_ps |= dict.fromkeys(nodes, fault.delay or 0)
+        raft.disk_faults |= dict.fromkeys(nodes, (slowdown, fault.delay or 0))
         yield from self._wait_for_end(fault)
         for node in nodes:
-            raft.slow.pop(node, None)
-            raft.late_ps.pop(node, None)
+            raft.disk_faults.pop(node, None)
 
-    def registry_down(self, fault: FaultSpec) -> Steps:
+    def registry_down(self, fault: FaultSpec) -> ProcessSteps:
         """Make all image pulls fail."""
         self._start_failover(fault.verb)
-        self.swarm.agents.registry = False
+        self.swarm.agents.is_registry_up = False
         yield from self._wait_for_end(fault)
-        self.swarm.agents.registry = True
+        self.swarm.agents.is_registry_up = True
 
     def _start_failover(
-        self, label: str, nodes: Iterable[int] = (), tasks: Iterable[TaskRow] = ()
-    ) -> Mark:
+        self, label: str, nodes: Iterable[int] = (), tasks: Iterable[StoredTask] = ()
+    ) -> FailoverRecord:
         """Log a fault and start timing the recovery from the loss of `nodes` and `tasks`."""
         swarm, failed, killed = self.swarm, frozenset(nodes), tuple(tasks)
-        services = {
-            task.service
-            for name in swarm.services
-            for task in swarm.running(name)
-            if task.node in failed
-        } | {task.service for task in killed}
+        services = self.store.find_services_on(failed) | {task.service for task in killed}
         hits_leader = swarm.raft.leader in failed
-        swarm.log("fault", label)
-        return swarm.clock.begin(
-            Mark(label, self.env.now, failed, killed, tuple(sorted(services)), hits_leader)
+        self.log("fault", label)
+        return swarm.failovers.add(
+            FailoverRecord(
+                label, self.env.now, failed, killed, tuple(sorted(services)), hits_leader
+            )
         )
 
-    def _wait_for_end(self, fault: FaultSpec) -> Steps:
+    def _wait_for_end(self, fault: FaultSpec) -> ProcessSteps:
         """Wait until the fault that has just started ends, or forever if it has no duration."""
-        failover = self.swarm.clock.marks[-1]
-        failover.lasts = True
+        failover = self.swarm.failovers.records[-1]
+        failover.is_active = True
         yield self.env.timeout(fault.for_) if fault.for_ is not None else self.env.event()
-        failover.lasts = False
+        failover.is_active = False
 
     def _take_down(
         self,
@@ -262,7 +265,7 @@ class FaultInjector:
         nodes: list[int],
         stop: Callable[[int], object],
         start: Callable[[int], object],
-    ) -> Steps:
+    ) -> ProcessSteps:
         self._start_failover(fault.label, nodes)
         for node in nodes:
             stop(node)
@@ -272,12 +275,12 @@ class FaultInjector:
 
     def _set_links(self, nodes: list[int], *, up: bool, one_way: bool) -> None:
         """Bring the links of nodes up or down; with `one_way`, only their transmit direction."""
-        self.underlay.sends[nodes] = up
+        self.underlay.tx_up[nodes] = up
         if not one_way:
-            self.underlay.receives[nodes] = up
-        self.swarm.rewired()
+            self.underlay.rx_up[nodes] = up
+        self.swarm.on_topology_change()
 
-    def _stop_at_end(self, fault: FaultSpec, steps: Steps) -> Steps:
+    def _stop_at_end(self, fault: FaultSpec, steps: ProcessSteps) -> ProcessSteps:
         """Run `steps` until the fault's duration has passed."""
         for event in steps:
             if fault.for_ is not None and self.env.now >= fault.at + fault.for_:
@@ -285,24 +288,24 @@ class FaultInjector:
             yield event
 
     def _exponential_timeout(self, entity: str, purpose: str, mean_ps: float) -> simpy.Timeout:
-        delay_ps = self.swarm.chance.exponential(entity, purpose, mean_ps)
+        delay_ps = self.rng.exponential(entity, purpose, mean_ps)
         return self.env.timeout(max(1, round(delay_ps)))
 
-    def _crash_at_random(self, fault: FaultSpec, node: int) -> Steps:
+    def _crash_at_random(self, fault: FaultSpec, node: int) -> ProcessSteps:
         name = self.underlay.names[node]
         while True:
             yield self._exponential_timeout(name, "mtbf", fault.mtbf or 0)
-            if self.underlay.on[node]:
+            if self.underlay.powered[node]:
                 self._start_failover(f"crash {name}", [node])
-                self.power.off(node)
+                self.power.power_off(node)
                 yield self._exponential_timeout(name, "mttr", fault.mttr or 0)
-                yield from self.power.on(node)
+                yield from self.power.power_on(node)
 
-    def _kill_tasks_at_random(self, fault: FaultSpec, service: str) -> Steps:
+    def _kill_tasks_at_random(self, fault: FaultSpec, service: str) -> ProcessSteps:
         swarm = self.swarm
-        mean_ps = (fault.mtbf or 0) / max(1, swarm.services[service].replicas)
+        mean_ps = (fault.mtbf or 0) / max(1, self.store.services[service].replicas)
         while True:
             yield self._exponential_timeout(service, "mtbf", mean_ps)
-            if task := task_of(swarm, f"random({service})"):
-                self._start_failover(f"kill_task {swarm.label(task)}", tasks=[task])
+            if task := resolve_task(swarm, f"random({service})"):
+                self._start_failover(f"kill_task {task.name}", tasks=[task])
                 swarm.agents.kill(task)

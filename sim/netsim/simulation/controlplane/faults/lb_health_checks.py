@@ -1,4 +1,4 @@
-"""The health check of the entry in front of the swarm: what it finds, and when it leaves an address out or takes it back."""
+"""The external load balancer's health checks, and when they take a target out of rotation."""
 
 from __future__ import annotations
 
@@ -9,102 +9,106 @@ from dataclasses import dataclass, field
 from netsim.network.model.entities import Model
 from netsim.network.model.swarm_constants import swarm_table
 from netsim.scenario.schema.ingress import LoadBalancerHealthcheck
-from netsim.scenario.schema.root import Scenario
 from netsim.simulation.dataplane.commands import NEVER_PS, Change, What
 from netsim.simulation.dataplane.engine import DRAIN_PS
 
-#: From when to when (ps).
-Spans = list[tuple[int, int]]
+#: Periods of time, each as its start and end (ps).
+PeriodsPs = list[tuple[int, int]]
 
 
 @dataclass(slots=True)
-class Checked:
-    """An address that is checked. ``listens``: when somebody does there; ``away``: when it is not reached; ``listed``: whether it is
-    used from the start."""
+class HealthCheckTarget:
+    """An address behind the external load balancer.
 
-    listens: Spans = field(default_factory=list)
-    away: Spans = field(default_factory=list)
-    listed: bool = False
+    Attributes:
+        listening_periods: When a process listens on the address.
+        outage_periods: When packets do not reach the address.
+        is_initially_listed: Whether the address is in rotation at the start.
+    """
 
-    def answers(self, at: int) -> bool:
-        """Whether a check is answered with SYN-ACK."""
-        return any(a <= at < b for a, b in self.listens) and self.reached(at)
-
-    def reached(self, at: int) -> bool:
-        """Whether a packet gets there at all."""
-        return not any(a <= at < b for a, b in self.away)
-
-    def edges(self) -> list[int]:
-        """When `answers` or `reached` may change."""
-        return sorted({at for span in (*self.listens, *self.away) for at in span})
+    listening_periods: PeriodsPs = field(default_factory=list)
+    outage_periods: PeriodsPs = field(default_factory=list)
+    is_initially_listed: bool = False
 
 
-def verdicts(
-    place: Checked, check: LoadBalancerHealthcheck, rtt_ps: int, start_ps: int, until_ps: int
+def _is_within(at_ps: int, periods: PeriodsPs) -> bool:
+    return any(start_ps <= at_ps < end_ps for start_ps, end_ps in periods)
+
+
+def run_health_checks(
+    target: HealthCheckTarget,
+    check: LoadBalancerHealthcheck,
+    rtt_ps: int,
+    start_ps: int,
+    end_ps: int,
 ) -> Iterator[tuple[int, bool]]:
-    """When the entry leaves an address out, after so many failed checks in a row, and when it takes it (back). Checks come every
-    ``every`` from the start on; one that is refused is known a round trip later, and one without an answer after its time-out."""
-    edges = place.edges()
-    at, failures, there = start_ps, 0, place.listed
-    while at < until_ps:
-        answered = place.answers(at)
-        failures = 0 if answered else failures + 1
-        if answered and not there:
-            yield at + rtt_ps, True
-        elif there and failures == check.failures:
-            yield at + (rtt_ps if place.reached(at) else check.timeout), False
-        there = answered or (there and failures < check.failures)
-        checks = 1
-        if answered == there:  # all later ones are alike up to the next edge
-            after = bisect_right(edges, at)
-            checks = max(
-                1, -(-((edges[after] if after < len(edges) else until_ps) - at) // check.interval)
-            )
-        at += checks * check.interval
+    """Yield the time (ps) of each change of a target's status, and whether it is then in rotation.
+
+    One successful check adds a target, and `check.failures` consecutive failures remove it. A
+    refused check fails after a round trip, and an unanswered check after its timeout.
+    """
+    periods = (*target.listening_periods, *target.outage_periods)
+    edges_ps = [*sorted({at_ps for period in periods for at_ps in period}), end_ps]
+    at_ps, failures, is_listed = start_ps, 0, target.is_initially_listed
+    while at_ps < end_ps:
+        is_reachable = not _is_within(at_ps, target.outage_periods)
+        passes = is_reachable and _is_within(at_ps, target.listening_periods)
+        failures = 0 if passes else failures + 1
+        if passes and not is_listed:
+            yield at_ps + rtt_ps, True
+        elif is_listed and failures == check.failures:
+            yield at_ps + (rtt_ps if is_reachable else check.timeout), False
+        is_listed = passes or (is_listed and failures < check.failures)
+        intervals = 1
+        if passes == is_listed:  # Nothing changes before the next edge, so skip ahead.
+            next_edge_ps = edges_ps[bisect_right(edges_ps, at_ps, hi=len(edges_ps) - 1)]
+            intervals = max(1, -((at_ps - next_edge_ps) // check.interval))
+        at_ps += intervals * check.interval
 
 
-def entry_checks(scenario: Scenario, model: Model, changes: list[Change]) -> Iterator[Change]:
-    """The entry leaves out a node, and takes it back after the first check that is answered. A check of a node fails if it has no
-    power or its link is down in either direction when it comes; loss and delay are not looked at."""
-    check, rtt_ps, start_ps = (
-        scenario.outside.load_balancer.healthcheck,
-        scenario.outside.rtt,
-        -scenario.warmup_ps,
-    )
+def build_node_check_commands(model: Model, commands: list[Change]) -> Iterator[Change]:
+    """Yield the commands that take ingress nodes out of rotation and put them back.
+
+    A check fails while its node has an outage. Packet loss and delay do not affect checks.
+    """
+    scenario = model.scenario
+    check, start_ps = scenario.outside.load_balancer.healthcheck, -scenario.warmup_ps
     if check is None or scenario.outside.load_balancer.vrrp is not None:
         return
-    for name, absences in away(model, changes).items():
-        node = Checked([(start_ps, NEVER_PS)], absences, True)
-        for at, there in verdicts(node, check, rtt_ps, start_ps, scenario.duration + DRAIN_PS):
-            yield Change(What.ENTRY_IN if there else What.ENTRY_OUT, name, at)
+    end_ps = scenario.duration + DRAIN_PS
+    for name, outages in find_ingress_outages(model, commands).items():
+        node = HealthCheckTarget([(start_ps, NEVER_PS)], outages, is_initially_listed=True)
+        for at_ps, is_listed in run_health_checks(
+            node, check, scenario.outside.rtt, start_ps, end_ps
+        ):
+            yield Change(What.ENTRY_IN if is_listed else What.ENTRY_OUT, name, at_ps)
 
 
-def away(model: Model, changes: list[Change]) -> dict[str, Spans]:
-    """When the outside does not reach the nodes of the entry."""
-    own: dict[str, list[Change]] = {name: [] for name in model.entry_nodes()}
-    for change in changes:
-        if change.subject in own:
-            own[change.subject].append(change)
-    return {name: list(outages(told)) for name, told in own.items()}
+def find_ingress_outages(model: Model, commands: list[Change]) -> dict[str, PeriodsPs]:
+    """Return the periods in which external clients cannot reach each ingress node."""
+    by_node: dict[str, list[Change]] = {name: [] for name in model.entry_nodes()}
+    for command in commands:
+        if command.subject in by_node:
+            by_node[command.subject].append(command)
+    return {name: list(_find_outages(node_commands)) for name, node_commands in by_node.items()}
 
 
-def outages(changes: list[Change]) -> Iterator[tuple[int, int]]:
-    """When (from, to) the outside does not reach a node with these changes: it is without power or stands still, or a direction of its
-    link is down."""
-    wrong: set[str] = set()
-    table = swarm_table()
-    since = 0
-    for change in changes:
-        was = bool(wrong)
-        if change.what in (What.NODE_DOWN, What.NODE_UP):
-            (wrong.add if change.what == What.NODE_DOWN else wrong.discard)("power")
-        elif change.what == What.STEAL:
-            (wrong.add if table.stands_still(change.value / 1e6) else wrong.discard)("time")
-        elif change.what == What.LINK and change.link is not None:
-            (wrong.discard if change.link.up else wrong.add)(change.link.direction)
-        if wrong and not was:
-            since = change.at_ps
-        elif was and not wrong and change.at_ps > since:
-            yield since, change.at_ps
-    if wrong:
-        yield since, NEVER_PS
+def _find_outages(commands: list[Change]) -> Iterator[tuple[int, int]]:
+    """Yield the periods in which a node is off, is frozen or has a link direction down."""
+    is_broken: dict[str, bool] = {}
+    start_ps = 0
+    for command in commands:
+        was_down = any(is_broken.values())
+        if command.what in (What.NODE_DOWN, What.NODE_UP):
+            is_broken["power"] = command.what == What.NODE_DOWN
+        elif command.what == What.STEAL:
+            is_broken["cpu"] = swarm_table().stands_still(command.value / 1e6)
+        elif command.what == What.LINK and command.link is not None:
+            is_broken[command.link.direction] = not command.link.up
+        is_down = any(is_broken.values())
+        if is_down and not was_down:
+            start_ps = command.at_ps
+        elif was_down and not is_down and command.at_ps > start_ps:
+            yield start_ps, command.at_ps
+    if any(is_broken.values()):
+        yield start_ps, NEVER_PS

@@ -1,192 +1,134 @@
-"""Operations: what an operator tells the managers to do. One function for each verb, found through `VERBS`."""
+"""Runs the scenario's operations: the commands that an operator sends to the swarm."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Generator, Mapping
-from typing import TYPE_CHECKING, Any
+from collections.abc import Mapping
+from typing import Any
 
-import simpy
-
+from netsim.core.messages import message
 from netsim.scenario.schema.events import OperationSpec
 from netsim.scenario.schema.services import ServiceSpec
-from netsim.simulation.controlplane.failover_timeline import Mark
-from netsim.simulation.controlplane.faults.targets import node_of
-
-if TYPE_CHECKING:
-    from netsim.simulation.controlplane.swarm import Swarm
-
-Steps = Generator[simpy.Event, object, None]
-Verb = Callable[["Operations", OperationSpec], Steps]
+from netsim.simulation.controlplane.context import SwarmComponent
+from netsim.simulation.controlplane.environment import ProcessSteps
+from netsim.simulation.controlplane.failover_timeline import FailoverRecord
+from netsim.simulation.controlplane.faults.power import NodePower
+from netsim.simulation.controlplane.faults.targets import resolve_node
+from netsim.simulation.controlplane.swarm import SwarmCluster
 
 
-class Operations:
-    """Makes the scenario's operations happen at their times."""
+class OperationRunner(SwarmComponent):
+    """Runs one SimPy process for each operation of the scenario."""
 
-    def __init__(self, swarm: Swarm) -> None:
+    def __init__(self, swarm: SwarmCluster, power: NodePower) -> None:
+        super().__init__(swarm.context)
         self.swarm = swarm
-        self.env = swarm.env
-        for operation in swarm.scenario.operations:
-            self.env.process(self._at(operation))
+        self.power = power
+        for operation in self.scenario.operations:
+            self.env.process(self._run(operation))
 
-    def _at(self, operation: OperationSpec) -> Steps:
+    def _run(self, operation: OperationSpec) -> ProcessSteps:
         yield self.env.timeout(max(0, operation.at - self.env.now))
-        yield from VERBS[operation.verb](self, operation)
+        verb, argument = operation.verb, getattr(operation, operation.verb)
+        match verb:
+            case "rollback":
+                yield from self._roll_back(argument)
+                return
+            case "scale":
+                for name, replicas in argument.items():
+                    self._track_rollout(f"scale {name} to {replicas}", name)
+                    self._set_replicas(name, replicas)
+            case "update":
+                for name, changes in argument.items():
+                    self._update(name, changes)
+            case "connect" | "disconnect":
+                for container, network in argument.items():
+                    yield from self._set_attachment(verb, container, network)
+            case "unlock":
+                if (node := self._resolve_node(verb, argument)) is not None:
+                    self.power.unlock(node)
+            case _:
+                if (node := self._resolve_node(verb, argument)) is not None:
+                    yield from self._update_node(verb, argument, node)
+                return
+        yield self.env.timeout(0)
 
-    def node(self, target: str, verb: str) -> int | None:
-        """The node that is meant now; nobody fits: the timeline says so."""
-        node = node_of(self.swarm, target)
+    def _resolve_node(self, verb: str, target: str) -> int | None:
+        node = resolve_node(self.swarm, target)
         if node is None:
-            self.swarm.log("no target", f"{verb} {target}")
+            self.log("no target", f"{verb} {target}")
         return node
 
-    def mark(
-        self, text: str, struck: frozenset[int] = frozenset(), counts: tuple[str, ...] = ()
-    ) -> None:
-        """The clock of an operation."""
-        self.swarm.log("operation", text)
-        self.swarm.clock.begin(
-            Mark(
-                text, self.env.now, counts=counts, away=struck, finishes=bool(counts) and not struck
-            )
+    def _track(self, record: FailoverRecord) -> FailoverRecord:
+        self.log("operation", record.label)
+        return self.swarm.failovers.add(record)
+
+    def _track_rollout(self, label: str, service: str) -> FailoverRecord:
+        return self._track(
+            FailoverRecord(label, self.env.now, services=(service,), waits_for_completion=True)
         )
 
+    def _update_node(self, verb: str, target: str, node: int) -> ProcessSteps:
+        """Change a node's availability or role, like `docker node update`."""
+        swarm, raft, name = self.swarm, self.swarm.raft, self.underlay.names[node]
+        if verb == "drain":
+            drained = frozenset([node])
+            services = tuple(sorted(self.store.find_services_on(drained)))
+            self._track(
+                FailoverRecord(
+                    f"drain {target}", self.env.now, services=services, drained_nodes=drained
+                )
+            )
+            yield from raft.commit()
+            self.store.nodes[node].availability = "drain"
+            swarm.evict_tasks(node)
+        elif verb in ("pause", "activate"):
+            yield from raft.commit()
+            self.store.nodes[node].availability = "pause" if verb == "pause" else "active"
+            self.log(self.store.nodes[node].availability, name)
+            if verb == "activate":
+                self.env.process(swarm.orchestrator.reconcile_node(node))
+        elif verb == "promote" and node not in raft.peers:
+            yield from raft.commit()
+            raft.add_member(node)
+            swarm.blockers.check_quorum()
+            self.log("promoted", name)
+        elif verb == "demote" and node in raft.peers and len(raft.peers) > 1:
+            yield from raft.commit()
+            raft.remove_member(node)
+            swarm.blockers.check_quorum()
+            self.log("demoted", name)
 
-def _drain(operations: Operations, operation: OperationSpec) -> Steps:
-    swarm, target = operations.swarm, operation.drain or ""
-    node = operations.node(target, "drain")
-    if node is None:
-        return
-    hit = sorted(
-        {
-            task.service
-            for name in swarm.services
-            for task in swarm.running(name)
-            if task.node == node
-        }
-    )
-    operations.mark(f"drain {target}", frozenset([node]), tuple(hit))
-    yield from swarm.raft.commit()
-    swarm.nodes[node].availability = "drain"
-    swarm.orchestrator.node_gone(node)
+    def _set_replicas(self, name: str, replicas: int) -> None:
+        """Scale a service. Recovery is judged by the new number even before it is committed."""
+        service = self.store.services[name]
+        service.replicas = replicas
+        orchestrator = self.swarm.jobs if service.spec.is_job else self.swarm.orchestrator
+        self.env.process(orchestrator.scale(name, replicas))
 
+    def _update(self, name: str, changes: Mapping[str, Any]) -> None:
+        """Apply `docker service update`. A change of `replicas` alone replaces no tasks."""
+        record, service = self._track_rollout(f"update {name}", name), self.store.services[name]
+        parsed = ServiceSpec.model_validate(dict(changes))
+        spec = service.spec.model_copy(
+            update={key: getattr(parsed, key) for key in parsed.model_fields_set}
+        )
+        if "replicas" in changes:
+            self._set_replicas(name, spec.replicas)
+        if changes.keys() - {"replicas"}:
+            record.ended_tasks = tuple(service.running_tasks)
+            self.env.process(self.swarm.updater.update(name, spec))
 
-def _set(operations: Operations, node: int, availability: str) -> Steps:
-    swarm = operations.swarm
-    yield from swarm.raft.commit()
-    swarm.nodes[node].availability = availability
-    swarm.log(availability, swarm.underlay.names[node])
-    if availability == "active":
-        swarm.orchestrator.node_here(node)
+    def _roll_back(self, name: str) -> ProcessSteps:
+        record, service = self._track_rollout(f"rollback {name}", name), self.store.services[name]
+        if service.previous_spec is not None:
+            record.ended_tasks = tuple(service.running_tasks)
+        yield from self.swarm.updater.rollback(name)
 
-
-def _pause(operations: Operations, operation: OperationSpec) -> Steps:
-    node = operations.node(operation.pause or "", "pause")
-    if node is not None:
-        yield from _set(operations, node, "pause")
-
-
-def _activate(operations: Operations, operation: OperationSpec) -> Steps:
-    node = operations.node(operation.activate or "", "activate")
-    if node is not None:
-        yield from _set(operations, node, "active")
-
-
-def _scale(operations: Operations, operation: OperationSpec) -> Steps:
-    for name, replicas in (operation.scale or {}).items():
-        operations.mark(f"scale {name} to {replicas}", counts=(name,))
-        _set_count(operations, name, replicas)
-    yield operations.env.timeout(0)
-
-
-def _set_count(operations: Operations, name: str, replicas: int) -> None:
-    """The count to reach is the new one from now on, whatever a commit takes."""
-    service = operations.swarm.services[name]
-    service.replicas = replicas
-    who = operations.swarm.jobs if service.spec.is_job else operations.swarm.orchestrator
-    operations.env.process(who.scale(name, replicas))
-
-
-def changed(spec: ServiceSpec, words: Mapping[str, Any]) -> ServiceSpec:
-    """A service with some of its words replaced. Raises pydantic's ``ValidationError``."""
-    read = ServiceSpec.model_validate(dict(words))
-    return spec.model_copy(update={name: getattr(read, name) for name in read.model_fields_set})
-
-
-def _update(operations: Operations, operation: OperationSpec) -> Steps:
-    swarm = operations.swarm
-    for name, words in (operation.update or {}).items():
-        operations.mark(f"update {name}", counts=(name,))
-        service = swarm.services[name]
-        form = {word: value for word, value in words.items() if word != "replicas"}
-        if len(form) < len(words):  # a new count starts or stops tasks, it does not replace any
-            _set_count(operations, name, changed(service.spec, words).replicas)
-        if form:
-            swarm.clock.marks[-1].tasks = tuple(swarm.running(name))
-            operations.env.process(swarm.updater.update(name, changed(service.spec, words)))
-    yield operations.env.timeout(0)
-
-
-def _rollback(operations: Operations, operation: OperationSpec) -> Steps:
-    swarm, name = operations.swarm, operation.rollback or ""
-    operations.mark(f"rollback {name}", counts=(name,))
-    if (
-        swarm.services[name].previous is not None
-    ):  # else no task is replaced, and none is waited for
-        swarm.clock.marks[-1].tasks = tuple(swarm.running(name))
-    yield from swarm.updater.rollback(name)
-
-
-def _promote(operations: Operations, operation: OperationSpec) -> Steps:
-    swarm = operations.swarm
-    node = operations.node(operation.promote or "", "promote")
-    if node is not None and node not in swarm.raft.peers:
-        yield from swarm.raft.commit()
-        swarm.raft.join(node)
-        swarm.obstacles.shaken()
-        swarm.log("promoted", swarm.underlay.names[node])
-
-
-def _demote(operations: Operations, operation: OperationSpec) -> Steps:
-    swarm = operations.swarm
-    node = operations.node(operation.demote or "", "demote")
-    if node is not None and node in swarm.raft.peers and len(swarm.raft.peers) > 1:
-        yield from swarm.raft.commit()
-        swarm.raft.leave(node)
-        swarm.obstacles.shaken()
-        swarm.log("demoted", swarm.underlay.names[node])
-
-
-def _unlock(operations: Operations, operation: OperationSpec) -> Steps:
-    node = operations.node(operation.unlock or "", "unlock")
-    if node is not None:
-        operations.swarm.power.unlock(node)
-    yield operations.env.timeout(0)
-
-
-def _endpoints(operations: Operations, operation: OperationSpec) -> Steps:
-    """`docker network connect` and `disconnect`: the daemon of the container's node does it."""
-    swarm = operations.swarm
-    for container, network in (operation.connect or operation.disconnect or {}).items():
-        node = swarm.model.tasks[container].node
-        if swarm.underlay.lives(node.index) or (
-            operation.disconnect is not None and swarm.forces()
+    def _set_attachment(self, verb: str, container: str, network: str) -> ProcessSteps:
+        node, attached = self.model.tasks[container].node, verb == "connect"
+        if self.underlay.is_live(node.index) or (
+            not attached and self.swarm.can_force_disconnect()
         ):
-            yield from swarm.attach(container, network, operation.connect is not None)
+            yield from self.swarm.set_attachment(container, network, attached=attached)
         else:
-            swarm.log("no target", f"{operation.verb} {container}", f"{node.name} does not answer")
-    yield operations.env.timeout(0)
-
-
-VERBS: dict[str, Verb] = {
-    "drain": _drain,
-    "pause": _pause,
-    "activate": _activate,
-    "scale": _scale,
-    "update": _update,
-    "rollback": _rollback,
-    "promote": _promote,
-    "demote": _demote,
-    "unlock": _unlock,
-    "connect": _endpoints,
-    "disconnect": _endpoints,
-}
+            self.log("no target", f"{verb} {container}", message("swarm.node_down", node=node.name))

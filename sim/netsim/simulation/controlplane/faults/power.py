@@ -1,169 +1,157 @@
-"""Nodes that lose power or their dockerd, or shut down in order, and come back; some are not let back into the swarm."""
+"""Crashes, reboots and freezes of nodes, restarts of dockerd, and rejoining the swarm."""
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Generator, Iterable
-from typing import TYPE_CHECKING
-
-import simpy
-
+from netsim.core.messages import message
+from netsim.simulation.controlplane.context import SwarmComponent
+from netsim.simulation.controlplane.environment import ProcessSteps
+from netsim.simulation.controlplane.swarm import SwarmCluster
 from netsim.simulation.dataplane.commands import What
 
-if TYPE_CHECKING:
-    from netsim.simulation.controlplane.swarm import Swarm
 
-LOCKED = "it is locked, and needs the key (docker swarm unlock)"
-EXPIRED = "its certificate has expired (leave the swarm and join again)"
+class NodePower(SwarmComponent):
+    """Stops and starts nodes and their daemons, and notifies the swarm's components in order."""
 
-
-class Power:
-    """The switch of every node. ``kept_out``: nodes whose dockerd runs and is in no swarm, and why."""
-
-    def __init__(self, swarm: Swarm) -> None:
+    def __init__(self, swarm: SwarmCluster) -> None:
+        super().__init__(swarm.context)
         self.swarm = swarm
-        self.kept_out: dict[int, str] = {}
-        self._booting: dict[int, int] = {}
-        self._certified_until: dict[int, int] = {}  # of nodes that are away (ps)
+        self._boot_started_ps: dict[int, int] = {}
+        self._certificate_expiry_ps: dict[int, int] = {}  # Of the nodes that are down.
 
-    def off(self, node: int) -> None:
-        """Everything in it is lost, at once and silently."""
-        swarm = self.swarm
-        self._booting.pop(node, None)
-        if not swarm.underlay.on[node]:
+    def power_off(self, node: int) -> None:
+        """Cut a node's power. Its peers are not notified."""
+        self._boot_started_ps.pop(node, None)
+        if self.underlay.powered[node]:
+            self.underlay.set_node_state(node, powered=False)
+            self.journal.record_node_event(What.NODE_DOWN, node)
+            self.swarm.standalone.on_power_loss(node)
+            self.swarm.agents.on_power_loss(node)
+            self._leave_swarm(node)
+
+    def power_on(self, node: int) -> ProcessSteps:
+        """Boot a node and start its dockerd, unless it loses power again meanwhile."""
+        if self.underlay.powered[node] or node in self._boot_started_ps:
             return
-        swarm.underlay.turn(node, on=False)
-        swarm.journal.node(What.NODE_DOWN, node)
-        swarm.agents.lose(node)
-        self._away(node)
+        self._boot_started_ps[node] = started_ps = self.env.now
+        yield self.env.timeout(self.constants.boot_ps)
+        if self._boot_started_ps.get(node) == started_ps:
+            del self._boot_started_ps[node]
+            self.underlay.set_node_state(node, powered=True, daemon_running=True)
+            self.journal.record_node_event(What.NODE_UP, node)
+            self._restore_standalone(node, live_restore=True)  # Nothing is left to kill.
+            self._rejoin_swarm(node)
 
-    def reboot(self, node: int, away_ps: int) -> Generator[simpy.Event, object, None]:
-        """dockerd leaves the managers, stops its containers and leaves gossip, in this order (MB daemon/command/daemon.go); then the
-        machine is off for so long, and boots."""
+    def reboot(self, node: int, downtime_ps: int) -> ProcessSteps:
+        """Shut a node down gracefully, and boot it after `downtime_ps`.
+
+        dockerd disconnects from the managers, stops its containers and leaves the gossip cluster,
+        in this order (Moby daemon/command/daemon.go).
+        """
         swarm = self.swarm
-        if swarm.underlay.serves(node):
+        if self.underlay.is_daemon_up(node):
             if swarm.vrrp is not None:
-                swarm.vrrp.stop(node)
-            swarm.dispatcher.lose_agent(node)
-            swarm.raft.died(node)
-            yield swarm.env.all_of(swarm.agents.shut_down(node))
-            if swarm.underlay.lives(node):
-                yield swarm.env.timeout(swarm.members.leave(node))
-        self.off(node)
-        yield swarm.env.timeout(away_ps)
-        yield from self.on(node)
+                swarm.vrrp.stop_keepalived(node)
+            swarm.sessions.on_daemon_stop(node)
+            swarm.raft.on_daemon_stop(node)
+            yield self.env.all_of(swarm.agents.shut_down(node) + swarm.standalone.shut_down(node))
+            if self.underlay.is_live(node):
+                leave_ps = swarm.members.leave(node)
+                swarm.membership.wake()
+                yield self.env.timeout(leave_ps)
+        self.power_off(node)
+        yield self.env.timeout(downtime_ps)
+        yield from self.power_on(node)
 
-    def on(self, node: int) -> Generator[simpy.Event, object, None]:
-        """Power again: the machine boots, dockerd starts with nothing running."""
-        if self.swarm.underlay.on[node] or node in self._booting:
+    def kill_daemon(self, node: int) -> None:
+        """Kill dockerd. Containers keep running, but gossip, heartbeats and Raft stop."""
+        if self.underlay.is_daemon_up(node):
+            self.underlay.set_node_state(node, daemon_running=False)
+            self.swarm.standalone.on_daemon_stop(node)
+            self.swarm.agents.on_daemon_stop(node)
+            self._leave_swarm(node)
+
+    def start_daemon(self, node: int) -> None:
+        """Start dockerd, which kills the surviving containers unless live-restore is enabled."""
+        if self.underlay.daemon_running[node]:
             return
-        self._booting[node] = began = self.swarm.env.now
-        yield self.swarm.env.timeout(self.swarm.table.boot_ps)
-        if self._booting.get(node) != began:
-            return
-        del self._booting[node]
-        self.swarm.underlay.turn(node, on=True)
-        self.swarm.journal.node(What.NODE_UP, node)
-        self.swarm.underlay.turn(node, daemon=True)
-        self.swarm.alone.daemon_back(node, keeps=True)  # nothing runs
-        self._back(node)
+        self.underlay.set_node_state(node, daemon_running=True)
+        group = self.model.nodes[self.underlay.names[node]].group
+        live_restore = self.scenario.nodes[group].live_restore
+        self._restore_standalone(node, live_restore=live_restore)
+        self.swarm.agents.on_daemon_start(node, live_restore=live_restore)
+        self._rejoin_swarm(node)
 
-    def daemon_off(self, node: int) -> None:
-        """dockerd is killed: containers live on, gossip, heartbeats and Raft end."""
-        swarm = self.swarm
-        if not swarm.underlay.serves(node):
-            return
-        swarm.underlay.turn(node, daemon=False)
-        swarm.agents.daemon_gone(node)
-        self._away(node)
+    def freeze(self, node: int) -> None:
+        """Stop giving a virtual machine any CPU time. Its daemon keeps its state."""
+        self.underlay.set_node_state(node, frozen=True)
+        self.swarm.on_connectivity_change()
 
-    def daemon_on(self, node: int) -> None:
-        """dockerd starts; what ran on ends, or lives on with live-restore."""
-        if self.swarm.underlay.daemon[node]:
-            return
-        self.swarm.underlay.turn(node, daemon=True)
-        self.swarm.agents.daemon_back(node)
-        self._back(node)
-
-    def halt(self, node: int) -> None:
-        """A virtual machine gets no processor time: its daemon says and hears nothing, and knows of nothing."""
-        self.swarm.underlay.turn(node, still=True)
-        self.swarm.shaken()
-
-    def resume(self, node: int) -> None:
-        """All goes on where it was."""
-        self.swarm.underlay.turn(node, still=False)
-        if self.swarm.underlay.lives(node):
-            self.swarm.dispatcher.resume_agent(node)
-        self.swarm.shaken()
-
-    def _away(self, node: int) -> None:
-        self._certified_until.setdefault(node, self._certified(node))
-        self.swarm.dispatcher.lose_agent(node)
-        self.swarm.raft.died(node)
-        self.swarm.shaken()
-
-    def _certified(self, node: int) -> int:
-        """When the certificate ends that a node has now: it was renewed at some time since the last renewal was due (SK ca/renewer.go:
-        a random share of the validity after its begin, which is backdated)."""
-        table, name = self.swarm.table, self.swarm.underlay.names[node]
-        valid_ps = self.swarm.scenario.swarm.cert_expiry
-        share = self.swarm.chance.uniform(
-            name, "certificate", table.cert_renewal_least, table.cert_renewal_most
-        )
-        renewed_after_ps = max(
-            0.0, share * (valid_ps + table.cert_backdate_ps) - table.cert_backdate_ps
-        )
-        age_ps = self.swarm.chance.uniform(name, "certificate", 0, renewed_after_ps)
-        return self.swarm.env.now + valid_ps - round(age_ps)
-
-    def _back(self, node: int, key: bool = False) -> None:
-        """dockerd joins the swarm again, if it can; ``key``: somebody has typed it."""
-        swarm = self.swarm
-        why = self._refusal(node, key)
-        swarm.underlay.turn(node, joined=why is None)
-        if why is not None:
-            self.kept_out[node] = why
-            swarm.log("kept out", swarm.underlay.names[node], why)
-            swarm.shaken()
-            return
-        self.kept_out.pop(node, None)
-        self._certified_until.pop(node, None)
-        swarm.attachments.restarted(node)
-        swarm.journal.restarted(node)
-        swarm.bindings.restarted(node)
-        swarm.raft.came_back(node)
-        swarm.members.restart(node)
-        swarm.traffic.restarts(node)
-        swarm.dispatcher.restart_agent(node)
-        swarm.shaken()
-
-    def _refusal(self, node: int, key: bool) -> str | None:
-        swarm = self.swarm
-        if swarm.scenario.cluster_store is not None:
-            return None
-        if swarm.scenario.swarm.autolock and node in swarm.raft.peers and not key:
-            return LOCKED
-        return EXPIRED if swarm.env.now > self._certified_until.get(node, swarm.env.now) else None
+    def unfreeze(self, node: int) -> None:
+        """Let a frozen virtual machine continue where it stopped."""
+        self.underlay.set_node_state(node, frozen=False)
+        if self.underlay.is_live(node):
+            self.swarm.sessions.on_daemon_resume(node)
+        self.swarm.on_connectivity_change()
 
     def unlock(self, node: int) -> None:
-        """Somebody types the key; nothing happens where none is asked for."""
-        swarm, name = self.swarm, self.swarm.underlay.names[node]
-        if self.kept_out.get(node) != LOCKED or not swarm.underlay.serves(node):
-            swarm.log("no target", f"unlock {name}", "it is not locked")
-            return
-        swarm.log("unlocked", name)
-        self._back(node, key=True)
+        """Run `docker swarm unlock` on a manager that is waiting for its key."""
+        name = self.underlay.names[node]
+        if self.underlay.rejoin_errors.get(node) == "locked" and self.underlay.is_daemon_up(node):
+            self.log("unlocked", name)
+            self._rejoin_swarm(node, has_unlock_key=True)
+        else:
+            self.log("no target", f"unlock {name}", message("swarm.not_locked"))
 
-    def told(self, nodes: Iterable[int]) -> str:
-        """In brackets, how many of these nodes are back and in no swarm; empty for none."""
-        reasons = Counter(self.kept_out[node] for node in nodes if node in self.kept_out)
-        words = {
-            LOCKED: "locked until somebody types the key",
-            EXPIRED: "kept out by expired certificates",
-        }
-        told = [
-            f"{count} {'is' if count == 1 else 'are'} {words[why]}"
-            for why, count in reasons.items()
-        ]
-        return f" ({', '.join(told)})" if told else ""
+    def _restore_standalone(self, node: int, *, live_restore: bool) -> None:
+        stopped = self.swarm.standalone.on_daemon_start(node, live_restore=live_restore)
+        self.swarm.standalone.restore(self.swarm.select_restorable(node, stopped))
+
+    def _leave_swarm(self, node: int) -> None:
+        self._certificate_expiry_ps.setdefault(node, self._draw_certificate_expiry_ps(node))
+        self.swarm.sessions.on_daemon_stop(node)
+        self.swarm.raft.on_daemon_stop(node)
+        self.swarm.on_connectivity_change()
+
+    def _draw_certificate_expiry_ps(self, node: int) -> int:
+        """Draw when a node's current certificate expires.
+
+        Certificates are backdated, and renewed after a random fraction of their validity (SwarmKit
+        ca/renewer.go). The current one is at a random point of that cycle.
+        """
+        constants, name = self.constants, self.underlay.names[node]
+        validity_ps, backdate_ps = self.scenario.swarm.cert_expiry, constants.cert_backdate_ps
+        fraction = self.rng.uniform(
+            name, "certificate", constants.cert_renewal_min, constants.cert_renewal_max
+        )
+        renewal_age_ps = max(0.0, fraction * (validity_ps + backdate_ps) - backdate_ps)
+        age_ps = self.rng.uniform(name, "certificate", 0, renewal_age_ps)
+        return self.env.now + validity_ps - round(age_ps)
+
+    def _rejoin_swarm(self, node: int, *, has_unlock_key: bool = False) -> None:
+        swarm, error = self.swarm, self._find_rejoin_error(node, has_unlock_key=has_unlock_key)
+        self.underlay.set_node_state(node, joined=error is None)
+        if error is not None:
+            self.underlay.rejoin_errors[node] = error
+            self.log(
+                "kept out", self.underlay.names[node], message("cause.rejoin_error", error=error)
+            )
+        else:
+            self.underlay.rejoin_errors.pop(node, None)
+            self._certificate_expiry_ps.pop(node, None)
+            swarm.networkdb.attachments.on_daemon_start(node)
+            swarm.views.on_daemon_start(node)
+            swarm.bindings.on_daemon_start(node)
+            swarm.raft.on_daemon_start(node)
+            swarm.members.on_daemon_start(node)
+            swarm.membership.wake()
+            swarm.traffic.on_daemon_start(node)
+            swarm.sessions.on_daemon_start(node)
+        swarm.on_connectivity_change()
+
+    def _find_rejoin_error(self, node: int, *, has_unlock_key: bool) -> str | None:
+        if self.scenario.cluster_store is not None:
+            return None
+        if self.scenario.swarm.autolock and node in self.swarm.raft.peers and not has_unlock_key:
+            return "locked"
+        expiry_ps = self._certificate_expiry_ps.get(node, self.env.now)
+        return "expired" if self.env.now > expiry_ps else None

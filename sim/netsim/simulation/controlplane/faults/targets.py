@@ -1,57 +1,43 @@
-"""What a fault or an operation is aimed at: a name of a node or a hypervisor, ``leader``, ``random(worker)``,
-``random(web)``, ``rack=a``."""
+"""Resolves the target of a fault or operation, such as `leader`, `random(web)` or `rack=a`."""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
 from netsim.network.model.fabric import resolve_fault_target
 from netsim.scenario.validation.targets import RANDOM_TARGET
-from netsim.simulation.controlplane.managers.store import State, TaskRow
-
-if TYPE_CHECKING:
-    from netsim.simulation.controlplane.swarm import Swarm
+from netsim.simulation.controlplane.managers.store import StoredTask
+from netsim.simulation.controlplane.swarm import SwarmCluster
 
 
-def nodes_of(swarm: Swarm, target: str) -> list[int]:
-    """All nodes on a hypervisor or with a label (``rack=a``), or the one that a target means now."""
+def resolve_nodes(swarm: SwarmCluster, target: str) -> list[int]:
+    """Return all nodes on a hypervisor or with a label, or else the node from `resolve_node`."""
     if target in swarm.scenario.hypervisors or "=" in target:
         return [node.index for node in resolve_fault_target(swarm.model, target)]
-    one = node_of(swarm, target)
-    return [] if one is None else [one]
+    node = resolve_node(swarm, target)
+    return [] if node is None else [node]
 
 
-def node_of(swarm: Swarm, target: str) -> int | None:
-    """The node that a target means now; a task or service means the node of one of its tasks. None: nobody."""
-    names, chance = swarm.underlay.names, swarm.chance
+def resolve_node(swarm: SwarmCluster, target: str) -> int | None:
+    """Return the node that a target selects now, if any. A task selects the node it runs on."""
     if target == "leader":
         return swarm.raft.leader
-    match = RANDOM_TARGET.fullmatch(target)
-    if match:
-        word = match[1]
-        group = [n.index for n in swarm.model.nodes.values() if word in (n.group, n.role)]
-        live = [k for k in group if swarm.underlay.lives(k)]
-        if group:
-            return chance.pick(target, "target", live) if live else None
-        task = task_of(swarm, target)
-        return task.node if task is not None else None
     if target in swarm.underlay.index:
-        return names.index(target)
-    task = task_of(swarm, target)
+        return swarm.underlay.index[target]
+    if match := RANDOM_TARGET.fullmatch(target):
+        group = [n.index for n in swarm.model.nodes.values() if match[1] in (n.group, n.role)]
+        if group:
+            live = [node for node in group if swarm.underlay.is_live(node)]
+            return swarm.rng.choice(target, "target", live) if live else None
+    task = resolve_task(swarm, target)
     return task.node if task is not None else None
 
 
-def task_of(swarm: Swarm, target: str) -> TaskRow | None:
-    """The running task that a target means now: ``web.3``, or any one of ``random(web)`` or ``web``."""
-    match = RANDOM_TARGET.fullmatch(target)
-    word = match[1] if match else target
-    service, _, slot = word.rpartition(".")
-    if word in swarm.services:
-        running = [t for t in swarm.running(word) if t.state == State.RUNNING]
-        running.sort(key=lambda t: t.number)
-        return swarm.chance.pick(target, "target", running) if running else None
-    if service in swarm.services:
-        for task in sorted(swarm.running(service), key=lambda t: -t.number):
-            if swarm.label(task) == word or str(task.slot) == slot:
-                return task
-    return None
+def resolve_task(swarm: SwarmCluster, target: str) -> StoredTask | None:
+    """Return the running task named `web.3`, or a random one for `web` or `random(web)`."""
+    name, services = RANDOM_TARGET.sub(r"\1", target), swarm.store.services
+    if name in services:
+        running = sorted(services[name].running_tasks, key=lambda task: task.id)
+        return swarm.rng.choice(target, "target", running) if running else None
+    service, _, slot = name.rpartition(".")
+    candidates = services[service].running_tasks if service in services else set()
+    matches = (task for task in candidates if task.name == name or str(task.slot) == slot)
+    return max(matches, key=lambda task: task.id, default=None)

@@ -1,403 +1,393 @@
-"""keepalived on the entry's nodes: who holds the virtual address, and to whom the router in front sends its packets.
+"""keepalived on the ingress nodes: which node holds the VIP, and where the router sends its traffic.
 
-One state machine per node as in RFC 5798, 6.4, and RFC 3768, with what keepalived does besides: track scripts, gratuitous
-ARP again after a while, and an advertisement back to a master of a lower priority. keepalived is a process of its own: it
-lives without dockerd, and ends with its node's power. While one master outranks all others and nothing is wrong,
-advertisements change nothing and are not simulated.
+Each node runs the state machine of RFC 5798, section 6.4 (RFC 3768 for version 2), with
+keepalived's additions: track scripts, repeated gratuitous ARP, and a reply to a master with a lower
+priority. keepalived does not depend on dockerd. While the network is healthy and the master has the
+highest priority, advertisements change nothing and are not simulated.
 """
 
 from __future__ import annotations
 
-from collections.abc import Generator
-from dataclasses import dataclass, field
+from collections.abc import Callable
+from dataclasses import dataclass
 from enum import IntEnum
 from functools import cache
-from typing import TYPE_CHECKING
-
-import simpy
 
 from netsim.core.data_files import extract_values, load_data_table
-from netsim.scenario.schema.ingress import VRRP_OWNER_PRIORITY, TrackScript
-from netsim.scenario.schema.ingress import VrrpSpec as Words
-from netsim.simulation.controlplane.managers.raft import LEADER
-from netsim.simulation.controlplane.reachability import SENDS
-
-if TYPE_CHECKING:
-    from netsim.simulation.controlplane.swarm import Swarm
+from netsim.scenario.schema.ingress import VRRP_OWNER_PRIORITY, TrackScript, VrrpSpec
+from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
+from netsim.simulation.controlplane.environment import ProcessSteps
+from netsim.simulation.controlplane.managers.raft import LEADER, RaftGroup
+from netsim.simulation.controlplane.reachability import TX
 
 NEVER_PS = 1 << 62
 
 
 @dataclass(frozen=True, slots=True)
-class VrrpTable:
-    """What is fixed; the rest are defaults of the scenario's words. Times in ps."""
+class VrrpConstants:
+    """The values in `data/keepalived.yaml` that a scenario cannot change."""
 
     adverts_missed: int
     skew_steps: int
     skew_unit_ps: int
-    least_effective: int
-    most_effective: int
-    neighbour_reachable_ps: int
-    neighbour_delay_ps: int
-    neighbour_probes: int
-    neighbour_retrans_ps: int
+    min_effective_priority: int
+    max_effective_priority: int
+    arp_reachable_ps: int
+    arp_probe_delay_ps: int
+    arp_probes: int
+    arp_retransmit_ps: int
 
 
 @cache
-def vrrp_table() -> VrrpTable:
-    """The shipped table's fixed numbers."""
+def load_vrrp_constants() -> VrrpConstants:
+    """Read the constants from the data file."""
     constants = extract_values(load_data_table("keepalived.yaml"))
-    return VrrpTable(**{name: constants[name] for name in VrrpTable.__slots__})
+    return VrrpConstants(**{name: constants[name] for name in VrrpConstants.__slots__})
 
 
-def skew_ps(words: Words, priority: int) -> int:
-    """Skew_Time: the lower the priority, the later a backup takes over."""
-    fixed = vrrp_table()
-    unit = fixed.skew_unit_ps if words.version == 2 else words.advert_int
-    return (fixed.skew_steps - priority) * unit // fixed.skew_steps
+def compute_skew_ps(config: VrrpSpec, priority: int) -> int:
+    """Return Skew_Time, which makes backups with a lower priority take over later."""
+    constants = load_vrrp_constants()
+    unit_ps = constants.skew_unit_ps if config.version == 2 else config.advert_int
+    return (constants.skew_steps - priority) * unit_ps // constants.skew_steps
 
 
-def master_down_ps(words: Words, priority: int) -> int:
-    """Master_Down_Interval: so long after the last advertisement a backup takes over."""
-    return vrrp_table().adverts_missed * words.advert_int + skew_ps(words, priority)
+def compute_master_down_ps(config: VrrpSpec, priority: int) -> int:
+    """Return Master_Down_Interval, the silence after which a backup takes over."""
+    return load_vrrp_constants().adverts_missed * config.advert_int + compute_skew_ps(
+        config, priority
+    )
 
 
-class State(IntEnum):
-    """Of a node's VRRP instance."""
+class VrrpState(IntEnum):
+    """The state of a node's VRRP instance."""
 
-    OFF = 0  # keepalived does not run
-    FAULT = 1  # its interface has no carrier, or a script without weight has failed
+    OFF = 0  # keepalived is not running.
+    FAULT = 1  # The interface has no carrier, or a track script without a weight has failed.
     BACKUP = 2
     MASTER = 3
 
 
 @dataclass(slots=True)
-class Watched:
-    """A track script on one node."""
+class TrackScriptState:
+    """A track script on one node. `streak` counts consecutive results that contradict `is_ok`."""
 
-    words: TrackScript
-    due: int
-    good: bool = True
-    row: int = 0  # results in a row that differ from what it counts as
+    config: TrackScript
+    next_run_ps: int
+    is_ok: bool = True
+    streak: int = 0
 
 
 @dataclass(slots=True)
-class Router:
-    """keepalived on one node. ``due``: when a master advertises next, or a backup takes over."""
+class VrrpInstance:
+    """keepalived on one node.
+
+    Attributes:
+        timer_ps: When a master sends its next advertisement, or a backup takes over.
+        repeat_garp_ps: When a new master repeats its gratuitous ARP.
+        preempt_at_ps: When `preempt_delay` ends, if it has begun.
+    """
 
     node: int
-    base: int
-    scripts: list[Watched] = field(default_factory=list)
-    state: State = State.BACKUP
-    due: int = NEVER_PS
-    again: int = NEVER_PS  # when gratuitous ARPs are sent once more
-    waits_until: int = NEVER_PS  # when preempt_delay is over, if it has begun
+    base_priority: int
+    scripts: list[TrackScriptState]
+    state: VrrpState = VrrpState.BACKUP
+    timer_ps: int = NEVER_PS
+    repeat_garp_ps: int = NEVER_PS
+    preempt_at_ps: int = NEVER_PS
+
+    @property
+    def priority(self) -> int:
+        """The effective priority, including the weights of the track scripts."""
+        if self.base_priority == VRRP_OWNER_PRIORITY:
+            return VRRP_OWNER_PRIORITY
+        limits = load_vrrp_constants()
+        weight = sum(s.config.weight for s in self.scripts if s.is_ok == (s.config.weight > 0))
+        capped = min(limits.max_effective_priority, self.base_priority + weight)
+        return max(limits.min_effective_priority, capped)
+
+    @property
+    def rank(self) -> tuple[int, int]:
+        """The sort key for elections. The higher address breaks ties (RFC 5798, 6.4.3)."""
+        return self.priority, self.node
+
+    def deactivate(self, state: VrrpState) -> None:
+        """Enter the state OFF or FAULT, and cancel all timers."""
+        self.state, self.timer_ps, self.repeat_garp_ps = state, NEVER_PS, NEVER_PS
 
 
-class Vrrp:
-    """The instances of all entry nodes, and the neighbour table of the router in front of them."""
+class VrrpGroup(SwarmComponent):
+    """The VRRP instances of all ingress nodes, and the ARP cache of the upstream router.
 
-    def __init__(self, swarm: Swarm, words: Words) -> None:
-        self.swarm = swarm
-        self.env = swarm.env
-        self.underlay = swarm.underlay
-        self.words = words
-        self.luck = swarm.chance.arrays("vrrp")
-        now = self.env.now
-        names = swarm.model.entry_nodes()
-        self.routers = [
-            self._router(self.underlay.index[name], words.priority(name)) for name in names
-        ]
-        self.stopped: set[int] = set()  # nodes that shut down in order, and keepalived with them
-        self._woken = self.env.event()
-        self._rested: int | None = None  # since when nothing has been simulated
-        self.known = self.routers[0].node  # whose card the router in front takes for the address's
+    `on_vip_moved` receives the previous and the new value of `holder`.
+
+    Attributes:
+        arp_target: The node to which the upstream router sends traffic for the VIP.
+        holder: That node if it is a master, otherwise None.
+    """
+
+    def __init__(
+        self,
+        context: SwarmContext,
+        config: VrrpSpec,
+        raft: RaftGroup,
+        on_vip_moved: Callable[[int | None, int | None], None],
+    ) -> None:
+        super().__init__(context)
+        self.config = config
+        self.raft = raft
+        self._on_vip_moved = on_vip_moved
+        self._generator = self.rng.create_generator("vrrp")
+        self.instances = []
+        for name in self.model.entry_nodes():
+            scripts = [
+                TrackScriptState(s, self._draw_phase_ps(s.interval)) for s in config.track_script
+            ]
+            instance = VrrpInstance(self.underlay.index[name], config.priority(name), scripts)
+            instance.timer_ps = self.env.now + compute_master_down_ps(
+                config, instance.base_priority
+            )
+            self.instances.append(instance)
+        self._stopped_nodes: set[int] = set()  # Nodes that are shutting down gracefully.
+        self._wake_event = self.env.event()
+        self._idle_since_ps: int | None = None
+        master = self.instances[0]
+        master.state, master.timer_ps = VrrpState.MASTER, self._draw_phase_ps(config.advert_int)
+        self.arp_target = master.node
         self.holder: int | None = None
-        for router in self.routers:
-            router.due = now + master_down_ps(words, router.base)
-        first = self.routers[0]
-        first.state, first.due = State.MASTER, now + round(self.luck.random() * words.advert_int)
-        self._settle()
-        self.env.process(self._run())
+        self._update_holder()
+        self.env.process(self._run_timers())
 
-    def _router(self, node: int, priority: int) -> Router:
-        scripts = [
-            Watched(script, self.env.now + round(self.luck.random() * script.interval))
-            for script in self.words.track_script
-        ]
-        return Router(node, priority, scripts)
+    def _draw_phase_ps(self, interval_ps: int) -> int:
+        """Draw a time within the next interval."""
+        return self.env.now + round(self._generator.random() * interval_ps)
 
     def wake(self) -> None:
-        """Power, links, daemons or the managers' leader have changed."""
-        self._resume()
-        self.stopped = {node for node in self.stopped if self.underlay.on[node]}
-        for router in self.routers:
-            if self._runs(router) != (router.state != State.OFF):
-                self._power(router)
-            elif router.state != State.OFF:
-                self._judge(router)
-        if not self._woken.triggered:
-            self._woken.succeed()
+        """Re-evaluate all instances after a change of power, links, daemons or the Raft leader."""
+        self._fast_forward_timers()
+        self._stopped_nodes = {node for node in self._stopped_nodes if self.underlay.powered[node]}
+        for instance in self.instances:
+            if not self.underlay.powered[instance.node] or instance.node in self._stopped_nodes:
+                if instance.state != VrrpState.OFF:
+                    instance.deactivate(VrrpState.OFF)
+                    self._update_holder()
+                continue
+            if instance.state == VrrpState.OFF:
+                instance.state = VrrpState.FAULT
+                for script in instance.scripts:
+                    script.is_ok, script.streak = True, 0
+                    script.next_run_ps = self._draw_phase_ps(script.config.interval)
+            self._update_fault_state(instance)
+        if not self._wake_event.triggered:
+            self._wake_event.succeed()
 
-    def _runs(self, router: Router) -> bool:
-        return bool(self.underlay.on[router.node]) and router.node not in self.stopped
-
-    def stop(self, node: int) -> None:
-        """keepalived of a node ends in order: a master says so, and a backup takes over after its skew time alone (RFC 5798, 6.4.3)."""
-        self._resume()
-        for router in self.routers:
-            if router.node == node and router.state == State.MASTER:
-                self._advertise(router, 0)
-        self.stopped.add(node)
+    def stop_keepalived(self, node: int) -> None:
+        """Stop keepalived gracefully, so that a backup waits only Skew_Time (RFC 5798, 6.4.3)."""
+        self._fast_forward_timers()
+        for instance in self._list_masters():
+            if instance.node == node:
+                self._advertise(instance, 0)
+        self._stopped_nodes.add(node)
         self.wake()
 
-    def priority(self, router: Router) -> int:
-        """The effective one, which scripts with a weight move."""
-        if router.base == VRRP_OWNER_PRIORITY:
-            return VRRP_OWNER_PRIORITY
-        moved = router.base
-        for script in router.scripts:
-            if script.good == (script.words.weight > 0):
-                moved += script.words.weight
-        return max(vrrp_table().least_effective, min(vrrp_table().most_effective, moved))
+    def _list_masters(self) -> list[VrrpInstance]:
+        return [instance for instance in self.instances if instance.state == VrrpState.MASTER]
 
-    # The clock.
-
-    def _run(self) -> Generator[simpy.Event, object, None]:
+    def _run_timers(self) -> ProcessSteps:
         while True:
-            if self._quiet():
-                self._rested = self.env.now
-                yield self._woken
+            if self._is_stable():
+                self._idle_since_ps = self.env.now
+                yield self._wake_event
             else:
-                yield self._woken | self.env.timeout(max(0, self._next() - self.env.now))
-            if self._woken.triggered:
-                self._woken = self.env.event()
-            for router in self.routers:
-                self._due(router)
+                next_ps = min(
+                    min(i.timer_ps, i.repeat_garp_ps, *(script.next_run_ps for script in i.scripts))
+                    for i in self.instances
+                )
+                yield self._wake_event | self.env.timeout(max(0, next_ps - self.env.now))
+            if self._wake_event.triggered:
+                self._wake_event = self.env.event()
+            for instance in self.instances:
+                self._fire_timers(instance)
 
-    def _next(self) -> int:
-        return min(
-            min(router.due, router.again, *(script.due for script in router.scripts))
-            for router in self.routers
+    def _is_stable(self) -> bool:
+        """Return whether advertisements and scripts would change nothing but their own timers."""
+        masters, is_healthy = (
+            self._list_masters(),
+            self.underlay.is_ideal and self.underlay.live.all(),
+        )
+        if not is_healthy or len(masters) != 1 or self.raft.active_leader is None:
+            return False
+        return self.holder == masters[0].node and all(
+            instance.state >= VrrpState.BACKUP
+            and instance.repeat_garp_ps >= NEVER_PS
+            and (self.config.nopreempt or instance.rank <= masters[0].rank)
+            and all(script.is_ok and not script.streak for script in instance.scripts)
+            for instance in self.instances
         )
 
-    def _quiet(self) -> bool:
-        """Whether nothing would change but clocks."""
-        masters = [router for router in self.routers if router.state == State.MASTER]
-        if self.underlay.troubled or len(masters) != 1 or self.swarm.raft.acting is None:
-            return False
-        master = masters[0]
-        for router in self.routers:
-            outranks = not self.words.nopreempt and self._rank(router) > self._rank(master)
-            if (
-                router.again < NEVER_PS
-                or (router is not master and router.state != State.BACKUP)
-                or outranks
-            ):
-                return False
-            if any(not script.good or script.row for script in router.scripts):
-                return False
-        return self.holder == master.node
-
-    def _resume(self) -> None:
-        """After a rest clocks stand as if all had been simulated: the master advertised, the backups heard it."""
-        now, rested = self.env.now, self._rested
-        if rested is None:
+    def _fast_forward_timers(self) -> None:
+        """After a stable period, set all timers as if the period had been simulated."""
+        now_ps, idle_since_ps = self.env.now, self._idle_since_ps
+        if idle_since_ps is None:
             return
-        self._rested = None
-        for router in self.routers:
-            for script in router.scripts:
-                script.due = _after(script.due, script.words.interval, now)
-        master = next(router for router in self.routers if router.state == State.MASTER)
-        master.due = _after(master.due, self.words.advert_int, now)
-        last = master.due - self.words.advert_int
-        for router in self.routers:
-            if router is not master and last > rested:
-                router.due = (
-                    last + self.underlay.base_ps + master_down_ps(self.words, self.priority(router))
+        self._idle_since_ps = None
+        master = self._list_masters()[0]
+        master.timer_ps = _skip_to(now_ps, master.timer_ps, self.config.advert_int)
+        last_advert_ps = master.timer_ps - self.config.advert_int
+        for instance in self.instances:
+            for script in instance.scripts:
+                script.next_run_ps = _skip_to(now_ps, script.next_run_ps, script.config.interval)
+            if instance is not master and last_advert_ps > idle_since_ps:
+                self._restart_master_down_timer(
+                    instance, last_advert_ps + self.underlay.base_delay_ps
                 )
 
-    def _due(self, router: Router) -> None:
-        """What a node does now, if anything."""
-        now = self.env.now
-        for script in router.scripts:
-            if script.due <= now:
-                script.due += script.words.interval
-                self._run_script(router, script)
-        if router.again <= now:
-            router.again = NEVER_PS
-            if router.state == State.MASTER:
-                self._announce(router)
-        if router.due <= now:
-            if router.state == State.MASTER:
-                self._advertise(router, self.priority(router))
-                router.due = now + self.words.advert_int
-            elif router.state == State.BACKUP:
-                self._become_master(router)
+    def _restart_master_down_timer(self, instance: VrrpInstance, start_ps: int) -> None:
+        instance.timer_ps = start_ps + compute_master_down_ps(self.config, instance.priority)
 
-    # States.
+    def _fire_timers(self, instance: VrrpInstance) -> None:
+        now_ps = self.env.now
+        for script in instance.scripts:
+            if script.next_run_ps <= now_ps:
+                script.next_run_ps += script.config.interval
+                self._run_script(instance, script)
+        if instance.repeat_garp_ps <= now_ps:
+            instance.repeat_garp_ps = NEVER_PS
+            if instance.state == VrrpState.MASTER:
+                self._send_gratuitous_arp(instance.node)
+        if instance.timer_ps <= now_ps:
+            if instance.state == VrrpState.MASTER:
+                self._advertise(instance, instance.priority)
+                instance.timer_ps = now_ps + self.config.advert_int
+            elif instance.state == VrrpState.BACKUP:
+                self._become_master(instance)
 
-    def _power(self, router: Router) -> None:
-        """keepalived ends with its node's power, and starts as it boots."""
-        if not self._runs(router):
-            router.state, router.due, router.again = State.OFF, NEVER_PS, NEVER_PS
-        else:
-            for script in router.scripts:
-                script.good, script.row = True, 0
-                script.due = self.env.now + round(self.luck.random() * script.words.interval)
-            router.state = State.FAULT
-            self._judge(router)
-        self._settle()
-
-    def _judge(self, router: Router) -> None:
-        """Its interface and its scripts: out of or into FAULT."""
-        node, underlay = router.node, self.underlay
-        carrier = underlay.switch and (underlay.sends[node] or underlay.receives[node])
-        well = carrier and all(script.good or script.words.weight for script in router.scripts)
-        if not well and router.state != State.FAULT:
-            if router.state == State.MASTER:
-                self._advertise(router, 0)
-            router.state, router.due, router.again = State.FAULT, NEVER_PS, NEVER_PS
-        elif well and router.state == State.FAULT:
-            if router.base == VRRP_OWNER_PRIORITY:
-                self._become_master(router)
+    def _update_fault_state(self, instance: VrrpInstance) -> None:
+        """Enter or leave the FAULT state according to the interface and the track scripts."""
+        is_ok = self.underlay.has_carrier(instance.node) and all(
+            script.is_ok or script.config.weight for script in instance.scripts
+        )
+        if not is_ok and instance.state != VrrpState.FAULT:
+            if instance.state == VrrpState.MASTER:
+                self._advertise(instance, 0)
+            instance.deactivate(VrrpState.FAULT)
+        elif is_ok and instance.state == VrrpState.FAULT:
+            if instance.base_priority == VRRP_OWNER_PRIORITY:
+                self._become_master(instance)
             else:
-                self._back_up(router)
-        self._settle()
+                self._become_backup(instance, self.env.now)
+        self._update_holder()
 
-    def _back_up(self, router: Router, since: int | None = None) -> None:
-        router.state, router.again, router.waits_until = State.BACKUP, NEVER_PS, NEVER_PS
-        start = self.env.now if since is None else since
-        router.due = start + master_down_ps(self.words, self.priority(router))
+    def _become_backup(self, instance: VrrpInstance, since_ps: int) -> None:
+        instance.state = VrrpState.BACKUP
+        instance.repeat_garp_ps = instance.preempt_at_ps = NEVER_PS
+        self._restart_master_down_timer(instance, since_ps)
 
-    def _become_master(self, router: Router) -> None:
-        router.state = State.MASTER
-        self._advertise(router, self.priority(router))
-        router.due = self.env.now + self.words.advert_int
-        self._announce(router)
-        if self.words.garp_master_delay:
-            router.again = self.env.now + self.words.garp_master_delay
+    def _become_master(self, instance: VrrpInstance) -> None:
+        instance.state = VrrpState.MASTER
+        self._advertise(instance, instance.priority)
+        instance.timer_ps = self.env.now + self.config.advert_int
+        self._send_gratuitous_arp(instance.node)
+        if self.config.garp_master_delay:
+            instance.repeat_garp_ps = self.env.now + self.config.garp_master_delay
 
-    def _run_script(self, router: Router, script: Watched) -> None:
-        if router.state == State.OFF:
+    def _run_script(self, instance: VrrpInstance, script: TrackScriptState) -> None:
+        if instance.state == VrrpState.OFF:
             return
-        good = bool(self.underlay.daemon[router.node])
-        if script.words.script == "quorum":
-            good = good and self._asks_leader(router.node)
-        script.row = 0 if good == script.good else script.row + 1
-        if script.row >= (script.words.rise if good else script.words.fall):
-            script.good, script.row = good, 0
-            self._judge(router)
+        is_ok = bool(self.underlay.daemon_running[instance.node]) and (
+            script.config.script != "quorum" or self._can_reach_leader(instance.node)
+        )
+        script.streak = 0 if is_ok == script.is_ok else script.streak + 1
+        if script.streak >= (script.config.rise if is_ok else script.config.fall):
+            script.is_ok, script.streak = is_ok, 0
+            self._update_fault_state(instance)
 
-    def _asks_leader(self, node: int) -> bool:
-        """Whether docker node ls is answered: by the node itself, if it holds itself for the leader, or by whom it follows."""
-        peers = self.swarm.raft.peers
-        lead = peers[node].leader if node in peers else None
-        if lead is None or lead not in peers or peers[lead].role != LEADER:
+    def _can_reach_leader(self, node: int) -> bool:
+        """Return whether `docker node ls` succeeds on a node."""
+        leader, peers = self.raft.get_known_leader(node), self.raft.peers
+        if leader is None or leader not in peers or peers[leader].role != LEADER:
             return False
-        return lead == node or self.underlay.both(node, lead)
+        return leader == node or self.underlay.can_connect(node, leader)
 
-    # Packets.
+    def _advertise(self, sender: VrrpInstance, priority: int) -> None:
+        """Multicast an advertisement. Priority 0 announces that the master is stepping down."""
+        for receiver in self.instances:
+            is_listening = receiver is not sender and receiver.state >= VrrpState.BACKUP
+            if is_listening and self.underlay.can_deliver(sender.node, receiver.node):
+                loss_rate = self.underlay.get_loss_rate(sender.node, receiver.node)
+                if not loss_rate or self._generator.random() >= loss_rate:
+                    self._receive_advertisement(receiver, sender.node, priority)
 
-    def _rank(self, router: Router) -> tuple[int, int]:
-        """Of two equal priorities the higher address wins (RFC 5798, 6.4.3)."""
-        return self.priority(router), router.node
-
-    def _advertise(self, sender: Router, priority: int) -> None:
-        """A multicast to the other instances, each of whom hears it or not."""
-        for other in self.routers:
-            if other is sender or other.state < State.BACKUP:
-                continue
-            if self.underlay.one_way(sender.node, other.node):
-                lost = self.underlay.lost(sender.node, other.node)
-                if not lost or self.luck.random() >= lost:
-                    self._hear(other, sender, priority)
-
-    def _hear(self, router: Router, sender: Router, priority: int) -> None:
-        heard = self.env.now + self.underlay.delay(sender.node, router.node)
-        mine = self.priority(router)
-        if router.state == State.MASTER:
+    def _receive_advertisement(self, receiver: VrrpInstance, sender: int, priority: int) -> None:
+        arrival_ps = self.env.now + self.underlay.get_delay_ps(sender, receiver.node)
+        if receiver.state == VrrpState.MASTER:
             if priority == 0:
-                router.due = self.env.now  # it says at once that it is there
-            elif (priority, sender.node) > (mine, router.node):
-                self._back_up(router, heard)
-                self._settle()
-            else:  # keepalived tells a lower master, and the neighbours (garp_lower_prio_repeat)
-                self._advertise(router, mine)
-                self._announce(router)
+                receiver.timer_ps = self.env.now  # Advertise at once.
+            elif (priority, sender) > receiver.rank:
+                self._become_backup(receiver, arrival_ps)
+                self._update_holder()
+            else:  # keepalived corrects the other master and the router (garp_lower_prio_repeat).
+                self._advertise(receiver, receiver.priority)
+                self._send_gratuitous_arp(receiver.node)
         elif priority == 0:
-            router.due = heard + skew_ps(self.words, mine)
-        elif self.words.nopreempt or priority >= mine or self._delayed(router):
-            if priority >= mine:
-                router.waits_until = NEVER_PS
-            router.due = heard + master_down_ps(self.words, mine)
+            receiver.timer_ps = arrival_ps + compute_skew_ps(self.config, receiver.priority)
+        elif priority >= receiver.priority:
+            receiver.preempt_at_ps = NEVER_PS
+            self._restart_master_down_timer(receiver, arrival_ps)
+        elif self.config.nopreempt or self._apply_preempt_delay(receiver):
+            self._restart_master_down_timer(receiver, arrival_ps)
 
-    def _delayed(self, router: Router) -> bool:
-        """Whether preempt_delay still holds a backup back that hears a master of a lower priority."""
-        if self.words.preempt_delay and router.waits_until == NEVER_PS:
-            router.waits_until = self.env.now + self.words.preempt_delay
-        return router.waits_until < NEVER_PS and self.env.now < router.waits_until
+    def _apply_preempt_delay(self, backup: VrrpInstance) -> bool:
+        """Start `preempt_delay` if necessary, and return whether it is still running."""
+        if self.config.preempt_delay and backup.preempt_at_ps == NEVER_PS:
+            backup.preempt_at_ps = self.env.now + self.config.preempt_delay
+        return self.env.now < backup.preempt_at_ps < NEVER_PS
 
-    def _announce(self, router: Router) -> None:
-        """Gratuitous ARPs: one that gets there tells the router in front where the address is."""
-        node, underlay = router.node, self.underlay
-        lost = (1 - underlay.empty(SENDS, node)) ** self.words.garp_master_repeat
-        if (
-            underlay.switch
-            and underlay.on[node]
-            and underlay.sends[node]
-            and (not lost or self.luck.random() >= lost)
-        ):
-            self.env.process(
-                self._arrives(
-                    node,
-                    int(
-                        underlay.base_ps + underlay.delay_ps[SENDS, node] + underlay.queue_ps[node]
-                    ),
-                )
-            )
-        self._settle()
+    def _send_gratuitous_arp(self, node: int) -> None:
+        """Send a burst of gratuitous ARPs, one of which is enough to update the router."""
+        underlay = self.underlay
+        delivery = float((1 - underlay.loss_rate[TX, node]) * (1 - underlay.queue_drop_rate[node]))
+        burst_loss = (1 - delivery) ** self.config.garp_master_repeat
+        can_send = underlay.fabric.switch_up and underlay.powered[node] and underlay.tx_up[node]
+        if can_send and (not burst_loss or self._generator.random() >= burst_loss):
+            extra_ps = int(underlay.link_delay_ps[TX, node] + underlay.queue_delay_ps[node])
+            self.env.process(self._deliver_arp(node, underlay.base_delay_ps + extra_ps))
+        self._update_holder()
 
-    def _arrives(self, node: int, late_ps: int) -> Generator[simpy.Event, object, None]:
-        yield self.env.timeout(late_ps)
-        self.known = node
-        self._settle()
+    def _deliver_arp(self, node: int, delay_ps: int) -> ProcessSteps:
+        yield self.env.timeout(delay_ps)
+        self.arp_target = node
+        self._update_holder()
 
-    def _settle(self) -> None:
-        """Who the outside's packets come to now: the node that the router knows, if that has the address."""
-        there = any(r.node == self.known and r.state == State.MASTER for r in self.routers)
-        holder = self.known if there else None
+    def _update_holder(self) -> None:
+        is_master = any(master.node == self.arp_target for master in self._list_masters())
+        holder = self.arp_target if is_master else None
         if holder != self.holder:
-            self.swarm.addressed(self.holder, holder)
+            self._on_vip_moved(self.holder, holder)
             self.holder = holder
             if holder is None:
-                self.env.process(self._asks_again())
+                self.env.process(self._expire_arp_entry())
 
-    def _asks_again(self) -> Generator[simpy.Event, object, None]:
-        """Whom no gratuitous ARP reaches has a neighbour who does not answer: its entry gets stale, is probed, and then
-        everybody is asked (Linux net/core/neighbour.c)."""
-        fixed, underlay = vrrp_table(), self.underlay
+    def _expire_arp_entry(self) -> ProcessSteps:
+        """Let a router that got no gratuitous ARP find the new master by itself.
+
+        Its entry goes stale, is probed, and is resolved by broadcast (Linux net/core/neighbour.c).
+        """
+        constants = load_vrrp_constants()
         yield self.env.timeout(
-            round((0.5 + self.luck.random()) * fixed.neighbour_reachable_ps)
-            + fixed.neighbour_delay_ps
-            + fixed.neighbour_probes * fixed.neighbour_retrans_ps
+            round((0.5 + self._generator.random()) * constants.arp_reachable_ps)
+            + constants.arp_probe_delay_ps
+            + constants.arp_probes * constants.arp_retransmit_ps
         )
         while self.holder is None:
-            answer = [
-                router.node
-                for router in self.routers
-                if router.state == State.MASTER
-                and underlay.switch
-                and underlay.sends[router.node]
-                and underlay.receives[router.node]
-            ]
-            if answer:
-                self.known = int(self.luck.choice(answer))
-                self._settle()
+            masters = [m.node for m in self._list_masters() if self.underlay.has_full_link(m.node)]
+            if masters:
+                self.arp_target = int(self._generator.choice(masters))
+                self._update_holder()
             else:
-                yield self.env.timeout(fixed.neighbour_retrans_ps)
+                yield self.env.timeout(constants.arp_retransmit_ps)
 
 
-def _after(due: int, period: int, now: int) -> int:
-    """The first of a row of times that is not past."""
-    return due if due >= now else due + -(-(now - due) // period) * period
+def _skip_to(now_ps: int, due_ps: int, period_ps: int) -> int:
+    """Return the first expiry of a periodic timer that is not in the past."""
+    return due_ps if due_ps >= now_ps else due_ps - (due_ps - now_ps) // period_ps * period_ps

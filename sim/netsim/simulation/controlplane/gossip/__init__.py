@@ -1,11 +1,14 @@
-"""memberlist and NetworkDB on all nodes: who lives, and where which task runs, as each node believes it.
+"""memberlist and NetworkDB: each node's view of which nodes are alive and where tasks run.
 
-One event of the clock is a step of a gossip tick (`ticks`), in which compiled code does what is due on each node. A death passes through it in this order:
+`loop` runs one SimPy event for each step of the gossip interval (`ticks`). In each step, compiled
+code does the work that is due on all nodes. A node failure passes through it in this order:
 
-1. `probes` pings members in turn; who does not answer in any way is suspected.
-2. `suspicion` says what a node makes of that, and of each message that it hears: its beliefs (`views`) change, and it sends the news on.
-3. `broadcasts` keeps what each node still has to send, and fills packets; `memberlist` sends them, and tells the swarm whom nodes have buried.
-4. `attachments` has whose rows are lost by that, and `push_pull` the connections by which a node that comes back is found again.
+1. `probes` pings the members in turn and suspects those that do not respond.
+2. `suspicion` updates a node's beliefs (`views`) from its probes and from incoming messages.
+3. `broadcasts` queues the resulting messages and fills the packets that `memberlist` sends.
+4. `attachments` tracks which NetworkDB entries a node loses when it declares another node dead,
+   and `push_pull` finds nodes that come back.
 
-Rows of tasks spread likewise (`networkdb`). `traffic` says what all of it takes of the links.
+`networkdb` spreads the entries of tasks, and `backend_views` turns them into load balancer updates
+for the data plane. `traffic` computes the bandwidth that gossip uses.
 """

@@ -1,104 +1,85 @@
-"""Whom each node knows to be on the networks, and whose rows it has lost: NetworkDB beside memberlist, which only says who lives.
+"""Each node's knowledge of which other nodes are attached to the overlay networks.
 
-A released engine forgets both of a node that it holds for dead, and takes no rows of one whose networks it does not know. It
-hears of these only when it exchanges its members with somebody (MB networkdb/delegate.go MergeRemoteState, handleNetworkEvent), and of the rows by the
-next bulk sync. Who joins a node again first does so while it is still dead there, so that it learns nothing of it then. Engines that remember
-hide the rows meanwhile (6cf8465115).
+When released Docker versions declare a node dead, they forget its network attachments and delete
+its entries, and they ignore entries from a node whose attachments they do not know. They relearn
+the attachments only in a push/pull exchange, and the entries in the next bulk sync (Moby
+networkdb/delegate.go, MergeRemoteState and handleNetworkEvent). The first node to reconnect still
+considers the other node dead, so it learns nothing. Versions with commit 6cf8465115 only hide the
+entries of a dead node.
 """
 
 from __future__ import annotations
 
-from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import numpy as np
 
 from netsim.core.arrays import Ints
+from netsim.simulation.controlplane.gossip.memberlist import Memberlist
 from netsim.simulation.controlplane.reachability import Bools
 
-if TYPE_CHECKING:
-    from netsim.simulation.controlplane.swarm import Swarm
 
+class NetworkAttachments:
+    """Maintains the `is_forgotten` and `lacks_entries` flags in the nodes' beliefs.
 
-class Attachments:
-    """What becomes of ``forgotten`` and ``lacks_rows`` in the nodes' beliefs (`netsim.simulation.controlplane.gossip.views.Belief`). ``remembers``: by node, whether its
-    engine does."""
+    Attributes:
+        keeps_entries: By node, whether its Docker version keeps the entries of dead nodes.
+        is_lossless: Whether all nodes keep them, so that nothing is ever lost.
+    """
 
-    def __init__(self, swarm: Swarm) -> None:
-        self.swarm = swarm
-        self.members = swarm.members
-        self.remembers = np.array(
-            [engine.keeps_entries_of_failed_nodes for engine in swarm.engines]
+    def __init__(self, members: Memberlist) -> None:
+        self.members = members
+        self.keeps_entries = np.array(
+            [e.keeps_entries_of_failed_nodes for e in members.context.engines]
         )
-        self.all_remember = bool(self.remembers.all())  # then nothing is ever lost
+        self.is_lossless = bool(self.keeps_entries.all())
 
-    def _beliefs(self) -> tuple[Ints, Any]:
-        """The members that have been in the news, and of each what each node believes."""
-        gossip = self.members.gossip
-        used = slice(1, gossip.queues.counts.messages)
-        return gossip.subject[used], gossip.beliefs[used]
+    def forget_member(self, observers: Ints, member: int) -> None:
+        """Record that the observers have declared a member dead."""
+        if not self.is_lossless:
+            self.members.get_beliefs(member)["is_forgotten"][
+                observers[~self.keeps_entries[observers]]
+            ] = 1
+            self.drop_entries(observers, member)
 
-    def buried(self, observers: Ints, node: int) -> None:
-        """The observers hold a node for dead."""
-        if not self.all_remember:
-            self.members.beliefs(node)["forgotten"][observers[~self.remembers[observers]]] = 1
-            self.refused(observers, node)
+    def drop_entries(self, observers: Ints, member: int) -> None:
+        """Record that the observers have deleted or ignored entries of a member."""
+        self.members.get_beliefs(member)["lacks_entries"][
+            observers[~self.keeps_entries[observers]]
+        ] = 1
 
-    def refused(self, observers: Ints, node: int) -> None:
-        """The observers heard of a row of a node too early to take it: before they know that it lives and is on the networks."""
-        self.members.beliefs(node)["lacks_rows"][observers[~self.remembers[observers]]] = 1
+    def on_daemon_start(self, node: int) -> None:
+        """Clear the flags of a restarted node, which joins as a new member and copies all entries."""
+        for beliefs in (self.members.get_beliefs(node), self.members.state.beliefs[:, node]):
+            beliefs["is_forgotten"] = beliefs["lacks_entries"] = 0
 
-    def unburied(self, observer: int, node: int) -> None:
-        """It is alive for the observer again."""
-        if self.remembers[observer]:
-            self.swarm.journal.unburied(observer, node)
+    def find_recoverable(self, receiver: int, sender: int) -> list[int]:
+        """Return the members whose entries `receiver` lacks and would accept from `sender`."""
+        members, beliefs = self._get_tracked_beliefs()
+        lacks, accepts = beliefs["lacks_entries"], beliefs["is_forgotten"][:, receiver] == 0
+        recoverable: list[int] = members[(lacks[:, receiver] > lacks[:, sender]) & accepts].tolist()
+        return recoverable
 
-    def restarted(self, node: int) -> None:
-        """A daemon that starts anew is a new member, who joins the networks and copies all rows."""
-        for beliefs in (self.members.beliefs(node), self.members.gossip.beliefs[:, node]):
-            beliefs["forgotten"] = beliefs["lacks_rows"] = 0
+    def find_forgotten_by(self, node: int) -> Ints:
+        """Return the members whose attachments a node has forgotten."""
+        members, beliefs = self._get_tracked_beliefs()
+        forgotten: Ints = members[beliefs["is_forgotten"][:, node] != 0]
+        return forgotten
 
-    def sync(self, i: int, j: int) -> None:
-        """A bulk sync of i with j: each gets the rows that only the other has, and passes them on by gossip."""
-        if self.all_remember or self.members.beliefs(j)["forgotten"][i]:
-            return
-        subjects, beliefs = self._beliefs()
-        lacks, forgotten = beliefs["lacks_rows"], beliefs["forgotten"]
-        for a, b in ((i, j), (j, i)):
-            got = subjects[(lacks[:, a] > lacks[:, b]) & (forgotten[:, a] == 0)].tolist()
-            for node in got:
-                self._learn(a, node)
-            if got:
-                self.swarm.env.later(self.swarm.table.gossip_ps, partial(self._pass_on, a, got))
-
-    def _pass_on(self, source: int, nodes: list[int]) -> None:
-        """All whom gossip of ``source`` reaches have heard within some ticks; they are taken for one."""
-        near, (subjects, beliefs) = self.swarm.underlay.present(source), self._beliefs()
-        near[subjects[beliefs["forgotten"][:, source] != 0]] = False
-        for node in nodes:
-            held = self.members.beliefs(node)
-            for a in np.flatnonzero(near & (held["lacks_rows"] > held["forgotten"])).tolist():
-                self._learn(a, node)
-
-    def _learn(self, a: int, node: int) -> None:
-        self.members.beliefs(node)["lacks_rows"][a] = 0
-        self.swarm.journal.unburied(a, node)
-        self.swarm.rows.learned(a, node)
-
-    def _lost(self, present: Bools, field: str) -> list[int]:
-        """Those present of whom somebody present has lost that."""
-        if self.all_remember:
+    def find_flagged(self, nodes: Bools, flag: str) -> list[int]:
+        """Return the members within a set of nodes for which any of those nodes has `flag` set."""
+        if self.is_lossless:
             return []
-        subjects, beliefs = self._beliefs()
-        lost: list[int] = subjects[
-            present[subjects] & beliefs[field][:, present].any(axis=1)
-        ].tolist()
-        return lost
+        members, beliefs = self._get_tracked_beliefs()
+        flagged: list[int] = members[nodes[members] & beliefs[flag][:, nodes].any(axis=1)].tolist()
+        return flagged
 
-    def missing(self, present: Bools) -> bool:
-        """Whether some node that is present does not know another, or lacks its rows."""
-        return bool(self._lost(present, "forgotten") or self._lost(present, "lacks_rows"))
+    def has_gaps(self, nodes: Bools) -> bool:
+        """Return whether any of the nodes lacks the attachments or entries of another."""
+        return any(self.find_flagged(nodes, flag) for flag in ("is_forgotten", "lacks_entries"))
 
-    def names_missing(self, present: Bools) -> bool:
-        """Whether somebody lacks rows of tasks that run on a node that is present."""
-        return any(self.swarm.journal.serves(node) for node in self._lost(present, "lacks_rows"))
+    def _get_tracked_beliefs(self) -> tuple[Ints, Any]:
+        """Return the tracked members, and the beliefs about them by member and observer."""
+        state = self.members.state
+        slots = slice(1, state.queues.counters.message_count)
+        return state.member_by_slot[slots], state.beliefs[slots]

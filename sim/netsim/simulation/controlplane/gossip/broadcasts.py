@@ -1,6 +1,9 @@
 # mypy: disable-error-code="no-untyped-def,no-untyped-call"
-"""What memberlist and NetworkDB have in common: each node's queue of messages, of which the least transmitted go into its next packet, each up to a limit of
-transmissions (ML queue.go TransmitLimitedQueue). A message has a number; a newer one of that number takes the place of the older."""
+"""The per-node broadcast queues of memberlist and NetworkDB (memberlist's TransmitLimitedQueue).
+
+Each packet carries the messages that the node has transmitted least often, and each message is
+transmitted a limited number of times. A new message replaces an older one with the same index.
+"""
 
 from __future__ import annotations
 
@@ -14,163 +17,171 @@ import numpy.typing as npt
 from netsim.core.arrays import Floats, Ints
 from netsim.core.jit.compiled import entry_point
 from netsim.core.jit.records import Row
-from netsim.simulation.controlplane.gossip.draws import Draws, below
-
-BITS = 8
+from netsim.network.model.gossip_load import BITS_PER_BYTE
+from netsim.simulation.controlplane.gossip.draws import GossipRng, draw_below
 
 
 @cache
-def retransmits(multiplier: int, members: int) -> int:
-    """How often a node sends a message: multiplier x ceil(log10(n + 1))."""
-    return multiplier * math.ceil(math.log10(members + 1))
+def compute_retransmit_limit(multiplier: int, member_count: int) -> int:
+    """Return how often a node transmits each message (memberlist util.go, retransmitLimit)."""
+    return multiplier * math.ceil(math.log10(member_count + 1))
 
 
-class Delayed(Row, line=False):
-    """A message that takes longer than a step: when it gets to which node, and what it said when it was sent."""
+class DelayedMessage(Row, line=False):
+    """A message that takes longer than one step to arrive, with its content when it was sent."""
 
-    due_ps: int
-    node: int
+    arrival_ps: int
+    receiver: int
     message: int
-    version: int  # of a member its incarnation, of a row which write it was
-    state: int  # of a member alone, as is who accuses it
-    accuser: int
+    version: int  # The member's incarnation, or the version of the NetworkDB entry.
+    state: int  # Only for memberlist.
+    accuser: int  # Only for memberlist.
 
 
-class Counts(Row, line=False):
-    """Of the queues of one protocol."""
+class QueueCounters(Row, line=False):
+    """The scalar state of `BroadcastQueues`."""
 
-    messages: int  # numbers in use are below it
-    delayed: int  # messages under way
+    message_count: int  # All message indices in use are below this.
+    delayed_count: int
     message_bytes: int
 
 
-class Broadcasts(NamedTuple):
-    """The queues of all nodes (rows)."""
+class BroadcastQueues(NamedTuple):
+    """The queues of all nodes for one protocol."""
 
-    counts: Counts
-    draws: Draws
-    left: npt.NDArray[np.int8]  # how often the node will still send each message
-    alike: Ints  # of how many messages that is 1, 2, ...
-    waiting: Ints  # of how many it is more than 0
-    packet: Ints  # the messages of the packet that was filled last
-    chosen: Ints  # of those that a node has sent as often, which go into it
-    delayed: Any  # rows of `Delayed`
-    sent_bits: Floats  # by each node and, at the end, by all, until `traffic` takes it
+    counters: QueueCounters
+    rng: GossipRng
+    transmits_left: npt.NDArray[np.int8]  # By node and message.
+    histogram: Ints  # By node and n: the number of messages with n transmissions left.
+    queue_length: Ints  # By node: the number of messages with any transmissions left.
+    packet: Ints  # The messages in the packet that was filled last.
+    tie_picks: Ints  # The result of `pick_among_ties`.
+    delayed: Any  # An array of `DelayedMessage`.
+    sent_bits: Floats  # By node, followed by the total. `GossipTraffic` resets it.
 
 
-def broadcasts(
-    key: int, sent_bits: Floats, max_times: int, packet_bytes: int, message_bytes: int
-) -> Broadcasts:
-    """Empty queues, from which no message is sent more than so many times; ``key``: of their chance."""
-    nodes, per_packet = len(sent_bits) - 1, max(1, packet_bytes // message_bytes)
-    return Broadcasts(
-        Counts.one(message_bytes=message_bytes),
-        Draws.one(key=key),
-        np.zeros((nodes, 0), np.int8),
-        np.zeros((nodes, max_times + 1), np.int64),
-        np.zeros(nodes, np.int64),
-        np.zeros(per_packet, np.int64),
-        np.zeros(per_packet, np.int64),
-        Delayed.array(0),
+def create_queues(
+    rng_key: int, sent_bits: Floats, max_transmits: int, packet_bytes: int, message_bytes: int
+) -> BroadcastQueues:
+    """Create empty queues for `len(sent_bits) - 1` nodes."""
+    node_count, messages_per_packet = len(sent_bits) - 1, max(1, packet_bytes // message_bytes)
+    return BroadcastQueues(
+        QueueCounters.one(message_bytes=message_bytes),
+        GossipRng.one(key=rng_key),
+        np.zeros((node_count, 0), np.int8),
+        np.zeros((node_count, max_transmits + 1), np.int64),
+        np.zeros(node_count, np.int64),
+        np.zeros(messages_per_packet, np.int64),
+        np.zeros(messages_per_packet, np.int64),
+        DelayedMessage.array(0),
         sent_bits,
     )
 
 
-def longer(array: Any, length: int, axis: int = 0) -> Any:
-    """An array with zeros behind it, where it is shorter than that."""
+def pad_with_zeros(array: Any, length: int, axis: int = 0) -> Any:
+    """Return the array if it has at least `length` along `axis`, or else a padded copy."""
     if array.shape[axis] >= length:
         return array
-    new = np.zeros((*array.shape[:axis], length, *array.shape[axis + 1 :]), array.dtype)
-    new[tuple(map(slice, array.shape))] = array
-    return new
+    padded = np.zeros((*array.shape[:axis], length, *array.shape[axis + 1 :]), array.dtype)
+    padded[tuple(map(slice, array.shape))] = array
+    return padded
 
 
-def with_room(queues: Broadcasts, messages: int, packets: int) -> Broadcasts:
-    """The same with room for so many messages, and for so many more packets under way: powers of two, so that this is seldom needed."""
-    left = longer(queues.left, 1 << max(4, messages.bit_length()), axis=1)
-    delayed = queues.counts.delayed + packets * len(queues.packet)
-    return queues._replace(left=left, delayed=longer(queues.delayed, 1 << delayed.bit_length()))
+def grow_queues(queues: BroadcastQueues, message_count: int, packet_count: int) -> BroadcastQueues:
+    """Return queues with space for the given messages and additional packets in flight."""
+    delayed_count = queues.counters.delayed_count + packet_count * len(queues.packet)
+    columns = 1 << max(4, message_count.bit_length())
+    return queues._replace(
+        transmits_left=pad_with_zeros(queues.transmits_left, columns, axis=1),
+        delayed=pad_with_zeros(queues.delayed, 1 << delayed_count.bit_length()),
+    )
 
 
-def has_room(queues, messages, packets):
-    """Whether there is no need for `with_room`."""
-    delayed = queues.counts.delayed + packets * len(queues.packet)
-    return messages <= queues.left.shape[1] and delayed <= len(queues.delayed)
+def has_capacity(queues, message_count, packet_count):
+    """Return whether the queues are large enough without a call of `grow_queues`."""
+    delayed_count = queues.counters.delayed_count + packet_count * len(queues.packet)
+    return message_count <= queues.transmits_left.shape[1] and delayed_count <= len(queues.delayed)
 
 
 @entry_point
-def enqueue(queues, node, message, times):
-    """A node sends a message so many times from now on."""
-    before = queues.left[node, message]
-    queues.left[node, message] = times
-    queues.alike[node, before] -= 1
-    queues.alike[node, times] += 1
-    queues.waiting[node] += int(times > 0) - int(before > 0)
+def set_transmits_left(queues, node, message, count):
+    """Queue a message on a node for `count` more transmissions; 0 removes it."""
+    previous = queues.transmits_left[node, message]
+    queues.transmits_left[node, message] = count
+    queues.histogram[node, previous] -= 1
+    queues.histogram[node, count] += 1
+    queues.queue_length[node] += int(count > 0) - int(previous > 0)
 
 
-def choose_alike(queues, count, of):
-    """``count`` of so many that are alike, each of them as likely: their places in order, in ``chosen`` (Floyd, CACM 30:9, 1987)."""
-    chosen = queues.chosen
+def pick_among_ties(queues, count, population):
+    """Write `count` distinct random numbers below `population` to `tie_picks`, in ascending order.
+
+    This is Floyd's sampling algorithm (CACM 30:9, 1987).
+    """
+    picks = queues.tie_picks
     for size in range(count):
-        last = of - count + size
-        pick = below(queues.draws, last + 1)
-        for place in range(size):
-            if chosen[place] == pick:
-                pick = last
-        place = size
-        while place > 0 and chosen[place - 1] > pick:
-            chosen[place] = chosen[place - 1]
-            place -= 1
-        chosen[place] = pick
+        highest = population - count + size
+        pick = draw_below(queues.rng, highest + 1)
+        for position in range(size):
+            if picks[position] == pick:
+                pick = highest
+        position = size
+        while position > 0 and picks[position - 1] > pick:
+            picks[position] = picks[position - 1]
+            position -= 1
+        picks[position] = pick
 
 
-def fill(queues, node):
-    """A node's next ``packet``: how many messages are in it. If there are more than it has room for, those with the most transmissions left go first, and of those that
-    are alike any."""
-    room, least, wanted = min(queues.waiting[node], len(queues.packet)), 0, 0
-    if queues.waiting[node] > room:
-        least, wanted = queues.alike.shape[1] - 1, room
-        while queues.alike[node, least] <= wanted:
-            least, wanted = least - 1, wanted - queues.alike[node, least]
-        choose_alike(queues, wanted, queues.alike[node, least])
-    size = taken = passed = message = 0
-    while size < room:
-        times = queues.left[node, message]
-        goes = times > least
-        if times == least and taken < wanted:
-            goes = queues.chosen[taken] == passed
-            taken += int(goes)
-            passed += 1
-        if goes:
+def fill_packet(queues, node):
+    """Move a node's next messages into `queues.packet`, and return their number.
+
+    If not all fit, those with the most transmissions left go first, and ties are broken at random.
+    """
+    packet_size, cutoff, ties_needed = min(queues.queue_length[node], len(queues.packet)), 0, 0
+    if queues.queue_length[node] > packet_size:
+        cutoff, ties_needed = queues.histogram.shape[1] - 1, packet_size
+        while queues.histogram[node, cutoff] <= ties_needed:
+            cutoff, ties_needed = cutoff - 1, ties_needed - queues.histogram[node, cutoff]
+        pick_among_ties(queues, ties_needed, queues.histogram[node, cutoff])
+    size = ties_taken = ties_seen = message = 0
+    while size < packet_size:
+        transmits_left = queues.transmits_left[node, message]
+        is_included = transmits_left > cutoff
+        if transmits_left == cutoff and ties_taken < ties_needed:
+            is_included = queues.tie_picks[ties_taken] == ties_seen
+            ties_taken += int(is_included)
+            ties_seen += 1
+        if is_included:
             queues.packet[size] = message
             size += 1
-            enqueue(queues, node, message, times - 1)
+            set_transmits_left(queues, node, message, transmits_left - 1)
         message += 1
     return size
 
 
-def count_sent(queues, node, header_bytes, messages):
-    """A node has sent so much to a random other one."""
-    bits = BITS * (header_bytes + messages * queues.counts.message_bytes)
+def count_sent_packet(queues, node, header_bytes, message_count):
+    """Add a packet to the traffic that a node has sent."""
+    bits = BITS_PER_BYTE * (header_bytes + message_count * queues.counters.message_bytes)
     queues.sent_bits[node] += bits
     queues.sent_bits[-1] += bits
 
 
-def postpone(queues, due_ps, node, message, version):
-    """A message gets to a node later: its row of `Delayed`."""
-    delayed = queues.delayed[queues.counts.delayed]
-    queues.counts.delayed += 1
-    delayed.due_ps, delayed.node, delayed.message, delayed.version = due_ps, node, message, version
+def add_delayed_message(queues, arrival_ps, receiver, message, version):
+    """Store a message that arrives in a later step, and return its `DelayedMessage` record."""
+    delayed = queues.delayed[queues.counters.delayed_count]
+    queues.counters.delayed_count += 1
+    delayed.arrival_ps, delayed.receiver = arrival_ps, receiver
+    delayed.message, delayed.version = message, version
     return delayed
 
 
-def forget_arrived(queues, now):
-    """What was due by now is under way no more."""
-    kept = 0
-    for k in range(queues.counts.delayed):
-        old, new = queues.delayed[k], queues.delayed[kept]
-        if old.due_ps > now:
-            new.due_ps, new.node, new.message = old.due_ps, old.node, old.message
+def remove_arrived_messages(queues, now_ps):
+    """Compact the delayed messages, keeping those that are still in flight."""
+    count = 0
+    for index in range(queues.counters.delayed_count):
+        old, new = queues.delayed[index], queues.delayed[count]
+        if old.arrival_ps > now_ps:
+            new.arrival_ps, new.receiver, new.message = old.arrival_ps, old.receiver, old.message
             new.version, new.state, new.accuser = old.version, old.state, old.accuser
-            kept += 1
-    queues.counts.delayed = kept
+            count += 1
+    queues.counters.delayed_count = count

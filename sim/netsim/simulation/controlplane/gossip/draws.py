@@ -1,34 +1,34 @@
 # mypy: disable-error-code="no-untyped-def,no-untyped-call"
-"""Chance in compiled code: one counter-based stream for each protocol (`netsim.simulation.dataplane.random_streams`)."""
+"""Random numbers for compiled gossip code, from one counter-based stream for each protocol."""
 
 from __future__ import annotations
 
 from netsim.core.jit.records import Row
-from netsim.simulation.controlplane.reachability import kept, reaches
+from netsim.simulation.controlplane.reachability import can_reach_daemon, get_delivery_probability
 from netsim.simulation.dataplane.random_streams import uniform
 
 
-class Draws(Row, line=False):
-    """A stream, and how many numbers were taken from it."""
+class GossipRng(Row, line=False):
+    """A random stream and the position in it."""
 
     key: int
-    drawn: int
+    draw_count: int
 
 
-def random(draws):
-    """A number between 0 and 1."""
-    draws.drawn += 1
-    return uniform(draws.key, draws.drawn)
+def draw_uniform(rng):
+    """Draw a number between 0 and 1."""
+    rng.draw_count += 1
+    return uniform(rng.key, rng.draw_count)
 
 
-def below(draws, end):
-    """A whole number from 0 to ``end`` - 1."""
-    return min(int(random(draws) * end), end - 1)
+def draw_below(rng, stop):
+    """Draw an integer from 0 to `stop - 1`."""
+    return min(int(draw_uniform(rng) * stop), stop - 1)
 
 
-def arrives(links, draws, a, b):
-    """Whether one datagram of a daemon gets to another."""
-    if not reaches(links, a, b):
+def draw_delivery(links, rng, src, dst):
+    """Draw whether a datagram from one daemon reaches another."""
+    if not can_reach_daemon(links, src, dst):
         return False
-    share = kept(links, a, b)
-    return share >= 1 or random(draws) < share
+    probability = get_delivery_probability(links, src, dst)
+    return probability >= 1 or draw_uniform(rng) < probability

@@ -1,338 +1,299 @@
-"""memberlist on all nodes: one event for each step of a gossip tick, and none while nothing spreads and nobody is in trouble, since probes between healthy members
-change nothing."""
-
 # mypy: disable-error-code="no-untyped-def,no-untyped-call"
+"""The memberlist state of all nodes, and the compiled step that advances it."""
+
 from __future__ import annotations
 
-from collections.abc import Generator
+from collections.abc import Iterator
 from functools import cache
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import numpy as np
-import simpy
 
-from netsim.core.arrays import Ints
+from netsim.core.arrays import Floats, Ints
 from netsim.core.jit.compiled import entry_point
 from netsim.network.model.gossip_load import push_pull_interval_ps
 from netsim.network.model.swarm_constants import SwarmTable
-from netsim.simulation.controlplane.gossip import probes, push_pull, suspicion, views
-from netsim.simulation.controlplane.gossip.broadcasts import (
-    broadcasts,
-    enqueue,
-    forget_arrived,
-    has_room,
-    longer,
-    retransmits,
-    with_room,
-)
-from netsim.simulation.controlplane.gossip.draws import arrives
+from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
+from netsim.simulation.controlplane.gossip import broadcasts, probes, push_pull, suspicion, views
+from netsim.simulation.controlplane.gossip.draws import draw_delivery
+from netsim.simulation.controlplane.gossip.ticks import GossipTicks
 from netsim.simulation.controlplane.gossip.views import (
     ALIVE,
-    BURIED,
+    BECAME_ALIVE,
+    BECAME_DEAD,
     DEAD,
-    FAR,
-    NOBODY,
-    REMEMBERED,
-    UNBURIED,
+    GOSSIP_TARGETS,
+    NEVER_PS,
+    NO_NODE,
 )
-from netsim.simulation.controlplane.reachability import Bools, delay
+from netsim.simulation.controlplane.reachability import Bools, get_delay_ps
 
-if TYPE_CHECKING:
-    from netsim.simulation.controlplane.swarm import Swarm
-
-#: What a step says: that it needs more room and has done nothing; that beliefs have news; that somebody has `Member.synced`.
-NO_ROOM, NEWS, SYNCED = 1, 2, 4
-#: Packets that a node causes in its tick besides its gossip: a ping and the answer.
-PROBE_PACKETS = 2
+#: Result flags of `step_members`. With NEEDS_CAPACITY, the step has done nothing.
+NEEDS_CAPACITY, HAS_STATE_CHANGES, HAS_SYNC_REQUESTS = 1, 2, 4
+#: The packets that one probe causes: a ping and an ack.
+PACKETS_PER_PROBE = 2
 
 
-def unanswered(gossip):
-    """How many probes wait for an answer: so many members may be in the news after the next step."""
-    count = 0
-    for node in range(len(gossip.members)):
-        count += int(gossip.members[node].probe.asked != NOBODY)
+@entry_point
+def count_slots_needed(state):
+    """Return the slots needed if all open probes fail and one more member becomes tracked."""
+    count = state.queues.counters.message_count + 1
+    for node in range(len(state.nodes)):
+        count += int(state.nodes[node].probe.target != NO_NODE)
     return count
 
 
-@entry_point
-def slots_needed(gossip):
-    """For the next step, or for one member more."""
-    return gossip.queues.counts.messages + unanswered(gossip) + 1
-
-
-def gossip_to_others(gossip, node, now):
-    """A packet to each of some random members; each is a transmission of its own (ML state.go gossip)."""
-    rules, draws = gossip.rules, gossip.queues.draws
-    for place in range(views.choose(gossip, draws, node, REMEMBERED, rules.gossip_nodes, now)):
-        other = gossip.chosen[place]
-        takes_ps = (
-            delay(gossip.links, node, other) if arrives(gossip.links, draws, node, other) else FAR
-        )
-        suspicion.send(gossip, node, other, rules.datagram_bytes, takes_ps, now)
-
-
-def deliver_delayed(gossip, now):
-    """Messages that have been under way get to who lives."""
-    for k in range(gossip.queues.counts.delayed):
-        one = gossip.queues.delayed[k]
-        if one.due_ps <= now and gossip.links.live[one.node]:
-            suspicion.hear(gossip, one.node, one.message, one.state, one.version, one.accuser, now)
-    forget_arrived(gossip.queues, now)
-
-
-@entry_point
-def step(gossip, own, now):
-    """What is due on all nodes; ``own``: those whose tick it is, in their order."""
-    queues, members, live = gossip.queues, gossip.members, gossip.links.live
-    if not has_room(
-        queues, slots_needed(gossip), len(own) * (gossip.rules.gossip_nodes + PROBE_PACKETS)
+def gossip_to_peers(state, node, now_ps):
+    """Send a packet to a few random members, each as its own transmission (state.go, gossip)."""
+    config, links, rng = state.config, state.links, state.queues.rng
+    for index in range(
+        views.pick_members(state, rng, node, GOSSIP_TARGETS, config.gossip_nodes, now_ps)
     ):
-        return NO_ROOM
-    deliver_delayed(gossip, now)
-    for k in range(len(own)):
-        if live[own[k]] and queues.waiting[own[k]] > 0:
-            gossip_to_others(gossip, own[k], now)
-    # What a probe finds at its end misses the tick of that moment, since both began together; the next probe tells it at once.
-    for node in range(len(members)):
-        if live[node] and members[node].probe.asked != NOBODY:
-            probes.pursue(gossip, node, now)
-    for k in range(len(own)):
-        if live[own[k]]:
-            probe = members[own[k]].probe
-            if probe.next_ps <= now and probe.asked == NOBODY:
-                probes.begin(gossip, own[k], now)
-            push_pull.begin(gossip, own[k], now)
-    return timers(gossip, now)
+        peer = state.picked[index]
+        delay_ps = (
+            get_delay_ps(links, node, peer) if draw_delivery(links, rng, node, peer) else NEVER_PS
+        )
+        suspicion.send_packet(state, node, peer, config.datagram_bytes, delay_ps, now_ps)
 
 
-def timers(gossip, now):
-    """Suspicions end and connections go on whenever they are due: what `step` says."""
-    said = 0
-    for node in range(len(gossip.members)):
-        own = gossip.members[node]
-        if own.buries_ps <= now and gossip.links.live[node]:
-            suspicion.end_suspicions(gossip, node, now)
-        if own.join.due_ps <= now:
-            push_pull.go_on(gossip, node, own.join, True, now)
-            said |= SYNCED if own.synced != NOBODY else 0
-        if own.push.due_ps <= now:
-            push_pull.go_on(gossip, node, own.push, False, now)
-    for slot in range(gossip.queues.counts.messages):
-        said |= NEWS if gossip.changed[slot] else 0
-    return said
+def deliver_delayed_messages(state, now_ps):
+    """Deliver the messages whose delay has passed, if their receiver is live."""
+    for index in range(state.queues.counters.delayed_count):
+        sent = state.queues.delayed[index]
+        if sent.arrival_ps <= now_ps and state.links.live[sent.receiver]:
+            suspicion.handle_message(
+                state, sent.receiver, sent.message, sent.state, sent.version, sent.accuser, now_ps
+            )
+    broadcasts.remove_arrived_messages(state.queues, now_ps)
 
 
 @entry_point
-def quiet(gossip):
-    """Whether nothing spreads or is under way, and all who run agree: those who run are alive, the others dead."""
-    for node in range(len(gossip.members)):
-        own = gossip.members[node]
-        if gossip.links.live[node] and gossip.queues.waiting[node] > 0:
-            return False
-        if push_pull.under_way(gossip, node, own.join) or push_pull.under_way(
-            gossip, node, own.push
+def step_members(state, due_nodes, now_ps):
+    """Run one step on all nodes, including the tick of `due_nodes`, and return result flags."""
+    queues, nodes, live = state.queues, state.nodes, state.links.live
+    max_packets = len(due_nodes) * (state.config.gossip_nodes + PACKETS_PER_PROBE)
+    if not broadcasts.has_capacity(queues, count_slots_needed(state), max_packets):
+        return NEEDS_CAPACITY
+    deliver_delayed_messages(state, now_ps)
+    for index in range(len(due_nodes)):
+        if live[due_nodes[index]] and queues.queue_length[due_nodes[index]] > 0:
+            gossip_to_peers(state, due_nodes[index], now_ps)
+    # A probe's result just misses the gossip tick at which it ends, because both timers started
+    # together. The next probe carries the result instead.
+    for node in range(len(nodes)):
+        if live[node] and nodes[node].probe.target != NO_NODE:
+            probes.continue_probe(state, node, now_ps)
+    for index in range(len(due_nodes)):
+        if live[due_nodes[index]]:
+            probe = nodes[due_nodes[index]].probe
+            if probe.next_start_ps <= now_ps and probe.target == NO_NODE:
+                probes.start_probe(state, due_nodes[index], now_ps)
+            push_pull.start_due_connections(state, due_nodes[index], now_ps)
+    return run_timers(state, now_ps)
+
+
+def run_timers(state, now_ps):
+    """Expire suspicions and advance connections on all nodes, and return result flags."""
+    flags = 0
+    for node in range(len(state.nodes)):
+        local = state.nodes[node]
+        if local.next_expiry_ps <= now_ps and state.links.live[node]:
+            suspicion.expire_suspicions(state, node, now_ps)
+        if local.reconnect.due_ps <= now_ps:
+            push_pull.advance_connection(state, node, local.reconnect, True, now_ps)  # noqa: FBT003
+            flags |= HAS_SYNC_REQUESTS if local.sync_peer != NO_NODE else 0
+        if local.push_pull.due_ps <= now_ps:
+            push_pull.advance_connection(state, node, local.push_pull, False, now_ps)  # noqa: FBT003
+    for slot in range(state.queues.counters.message_count):
+        flags |= HAS_STATE_CHANGES if state.has_changes[slot] else 0
+    return flags
+
+
+@entry_point
+def is_quiescent(state):
+    """Return whether nothing is queued or in flight, and all live nodes have correct views."""
+    for node in range(len(state.nodes)):
+        local = state.nodes[node]
+        if (
+            (state.links.live[node] and state.queues.queue_length[node] > 0)
+            or push_pull.is_in_progress(state, node, local.reconnect)
+            or push_pull.is_in_progress(state, node, local.push_pull)
         ):
             return False
-    return gossip.queues.counts.delayed == 0 and views.agree(gossip, gossip.links.live)
+    return state.queues.counters.delayed_count == 0 and views.is_in_agreement(
+        state, state.links.live
+    )
 
 
 @cache
-def _rules(table: SwarmTable, count: int) -> tuple[views.Rules, Ints, Ints, Ints]:
-    """Of a swarm of so many: what `views.Gossip` begins and ends with."""
-    named = {name: getattr(table, name) for name in views.Rules.FIELDS if hasattr(table, name)}
-    rules = views.Rules.one(
-        **named,
-        push_ps=push_pull_interval_ps(table.push_pull_ps, count),
-        round_length=probes.round_length(count),
+def _build_config(
+    constants: SwarmTable, count: int
+) -> tuple[views.MemberlistConfig, Ints, Ints, Ints]:
+    """Return the configuration and the three lookup tables of `MemberlistState`."""
+    fields = views.MemberlistConfig.FIELDS
+    config = views.MemberlistConfig.one(
+        **{name: getattr(constants, name) for name in fields if hasattr(constants, name)},
+        scaled_push_pull_ps=push_pull_interval_ps(constants.push_pull_interval_ps, count),
+        probe_round_length=probes.find_prime_at_least(count),
     )
-    transmissions = np.array(
-        [retransmits(table.retransmit_multiplier, size) for size in range(count + 1)]
-    )
-    multipliers = table.suspicion_multiplier, table.suspicion_most_multiplier
-    return rules, transmissions, *suspicion.suspicions(*multipliers, count, table.probe_ps)
+    multiplier = constants.retransmit_multiplier
+    limits = [broadcasts.compute_retransmit_limit(multiplier, size) for size in range(count + 1)]
+    return config, np.array(limits), *suspicion.build_timeout_tables(constants, count)
 
 
-class Memberlist:
-    """Lets the steps run while anything happens, and tells the swarm what comes of them. ``gossip``: what they work on, which is another whenever it has grown."""
+class Memberlist(SwarmComponent):
+    """The memberlist instances of all nodes. `netsim.simulation.controlplane.gossip.loop` runs them.
 
-    def __init__(self, swarm: Swarm) -> None:
-        self.swarm = swarm
-        self.env, self.table, self.underlay, self.ticks = (
-            swarm.env,
-            swarm.table,
-            swarm.underlay,
-            swarm.ticks,
-        )
-        table, count = swarm.table, len(self.underlay.names)
-        rules, transmissions, wanted, lasts_ps = _rules(table, count)
-        queues = broadcasts(
-            swarm.chance.key("memberlist", "packets"),
-            swarm.traffic.sent_bits,
-            int(transmissions[-1]),
-            table.member_packet_bytes,
-            table.member_message_bytes,
-        )
-        queues.counts.messages = 1  # see `views`
-        self.nodes = self._nodes(count, rules.push_ps)
-        self.gossip = views.Gossip(
-            rules,
-            self.underlay.links,
-            queues,
-            self.nodes,
-            np.zeros(count, np.int64),
-            np.zeros(count + 1, np.int64),
-            views.Belief.array(1, count),
-            np.zeros(count + 1, np.bool_),
-            np.zeros(max(table.gossip_nodes, table.indirect_checks), np.int64),
-            transmissions,
-            wanted,
-            lasts_ps,
-        )
-        self.awake, self.rests = False, 0
-        self.quiet_since = self.env.now
+    Attributes:
+        state: The input of the compiled functions. It is replaced whenever its arrays grow.
+        nodes: The `LocalMember` record of each node.
+    """
 
-    def _nodes(self, count: int, push_ps: int) -> Any:
-        """Rows of `views.Member`, each anywhere in its intervals; probes begin with one of their node's ticks."""
-        table, now, nodes = self.table, self.env.now, views.Member.array(count)
-        shares = self.swarm.chance.arrays("memberlist").random((3, count))
-        ticks = (shares[0] * (table.probe_ps // table.gossip_ps)).astype(np.int64)
-        nodes["probe"]["next_ps"] = (
-            now
-            - now % table.gossip_ps
-            + ticks * table.gossip_ps
-            + self.ticks.step * self.ticks.step_ps
+    def __init__(self, context: SwarmContext, sent_bits: Floats) -> None:
+        super().__init__(context)
+        constants, count = self.constants, len(self.underlay.names)
+        self.ticks = GossipTicks(self.env, self.rng.create_generator("ticks"), count, constants)
+        config, retransmit_limits, max_confirmations, timeouts_ps = _build_config(constants, count)
+        queues = broadcasts.create_queues(
+            self.rng.derive_key("memberlist", "packets"),
+            sent_bits,
+            int(retransmit_limits[-1]),
+            constants.member_packet_bytes,
+            constants.member_message_bytes,
         )
-        nodes["join"]["next_ps"] = now + shares[1] * table.reconnect_ps
-        nodes["push"]["next_ps"] = now + shares[2] * push_ps
-        nodes["cluster_size"], nodes["buries_ps"], nodes["synced"] = count, FAR, NOBODY
-        nodes["join"]["due_ps"] = nodes["push"]["due_ps"] = FAR
-        nodes["probe"]["asked"] = NOBODY
+        queues.counters.message_count = 1  # Slot 0 stands for all untracked members.
+        self.nodes = self._create_nodes(count, config.scaled_push_pull_ps)
+        self.state = views.MemberlistState(
+            config=config,
+            links=self.underlay.arrays,
+            queues=queues,
+            nodes=self.nodes,
+            slot_by_member=np.zeros(count, np.int64),
+            member_by_slot=np.zeros(count + 1, np.int64),
+            beliefs=views.MemberBelief.array(1, count),
+            has_changes=np.zeros(count + 1, np.bool_),
+            picked=np.zeros(max(constants.gossip_nodes, constants.indirect_checks), np.int64),
+            retransmit_limits=retransmit_limits,
+            max_confirmations=max_confirmations,
+            suspicion_timeouts_ps=timeouts_ps,
+        )
+
+    def _create_nodes(self, count: int, push_pull_ps: int) -> Any:
+        """Create the nodes' records, with random timer phases. Probes align with gossip ticks."""
+        now_ps, tick_ps = self.env.now, self.constants.gossip_interval_ps
+        nodes = views.LocalMember.array(count)
+        phases = self.rng.create_generator("memberlist").random((3, count))
+        ticks = (phases[0] * (self.constants.probe_interval_ps // tick_ps)).astype(np.int64)
+        first_tick_ps = now_ps - now_ps % tick_ps + self.ticks.node_steps * self.ticks.step_ps
+        nodes["probe"]["next_start_ps"] = first_tick_ps + ticks * tick_ps
+        nodes["reconnect"]["next_start_ps"] = (
+            now_ps + phases[1] * self.constants.reconnect_interval_ps
+        )
+        nodes["push_pull"]["next_start_ps"] = now_ps + phases[2] * push_pull_ps
+        nodes["cluster_size"] = count
+        nodes["next_expiry_ps"] = nodes["reconnect"]["due_ps"] = nodes["push_pull"]["due_ps"] = (
+            NEVER_PS
+        )
+        nodes["sync_peer"] = nodes["probe"]["target"] = NO_NODE
         return nodes
 
-    def beliefs(self, members: int | Ints) -> Any:
-        """Of a member, or of each of some, what each node believes: rows of `views.Belief`."""
-        return self.gossip.beliefs[self.gossip.slot[members]]
+    def get_beliefs(self, members: int | Ints) -> Any:
+        """Return each node's `MemberBelief` record about a member, or about each of several."""
+        return self.state.beliefs[self.state.slot_by_member[members]]
 
-    def dead(self, members: Ints) -> Bools:
-        """Which nodes hold all of these for dead."""
-        dead: Bools = (self.gossip.beliefs["state"][self.gossip.slot[members]] == DEAD).all(axis=0)
-        return dead
+    def find_observers_of_death(self, members: Ints) -> Bools:
+        """Return a mask of the nodes that consider all the given members dead."""
+        observers: Bools = (
+            self.state.beliefs["state"][self.state.slot_by_member[members]] == DEAD
+        ).all(axis=0)
+        return observers
 
-    def agree(self, present: Bools) -> bool:
-        """Whether those present hold one another for alive and all others for dead."""
-        return bool(views.agree(self.gossip, present))
+    def is_in_agreement(self, nodes: Bools) -> bool:
+        """Return whether the given nodes consider each other alive and all others dead."""
+        return bool(views.is_in_agreement(self.state, nodes))
 
-    def wake(self) -> None:
-        """Something is wrong or spreads: ticks run until all is quiet."""
-        if self.awake:
-            return
-        self.awake, nodes, rules = True, self.nodes, self.gossip.rules
-        # Each probe of the quiet time was answered, and all stand anywhere in their intervals.
-        nodes["score"] -= np.minimum(
-            nodes["score"], (self.env.now - self.quiet_since) // rules.probe_ps
-        )
-        nodes["probe"]["asked"] = NOBODY
-        for what, every_ps in (
-            ("probe", rules.probe_ps),
-            ("join", rules.reconnect_ps),
-            ("push", rules.push_ps),
+    def is_quiescent(self) -> bool:
+        """Return whether further steps would change nothing on a healthy network."""
+        return bool(is_quiescent(self.state))
+
+    def fast_forward(self, elapsed_ps: int) -> None:
+        """Update timers and health scores after a period in which all probes would have passed."""
+        nodes, config = self.nodes, self.state.config
+        nodes["awareness"] -= np.minimum(nodes["awareness"], elapsed_ps // config.probe_interval_ps)
+        nodes["probe"]["target"] = NO_NODE
+        for timer, interval_ps in (
+            ("probe", config.probe_interval_ps),
+            ("reconnect", config.reconnect_interval_ps),
+            ("push_pull", config.scaled_push_pull_ps),
         ):
-            due = nodes[what]["next_ps"]
-            due -= np.minimum(0, (due - self.env.now) // every_ps) * every_ps
-        self.env.process(self._run())
+            due_ps = nodes[timer]["next_start_ps"]
+            due_ps -= np.minimum(0, (due_ps - self.env.now) // interval_ps) * interval_ps
 
-    def restart(self, node: int) -> None:
-        """The node's daemon starts anew: it is in a new incarnation, and holds all for alive until its probes or others say otherwise."""
-        slot, own, gossip = self.enrol(node), self.nodes[node], self.gossip
-        gossip.beliefs["state"][:, node] = ALIVE
-        gossip.beliefs["incarnation"][slot, node] += 1
-        self._empty_queues(node)
-        own.cluster_size, own.score, own.leaving, own.probe.asked = len(self.nodes), 0, 0, NOBODY
-        own.join.next_ps, own.join.due_ps = self.env.now, FAR
-        self.wake()
+    def cancel_pending_work(self) -> None:
+        """Drop all queued messages and connection attempts."""
+        self._clear_queues(slice(None))
+        self.nodes["reconnect"]["due_ps"] = self.nodes["push_pull"]["due_ps"] = NEVER_PS
+
+    def on_daemon_start(self, node: int) -> None:
+        """Give a restarted node a new incarnation, in which it considers all members alive."""
+        slot, local = self.track_member(node), self.nodes[node]
+        self.state.beliefs["state"][:, node] = ALIVE
+        self.state.beliefs["incarnation"][slot, node] += 1
+        self._clear_queues(node)
+        local.cluster_size, local.awareness, local.is_leaving = len(self.nodes), 0, 0
+        local.probe.target = NO_NODE
+        local.reconnect.next_start_ps, local.reconnect.due_ps = self.env.now, NEVER_PS
 
     def leave(self, node: int) -> int:
-        """A daemon that ends in order says so, and all who hear it hold it for dead at once (ML memberlist.go Leave); how long it
-        waits until that is out (ps)."""
-        slot, own, gossip = self.enrol(node), self.nodes[node], self.gossip
-        own.leaving, gossip.beliefs["state"][slot, node] = 1, DEAD
-        times = int(gossip.transmissions[own.cluster_size])
-        enqueue(gossip.queues, node, slot, times)
-        self.wake()
-        return min(
-            self.table.leave_timeout_ps, -(-times // self.table.gossip_nodes) * self.table.gossip_ps
+        """Make a node announce its own death, and return how long that takes (ps).
+
+        Receivers declare the node dead without a suspicion period (memberlist.go, Leave).
+        """
+        slot, local = self.track_member(node), self.nodes[node]
+        local.is_leaving, self.state.beliefs["state"][slot, node] = 1, DEAD
+        transmits = int(self.state.retransmit_limits[local.cluster_size])
+        broadcasts.set_transmits_left(self.state.queues, node, slot, transmits)
+        ticks = -(-transmits // self.constants.gossip_nodes)
+        return min(self.constants.leave_timeout_ps, ticks * self.constants.gossip_interval_ps)
+
+    def track_member(self, member: int) -> int:
+        """Start storing individual beliefs about a member, and return its slot."""
+        self._grow(0)
+        return int(views.track_member(self.state, member))
+
+    def run_step(self, due_nodes: Ints) -> int:
+        """Run `step_members`, growing the arrays if necessary, and return its result flags."""
+        while (flags := step_members(self.state, due_nodes, self.env.now)) == NEEDS_CAPACITY:
+            self._grow(len(due_nodes))
+        return int(flags)
+
+    def pop_state_changes(self) -> Iterator[tuple[int, Ints, Ints]]:
+        """Yield each changed member, the nodes that declared it dead, and those that revived it."""
+        state = self.state
+        for slot in state.has_changes.nonzero()[0].tolist():
+            changes = state.beliefs["changes"][slot]
+            dead, alive = (
+                (changes & BECAME_DEAD).nonzero()[0],
+                (changes & BECAME_ALIVE).nonzero()[0],
+            )
+            changes[:] = state.has_changes[slot] = 0
+            yield int(state.member_by_slot[slot]), dead, alive
+
+    def pop_sync_requests(self) -> list[tuple[int, int]]:
+        """Return each node that has reconnected to a peer and now wants a bulk sync with it."""
+        peers = self.nodes["sync_peer"]
+        requests = [(node, int(peers[node])) for node in np.flatnonzero(peers != NO_NODE).tolist()]
+        peers[:] = NO_NODE
+        return requests
+
+    def _grow(self, due_node_count: int) -> None:
+        packet_count = due_node_count * (self.constants.gossip_nodes + PACKETS_PER_PROBE)
+        queues = broadcasts.grow_queues(
+            self.state.queues, count_slots_needed(self.state), packet_count
         )
+        beliefs = broadcasts.pad_with_zeros(self.state.beliefs, queues.transmits_left.shape[1])
+        self.state = self.state._replace(queues=queues, beliefs=beliefs)
 
-    def enrol(self, node: int) -> int:
-        """A member is in the news: its slot."""
-        self.make_room(0)
-        return int(views.enrol(self.gossip, node))
-
-    def make_room(self, nodes: int) -> None:
-        """For a step that is the tick of so many."""
-        queues = with_room(
-            self.gossip.queues,
-            slots_needed(self.gossip),
-            nodes * (self.table.gossip_nodes + PROBE_PACKETS),
-        )
-        room = queues.left.shape[1]
-        self.gossip = self.gossip._replace(queues=queues, beliefs=longer(self.gossip.beliefs, room))
-
-    def _empty_queues(self, nodes: int | slice) -> None:
-        queues = self.gossip.queues
-        queues.left[nodes] = queues.alike[nodes] = queues.waiting[nodes] = 0
-
-    def _run(self) -> Generator[simpy.Event, object, None]:
-        ticks = self.ticks
-        while True:
-            yield ticks.next_step()
-            own, first = ticks.now()
-            if first and self.underlay.clear and quiet(self.gossip):
-                break
-            self._step(own)
-            if first and not self.swarm.rows.awake:
-                self.swarm.rows.sync()
-        # No probe or try to join changes anything until somebody starts.
-        self.awake, self.quiet_since = False, self.env.now
-        self.rests += 1
-        self._empty_queues(slice(None))
-        self.nodes["join"]["due_ps"] = self.nodes["push"]["due_ps"] = FAR
-        yield from self._exchanges(self.rests)
-
-    def _exchanges(self, rest: int) -> Generator[simpy.Event, object, None]:
-        """While all is quiet only the exchanges are simulated, and only as long as they tell somebody whose networks are whose."""
-        rows, live, next_ps = self.swarm.rows, self.underlay.live, self.nodes["push"]["next_ps"]
-        while self.swarm.attachments.missing(live):
-            due_ps = int(min(next_ps[live].min(), rows.next_sync[live].min()))
-            yield self.env.timeout(max(1, due_ps - self.env.now))
-            if self.awake or self.rests != rest:
-                return
-            self._step(np.flatnonzero(live & (next_ps <= self.env.now)))
-            rows.sync()
-            if not quiet(self.gossip):
-                self.wake()
-                return
-
-    def _step(self, own: Ints) -> None:
-        while (said := step(self.gossip, own, self.env.now)) == NO_ROOM:
-            self.make_room(len(own))
-        self.swarm.traffic.sent()
-        if said & NEWS:
-            self._tell_news()
-        if said & SYNCED:
-            synced = self.nodes["synced"]
-            for node in np.flatnonzero(synced != NOBODY).tolist():
-                self.swarm.attachments.sync(node, int(synced[node]))
-            synced[:] = NOBODY
-
-    def _tell_news(self) -> None:
-        """Who holds whom for dead since this step, and for alive again."""
-        gossip = self.gossip
-        for slot in gossip.changed.nonzero()[0].tolist():
-            member, news = int(gossip.subject[slot]), gossip.beliefs["news"][slot]
-            buried, unburied = (news & BURIED).nonzero()[0], (news & UNBURIED).nonzero()[0]
-            news[:] = gossip.changed[slot] = 0
-            if len(buried):
-                self.swarm.buried(buried, member)
-            for node in unburied.tolist():
-                self.swarm.unburied(node, member)
+    def _clear_queues(self, nodes: int | slice) -> None:
+        queues = self.state.queues
+        queues.transmits_left[nodes] = queues.histogram[nodes] = queues.queue_length[nodes] = 0

@@ -1,260 +1,340 @@
-"""NetworkDB: rows of tasks spread from their node to all others, tick by tick, and by bulk sync where that misses.
+# mypy: disable-error-code="no-untyped-def,no-untyped-call"
+"""NetworkDB, which spreads the entries of tasks and endpoints by gossip and periodic bulk syncs.
 
-It is one table over all networks, since every node with a task of a swarm takes part in most of them. Only rows that somebody may not know yet are kept.
+One table covers all networks, because in a swarm most nodes are on most networks. It holds only
+the entries that some node may not have received yet.
 """
 
-# mypy: disable-error-code="no-untyped-def,no-untyped-call"
 from __future__ import annotations
 
-from collections.abc import Generator
-from typing import TYPE_CHECKING, Any, NamedTuple
+from functools import partial
+from typing import Any, NamedTuple
 
 import numpy as np
-import simpy
 
 from netsim.core.arrays import Ints
 from netsim.core.jit.compiled import entry_point
 from netsim.core.jit.records import Row
+from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
+from netsim.simulation.controlplane.environment import ProcessSteps
 from netsim.simulation.controlplane.gossip import broadcasts, views
-from netsim.simulation.controlplane.gossip.broadcasts import Broadcasts, longer, retransmits
-from netsim.simulation.controlplane.gossip.draws import arrives
-from netsim.simulation.controlplane.gossip.views import ATTACHED, NOBODY
-from netsim.simulation.controlplane.managers.store import TaskRow
-from netsim.simulation.controlplane.reachability import Bools, delay
+from netsim.simulation.controlplane.gossip.backend_views import BackendViews
+from netsim.simulation.controlplane.gossip.broadcasts import BroadcastQueues, pad_with_zeros
+from netsim.simulation.controlplane.gossip.draws import draw_delivery
+from netsim.simulation.controlplane.gossip.memberlist import Memberlist
+from netsim.simulation.controlplane.gossip.traffic import GossipTraffic
+from netsim.simulation.controlplane.gossip.views import ATTACHED_MEMBERS, NO_NODE
+from netsim.simulation.controlplane.managers.store import StoredTask
+from netsim.simulation.controlplane.reachability import Bools, get_delay_ps
+from netsim.simulation.dataplane.commands import What
 
-if TYPE_CHECKING:
-    from netsim.simulation.controlplane.swarm import Swarm
-
-NO_ROOM = -1
-
-
-class Write(Row, line=False):
-    """The latest of one row: a message."""
-
-    number: int  # of the row
-    owner: int  # `NOBODY`: the message's number is free
-    version: int  # counts all writes
+#: Returned by `step_table` if it has done nothing because its arrays are too small.
+NEEDS_CAPACITY = -1
 
 
-class Table(NamedTuple):
-    """All that NetworkDB's compiled steps work on."""
+class EntryUpdate(Row, line=False):
+    """A message that carries the latest version of an entry."""
 
-    queues: Broadcasts
-    writes: Any  # rows of `Write`
-    known: Bools  # by node and message
-    learnt: Ints  # in this step: message x nodes + node
+    entry_id: int
+    owner: int  # The node that wrote the entry; `NO_NODE` if the message index is unused.
+    version: int  # Counts the writes to all entries.
 
 
-def hear(table, gossip, node, message, count):
-    """A row gets to a node, which takes it if it knows its owner on the networks, and sends it on; how many are ``learnt`` then."""
+class NetworkDbTable(NamedTuple):
+    """The state on which NetworkDB's compiled functions work."""
+
+    queues: BroadcastQueues
+    updates: Any  # An `EntryUpdate` for each message.
+    received: Bools  # By node and message.
+    deliveries: Ints  # The first receptions in this step, each as message * node count + node.
+
+
+def receive_update(table, members, node, message, delivery_count):
+    """Store and queue a new update from a known owner, and return the new number of deliveries."""
     if (
-        table.known[node, message]
-        or views.belief(gossip, node, table.writes[message].owner).forgotten
+        table.received[node, message]
+        or views.get_belief(members, node, table.updates[message].owner).is_forgotten
     ):
-        return count
-    table.known[node, message] = True
-    broadcasts.enqueue(table.queues, node, message, gossip.transmissions[-1])
-    table.learnt[count] = message * len(gossip.slot) + node
-    return count + 1
+        return delivery_count
+    table.received[node, message] = True
+    broadcasts.set_transmits_left(table.queues, node, message, members.retransmit_limits[-1])
+    table.deliveries[delivery_count] = message * len(members.slot_by_member) + node
+    return delivery_count + 1
 
 
-def send(table, gossip, node, count, now):
-    """One packet to some random members: to all of them it is one transmission (MB networkdb/cluster.go gossip)."""
-    queues, rules = table.queues, gossip.rules
-    size = broadcasts.fill(queues, node)
-    for place in range(views.choose(gossip, queues.draws, node, ATTACHED, rules.gossip_nodes, now)):
-        other = gossip.chosen[place]
-        broadcasts.count_sent(queues, node, rules.datagram_bytes, size)
-        takes_ps = delay(gossip.links, node, other)
-        for k in range(size if arrives(gossip.links, queues.draws, node, other) else 0):
-            message = queues.packet[k]
-            if takes_ps <= rules.gossip_step_ps:
-                count = hear(table, gossip, other, message, count)
+def gossip_updates(table, members, node, delivery_count, now_ps):
+    """Send one packet to a few random members, and return the new number of deliveries.
+
+    Unlike in memberlist, this counts as a single transmission (Moby networkdb/cluster.go, gossip).
+    """
+    queues, config = table.queues, members.config
+    size = broadcasts.fill_packet(queues, node)
+    peer_count = views.pick_members(
+        members, queues.rng, node, ATTACHED_MEMBERS, config.gossip_nodes, now_ps
+    )
+    for peer_index in range(peer_count):
+        peer = members.picked[peer_index]
+        broadcasts.count_sent_packet(queues, node, config.datagram_bytes, size)
+        delay_ps = get_delay_ps(members.links, node, peer)
+        for index in range(size if draw_delivery(members.links, queues.rng, node, peer) else 0):
+            message = queues.packet[index]
+            if delay_ps <= config.gossip_step_ps:
+                delivery_count = receive_update(table, members, peer, message, delivery_count)
             else:
-                broadcasts.postpone(
-                    queues, now + takes_ps, other, message, table.writes[message].version
-                )
-    return count
+                version = table.updates[message].version
+                broadcasts.add_delayed_message(queues, now_ps + delay_ps, peer, message, version)
+    return delivery_count
 
 
 @entry_point
-def step(table, gossip, own, now):
-    """What has been under way arrives, and those whose tick it is (``own``) send: how many rows were ``learnt``, or `NO_ROOM` and nothing was done."""
-    queues, live, count = table.queues, gossip.links.live, 0
-    if not broadcasts.has_room(queues, 0, len(own) * gossip.rules.gossip_nodes):
-        return NO_ROOM
-    for k in range(queues.counts.delayed):
-        one = queues.delayed[k]
+def step_table(table, members, due_nodes, now_ps):
+    """Deliver delayed updates and let `due_nodes` gossip. Return the number of deliveries."""
+    queues, live, delivery_count = table.queues, members.links.live, 0
+    if not broadcasts.has_capacity(queues, 0, len(due_nodes) * members.config.gossip_nodes):
+        return NEEDS_CAPACITY
+    for index in range(queues.counters.delayed_count):
+        sent = queues.delayed[index]
         if (
-            one.due_ps <= now
-            and live[one.node]
-            and one.version == table.writes[one.message].version
+            sent.arrival_ps <= now_ps
+            and live[sent.receiver]
+            and sent.version == table.updates[sent.message].version
         ):
-            count = hear(table, gossip, one.node, one.message, count)
-    broadcasts.forget_arrived(queues, now)
-    for k in range(len(own)):
-        if live[own[k]] and queues.waiting[own[k]] > 0:
-            count = send(table, gossip, own[k], count, now)
-    return count
+            delivery_count = receive_update(
+                table, members, sent.receiver, sent.message, delivery_count
+            )
+    broadcasts.remove_arrived_messages(queues, now_ps)
+    for index in range(len(due_nodes)):
+        if live[due_nodes[index]] and queues.queue_length[due_nodes[index]] > 0:
+            delivery_count = gossip_updates(
+                table, members, due_nodes[index], delivery_count, now_ps
+            )
+    return delivery_count
 
 
 @entry_point
-def withdraw(table, message):
-    """Nobody knows or sends a message any more, and its number is free."""
-    table.writes[message].owner, table.writes[message].version = NOBODY, 0
-    for node in range(len(table.known)):
-        table.known[node, message] = False
-        broadcasts.enqueue(table.queues, node, message, 0)
+def clear_message(table, message):
+    """Remove a message from all nodes, so that its index can be reused."""
+    table.updates[message].owner, table.updates[message].version = NO_NODE, 0
+    for node in range(len(table.received)):
+        table.received[node, message] = False
+        broadcasts.set_transmits_left(table.queues, node, message, 0)
 
 
 @entry_point
-def stale(table, gossip, present):
-    """Whether somebody present does not know the row of another one that is present, and that it knows on the networks."""
-    for node in range(len(present)):
-        for message in range(table.queues.counts.messages if present[node] else 0):
-            owner = table.writes[message].owner
-            lacks = not table.known[node, message] and owner != NOBODY and present[owner]
-            if lacks and not views.belief(gossip, node, owner).forgotten:
+def has_undelivered_updates(table, members, nodes):
+    """Return whether any of the nodes lacks an update that it would accept from another."""
+    for node in range(len(nodes)):
+        for message in range(table.queues.counters.message_count if nodes[node] else 0):
+            owner = table.updates[message].owner
+            is_missing = not table.received[node, message] and owner != NO_NODE and nodes[owner]
+            if is_missing and not views.get_belief(members, node, owner).is_forgotten:
                 return True
     return False
 
 
 @entry_point
-def partner(table, gossip, node):
-    """Of a node's bulk sync; `NOBODY` if there is none."""
-    return views.any_member(gossip, table.queues.draws, node, ATTACHED, 0, 0)
+def pick_sync_peer(table, members, node):
+    """Return a random peer for a node's bulk sync, or `NO_NODE`."""
+    return views.pick_member(members, table.queues.rng, node, ATTACHED_MEMBERS, 0, 0)
 
 
-class NetworkDB:
-    """Lets the steps run while rows spread, and tells the journal who learns which. ``messages``: by the numbers of their rows."""
+class NetworkDB(SwarmComponent):
+    """Spreads entries to all nodes, and reports each delivery to the `BackendViews`.
 
-    def __init__(self, swarm: Swarm) -> None:
-        self.swarm = swarm
-        self.env, self.underlay, self.members = swarm.env, swarm.underlay, swarm.members
-        self.constants = constants = swarm.table
-        self.count = len(self.underlay.names)
-        self.times = retransmits(constants.retransmit_multiplier, self.count)
-        queues = broadcasts.broadcasts(
-            swarm.chance.key("networkdb", "packets"),
-            swarm.traffic.sent_bits,
-            self.times,
+    Attributes:
+        table: The input of the compiled functions. It is replaced whenever its arrays grow.
+        message_by_entry: The message index of each entry that is spreading.
+        next_sync_ps: The time of each node's next bulk sync.
+        is_running: Whether any entry is spreading.
+    """
+
+    def __init__(
+        self,
+        context: SwarmContext,
+        members: Memberlist,
+        backends: BackendViews,
+        traffic: GossipTraffic,
+    ) -> None:
+        super().__init__(context)
+        self.members = members
+        self.views, self.attachments = backends, backends.attachments
+        self.traffic = traffic
+        constants, count = self.constants, len(self.underlay.names)
+        self._retransmit_limit = int(members.state.retransmit_limits[-1])
+        queues = broadcasts.create_queues(
+            self.rng.derive_key("networkdb", "packets"),
+            traffic.sent_bits,
+            self._retransmit_limit,
             constants.table_packet_bytes,
             constants.table_message_bytes,
         )
-        self.table = Table(
-            queues, Write.array(0), np.zeros((self.count, 0), np.bool_), np.zeros(0, np.int64)
+        self.table = NetworkDbTable(
+            queues, EntryUpdate.array(0), np.zeros((count, 0), np.bool_), np.zeros(0, np.int64)
         )
-        shares = swarm.chance.arrays("networkdb").random(self.count)
-        self.next_sync = self.env.now + (shares * constants.bulk_sync_ps).astype(np.int64)
-        self._soonest_sync = self.env.now
-        self.messages: dict[int, int] = {}
-        self._free: list[int] = []
-        self._writes = 0
-        self.awake = False
+        phases = self.rng.create_generator("networkdb").random(count)
+        self.next_sync_ps = self.env.now + (phases * constants.bulk_sync_interval_ps).astype(
+            np.int64
+        )
+        self._earliest_sync_ps = self.env.now
+        self.message_by_entry: dict[int, int] = {}
+        self._free_messages: list[int] = []
+        self._write_count = 0
+        self.is_running = False
 
-    def put(self, task: TaskRow) -> None:
-        """The owner's daemon writes or deletes the rows of a task."""
+    def publish_task(self, task: StoredTask) -> None:
+        """Announce a task as a backend of its service, if it is on any network."""
+        if task.has_service_binding:
+            self._write_task(What.BACKEND_ADD, task)
+            task.is_published = True
+
+    def drain_task(self, task: StoredTask) -> None:
+        """Announce that a task is about to stop and must get no new connections."""
+        if task.is_published:
+            assert task.node is not None
+            cuts_connections = self.context.engines[task.node].closes_connections_at_stop
+            self._write_task(What.BACKEND_REMOVE if cuts_connections else What.BACKEND_WEIGHT, task)
+
+    def unpublish_task(self, task: StoredTask) -> None:
+        """Delete a task's entry, if it has one."""
+        if task.is_published:
+            self._write_task(What.BACKEND_REMOVE, task)
+            task.is_published = False
+
+    def _write_task(self, kind: What, task: StoredTask) -> None:
         assert task.node is not None
-        self.write(task.number, task.node)
+        self.views.write_task(kind, task)
+        self.write_entry(task.id, task.node)
 
-    def write(self, number: int, owner: int) -> None:
-        """The daemon of a node writes or deletes a row; what was said of it before is sent no more."""
-        self._withdraw(number)
-        counts = self.table.queues.counts
-        if not self._free:
-            self._free.append(counts.messages)
-            counts.messages += 1
-            if counts.messages > len(self.table.writes):
-                self.make_room(0)
-        message = self.messages[number] = self._free.pop()
-        self._writes += 1
-        self.table.writes[message] = number, owner, self._writes
-        self.table.known[owner, message] = True
-        broadcasts.enqueue(self.table.queues, owner, message, self.times)
-        if not self.awake:
-            self.awake = True
+    def write_entry(self, entry_id: int, owner: int) -> None:
+        """Start spreading a new version of an entry from its owner, replacing any earlier one."""
+        self._retire_entry(entry_id)
+        counters = self.table.queues.counters
+        if not self._free_messages:
+            self._free_messages.append(counters.message_count)
+            counters.message_count += 1
+            if counters.message_count > len(self.table.updates):
+                self.grow(0)
+        message = self.message_by_entry[entry_id] = self._free_messages.pop()
+        self._write_count += 1
+        self.table.updates[message] = entry_id, owner, self._write_count
+        self.table.received[owner, message] = True
+        broadcasts.set_transmits_left(self.table.queues, owner, message, self._retransmit_limit)
+        if not self.is_running:
+            self.is_running = True
             self.env.process(self._run())
 
-    def _withdraw(self, number: int) -> None:
-        if number in self.messages:
-            self._free.append(self.messages.pop(number))
-            withdraw(self.table, self._free[-1])
+    def _retire_entry(self, entry_id: int) -> None:
+        if entry_id in self.message_by_entry:
+            self._free_messages.append(self.message_by_entry.pop(entry_id))
+            clear_message(self.table, self._free_messages[-1])
 
-    def make_room(self, nodes: int) -> None:
-        """For all messages, and a step that is the tick of so many."""
-        table = self.table
-        queues = broadcasts.with_room(
-            table.queues, table.queues.counts.messages, nodes * self.constants.gossip_nodes
+    def grow(self, due_node_count: int) -> None:
+        """Enlarge the table for all messages, and for a step in which this many nodes gossip."""
+        table, packet_count = self.table, due_node_count * self.constants.gossip_nodes
+        queues = broadcasts.grow_queues(
+            table.queues, table.queues.counters.message_count, packet_count
         )
-        room = queues.left.shape[1]
-        self.table = Table(
+        capacity = queues.transmits_left.shape[1]
+        self.table = NetworkDbTable(
             queues,
-            longer(table.writes, room),
-            longer(table.known, room, axis=1),
-            longer(table.learnt, len(queues.delayed)),
+            pad_with_zeros(table.updates, capacity),
+            pad_with_zeros(table.received, capacity, axis=1),
+            pad_with_zeros(table.deliveries, len(queues.delayed)),
         )
 
-    def learned(self, node: int, owner: int) -> None:
-        """A node has got all rows of another."""
-        used = self.table.queues.counts.messages
-        self.table.known[node, :used] |= self.table.writes["owner"][:used] == owner
+    def has_undelivered_entries(self, nodes: Bools) -> bool:
+        """Return whether an entry of one of the given nodes has yet to reach another."""
+        return bool(has_undelivered_updates(self.table, self.members.state, nodes))
 
-    def stale(self, present: Bools) -> bool:
-        """Whether some present node does not know yet the row of another one that it knows on the networks."""
-        return bool(stale(self.table, self.members.gossip, present))
+    def has_lost_backends(self, nodes: Bools) -> bool:
+        """Return whether any of the nodes has lost the entries of tasks that run on another."""
+        owners = self.attachments.find_flagged(nodes, "lacks_entries")
+        return any(self.views.has_serving_tasks(owner) for owner in owners)
 
-    def _run(self) -> Generator[simpy.Event, object, None]:
-        ticks, live = self.swarm.ticks, self.underlay.live
-        while self.messages:
-            yield ticks.next_step()
-            own, first = ticks.now()
-            self._step(own)
-            if first:
-                self.sync()
-                if not self.stale(live):
-                    # What everyone knows needs no more simulation; copies still under way change nothing.
-                    owners = self.table.writes["owner"]
-                    for number in [
-                        number for number, message in self.messages.items() if live[owners[message]]
-                    ]:
-                        self._withdraw(number)
-        self.awake = False
-        self._free.clear()
-        self.table.queues.counts.messages = 0
+    def on_member_alive(self, observer: int, member: int) -> None:
+        """Restore a revived member's backends at once if the observer has only hidden them."""
+        if self.attachments.keeps_entries[observer]:
+            self.views.restore_node_tasks(observer, member)
 
-    def _step(self, own: Ints) -> None:
-        while (count := step(self.table, self.members.gossip, own, self.env.now)) == NO_ROOM:
-            self.make_room(len(own))
-        self.swarm.traffic.sent()
+    def _run(self) -> ProcessSteps:
+        ticks, live = self.members.ticks, self.underlay.live
+        while self.message_by_entry:
+            yield ticks.wait_for_next_step()
+            due_nodes, is_first_step = ticks.get_current_step()
+            self._run_step(due_nodes)
+            if is_first_step:
+                self.run_due_bulk_syncs()
+                if not self.has_undelivered_entries(live):
+                    # Further copies of entries that all nodes have would change nothing.
+                    for entry_id, message in list(self.message_by_entry.items()):
+                        if live[self.table.updates["owner"][message]]:
+                            self._retire_entry(entry_id)
+        self.is_running = False
+        self._free_messages.clear()
+        self.table.queues.counters.message_count = 0
+
+    def _run_step(self, due_nodes: Ints) -> None:
+        while (
+            count := step_table(self.table, self.members.state, due_nodes, self.env.now)
+        ) == NEEDS_CAPACITY:
+            self.grow(len(due_nodes))
+        self.traffic.on_packets_sent()
         if count:
-            learnt = self.table.learnt[:count]
-            learnt.sort()
-            messages, nodes = np.divmod(learnt, self.count)
-            self.swarm.journal.spread(self.table.writes["number"][messages], nodes)
+            deliveries = self.table.deliveries[:count]
+            deliveries.sort()
+            messages, nodes = np.divmod(deliveries, len(self.underlay.names))
+            self.views.deliver_batch(self.table.updates["entry_id"][messages], nodes)
 
-    def sync(self) -> None:
-        """Every 30 s each node exchanges all rows with one random member; nobody looks while all is known."""
-        now, every_ps = self.env.now, self.constants.bulk_sync_ps
-        if now < self._soonest_sync:
+    def run_due_bulk_syncs(self) -> None:
+        """Let each node whose timer has expired exchange all entries with a random peer."""
+        now_ps, interval_ps = self.env.now, self.constants.bulk_sync_interval_ps
+        if now_ps < self._earliest_sync_ps:
             return
-        self.next_sync -= (
-            np.minimum(0, (self.next_sync + self.constants.gossip_ps - now) // every_ps) * every_ps
-        )
-        due = ((self.next_sync <= now) & self.underlay.live).nonzero()[0]
-        self.next_sync[due] += every_ps
-        self._soonest_sync = int(self.next_sync.min())
-        for node in due.tolist():
-            other = partner(self.table, self.members.gossip, node)
-            if other != NOBODY and self.underlay.both(node, other):
-                self.swarm.attachments.sync(node, other)
-                if self.messages:
-                    self._exchange(node, other)
+        # Skip the syncs that were due while gossip was idle.
+        lead_ps = self.next_sync_ps + self.constants.gossip_interval_ps - now_ps
+        self.next_sync_ps -= np.minimum(0, lead_ps // interval_ps) * interval_ps
+        due_nodes = ((self.next_sync_ps <= now_ps) & self.underlay.live).nonzero()[0]
+        self.next_sync_ps[due_nodes] += interval_ps
+        self._earliest_sync_ps = int(self.next_sync_ps.min())
+        for node in due_nodes.tolist():
+            peer = pick_sync_peer(self.table, self.members.state, node)
+            if peer != NO_NODE and self.underlay.can_connect(node, peer):
+                self.recover_lost_entries(node, peer)
+                if self.message_by_entry:
+                    self._exchange_updates(node, peer)
 
-    def _exchange(self, a: int, b: int) -> None:
-        """Each of two nodes has the rows that either has."""
-        known, numbers, journal = self.table.known, self.table.writes["number"], self.swarm.journal
-        either = known[a] | known[b]
-        news = numbers[either & ((known[a] != known[b]) | journal.odd(numbers))]
-        if len(news):
-            journal.spread(news.repeat(2), np.tile((a, b), len(news)))
-        known[a] = known[b] = either
+    def _exchange_updates(self, node: int, peer: int) -> None:
+        """Give two nodes all the spreading entries that either of them has."""
+        received, entry_ids = self.table.received, self.table.updates["entry_id"]
+        union, differs = received[node] | received[peer], received[node] != received[peer]
+        to_deliver = entry_ids[union & (differs | self.views.find_irregular(entry_ids))]
+        if len(to_deliver):
+            self.views.deliver_batch(to_deliver.repeat(2), np.tile((node, peer), len(to_deliver)))
+        received[node] = received[peer] = union
+
+    def recover_lost_entries(self, node: int, peer: int) -> None:
+        """In a bulk sync, give each side the entries that it deleted with a dead member."""
+        if self.attachments.is_lossless or self.members.get_beliefs(peer)["is_forgotten"][node]:
+            return
+        for receiver, sender in ((node, peer), (peer, node)):
+            if owners := self.attachments.find_recoverable(receiver, sender):
+                for owner in owners:
+                    self._restore_entries(receiver, owner)
+                relay = partial(self._relay_entries, receiver, owners)
+                self.env.call_later(self.constants.gossip_interval_ps, relay)
+
+    def _relay_entries(self, source: int, owners: list[int]) -> None:
+        """Gossip recovered entries onward. The few ticks that this takes are modeled as one."""
+        reachable = self.underlay.find_reachable_nodes(source)
+        reachable[self.attachments.find_forgotten_by(source)] = False
+        for owner in owners:
+            beliefs = self.members.get_beliefs(owner)
+            accepts = beliefs["lacks_entries"] > beliefs["is_forgotten"]
+            for node in np.flatnonzero(reachable & accepts).tolist():
+                self._restore_entries(node, owner)
+
+    def _restore_entries(self, node: int, owner: int) -> None:
+        self.members.get_beliefs(owner)["lacks_entries"][node] = 0
+        self.views.restore_node_tasks(node, owner)
+        count = self.table.queues.counters.message_count
+        self.table.received[node, :count] |= self.table.updates["owner"][:count] == owner

@@ -1,168 +1,181 @@
 # mypy: disable-error-code="no-untyped-def,no-untyped-call"
-"""memberlist's probes: each node asks one other a second whether it lives, in all ways that it has before it suspects it (ML state.go probeNode)."""
+"""memberlist's failure detector (state.go, probeNode).
+
+Each node pings one member per interval. Without an ack it tries indirect pings and TCP before it
+suspects the member. In all functions, `state` is a `MemberlistState` and `node` the probing node.
+"""
 
 from __future__ import annotations
 
 import math
 
-from netsim.simulation.controlplane.gossip.broadcasts import count_sent
-from netsim.simulation.controlplane.gossip.draws import arrives, below, random
-from netsim.simulation.controlplane.gossip.suspicion import send, suspect, tell
+from netsim.simulation.controlplane.gossip.broadcasts import count_sent_packet
+from netsim.simulation.controlplane.gossip.draws import draw_below, draw_delivery, draw_uniform
+from netsim.simulation.controlplane.gossip.suspicion import send_belief, send_packet, suspect_member
 from netsim.simulation.controlplane.gossip.views import (
+    ALIVE_MEMBERS,
     DEAD,
-    FAR,
-    LIVING,
-    NOBODY,
+    NEVER_PS,
+    NO_NODE,
     SUSPECT,
-    belief,
-    choose,
+    get_belief,
+    pick_members,
 )
-from netsim.simulation.controlplane.reachability import both, delay, kept, round_trip
+from netsim.simulation.controlplane.reachability import (
+    can_connect,
+    get_delay_ps,
+    get_delivery_probability,
+    get_round_trip_ps,
+)
 
 
-def round_length(members: int) -> int:
-    """The least prime that is no less than so many."""
-    length = max(2, members)
-    while any(length % factor == 0 for factor in range(2, math.isqrt(length) + 1)):
-        length += 1
-    return length
+def find_prime_at_least(minimum: int) -> int:
+    """Return the smallest prime that is at least `minimum`."""
+    candidate = max(2, minimum)
+    while any(candidate % factor == 0 for factor in range(2, math.isqrt(candidate) + 1)):
+        candidate += 1
+    return candidate
 
 
-def next_member(gossip, node):
-    """Whom a node probes next: each one once in a round, but not the dead; `NOBODY` if there is none.
+def pick_probe_target(state, node):
+    """Return the next member of the node's probe round that is not dead, or `NO_NODE`.
 
-    memberlist shuffles its list for each round. Here the order is a random start and stride through a prime number of places, so that it needs no memory; any two
-    members are as likely at any two places as in a shuffled list (Carter and Wegman, JCSS 18, 1979).
+    memberlist shuffles its list for each round. A random offset and stride modulo a prime need no
+    memory, and give each pair of members the same distribution of positions as a shuffle (Carter
+    and Wegman, JCSS 18, 1979).
     """
-    probe, length, draws = (
-        gossip.members[node].probe,
-        gossip.rules.round_length,
-        gossip.queues.draws,
-    )
-    for _ in range(2 * length if gossip.members[node].cluster_size > 1 else 0):
-        if probe.left == 0:
-            probe.first, probe.stride, probe.left = (
-                below(draws, length),
-                1 + below(draws, length - 1),
-                length,
-            )
-        probe.left -= 1
-        member = (probe.first + probe.left * probe.stride) % length
+    probe, length, rng = state.nodes[node].probe, state.config.probe_round_length, state.queues.rng
+    for _ in range(2 * length if state.nodes[node].cluster_size > 1 else 0):
+        if probe.round_remaining == 0:
+            probe.round_offset = draw_below(rng, length)
+            probe.round_stride, probe.round_remaining = 1 + draw_below(rng, length - 1), length
+        probe.round_remaining -= 1
+        member = (probe.round_offset + probe.round_remaining * probe.round_stride) % length
         if (
-            member < len(gossip.slot)
+            member < len(state.nodes)
             and member != node
-            and belief(gossip, node, member).state != DEAD
+            and get_belief(state, node, member).state != DEAD
         ):
             return member
-    return NOBODY
+    return NO_NODE
 
 
-def begin(gossip, node, now):
-    """A node pings the next member, at some time since its last tick; ticks that passed while a probe took longer are skipped. Without an answer in time it has
-    until the probe's end, which is later the worse its own health seems."""
-    own, rules = gossip.members[node], gossip.rules
-    probe = own.probe
-    sent_ps = max(probe.next_ps, now - rules.gossip_step_ps)
-    probe.next_ps += ((now - probe.next_ps) // rules.probe_ps + 1) * rules.probe_ps
-    member = next_member(gossip, node)
-    if member == NOBODY:
+def start_probe(state, node, now_ps):
+    """Ping the next member, skipping any intervals that the previous probe overran.
+
+    A probe without a timely ack stays open. Its deadline grows with the node's awareness score.
+    """
+    local, config = state.nodes[node], state.config
+    probe, interval_ps = local.probe, config.probe_interval_ps
+    sent_ps = max(probe.next_start_ps, now_ps - config.gossip_step_ps)
+    probe.next_start_ps += ((now_ps - probe.next_start_ps) // interval_ps + 1) * interval_ps
+    target = pick_probe_target(state, node)
+    if target == NO_NODE:
         return
-    took_ps = ping(gossip, node, member, now)
-    if took_ps <= rules.probe_timeout_ps:
-        well(own)
+    rtt_ps = send_ping(state, node, target, now_ps)
+    if rtt_ps <= config.probe_timeout_ps:
+        pass_probe(local)
     else:
-        probe.asked, probe.answered_ps = member, sent_ps + took_ps if took_ps < FAR else FAR
-        probe.relays_ps, probe.connects_ps = sent_ps + rules.probe_timeout_ps, FAR
-        probe.decided_ps = sent_ps + rules.probe_ps * (own.score + 1)
+        probe.target, probe.ack_ps = target, sent_ps + rtt_ps if rtt_ps < NEVER_PS else NEVER_PS
+        probe.indirect_ps, probe.tcp_attempt_ps = sent_ps + config.probe_timeout_ps, NEVER_PS
+        probe.deadline_ps = sent_ps + interval_ps * (local.awareness + 1)
 
 
-def ping(gossip, node, member, now):
-    """How long it takes until a ping is answered (ps), or `FAR`. Both take along what their senders spread (ML net.go sendMsg); a ping to a suspect says that it
-    is one, so that it can refute."""
-    links, draws = gossip.links, gossip.queues.draws
-    there_ps = delay(links, node, member) if arrives(links, draws, node, member) else FAR
-    if belief(gossip, node, member).state != SUSPECT:
-        send(gossip, node, member, 0, there_ps, now)
-    elif there_ps < FAR:
-        tell(gossip, node, member, gossip.slot[member], there_ps, now)
-    if there_ps == FAR:
-        return FAR
-    took_ps = there_ps + delay(links, member, node) if arrives(links, draws, member, node) else FAR
-    send(gossip, member, node, 0, took_ps, now)
-    return took_ps
+def send_ping(state, node, target, now_ps):
+    """Send a ping, and return the time until its ack (ps) or `NEVER_PS`.
+
+    Both packets piggyback queued messages (net.go, sendMsg). A ping to a suspect carries the
+    suspicion instead, so that the suspect can refute it.
+    """
+    links, rng = state.links, state.queues.rng
+    ping_ps = (
+        get_delay_ps(links, node, target) if draw_delivery(links, rng, node, target) else NEVER_PS
+    )
+    if get_belief(state, node, target).state != SUSPECT:
+        send_packet(state, node, target, 0, ping_ps, now_ps)
+    elif ping_ps < NEVER_PS:
+        send_belief(state, node, target, state.slot_by_member[target], ping_ps, now_ps)
+    if ping_ps == NEVER_PS:
+        return NEVER_PS
+    is_acked = draw_delivery(links, rng, target, node)
+    rtt_ps = ping_ps + get_delay_ps(links, target, node) if is_acked else NEVER_PS
+    send_packet(state, target, node, 0, rtt_ps, now_ps)
+    return rtt_ps
 
 
-def well(own):
-    """An answer by whatever way says that who asked is well."""
-    own.score, own.probe.asked = max(0, own.score - 1), NOBODY
+def pass_probe(local):
+    """Close a node's probe as successful, which improves the node's awareness score."""
+    local.awareness, local.probe.target = max(0, local.awareness - 1), NO_NODE
 
 
-def pursue(gossip, node, now):
-    """A probe whose ping was not answered: through others, by TCP as long as there is time, and then its end."""
-    own = gossip.members[node]
-    probe, member = own.probe, own.probe.asked
-    if probe.relays_ps <= now:
-        probe.relays_ps, probe.connects_ps, probe.connects_in_ps, probe.reached = (
-            FAR,
-            now,
-            gossip.rules.redial_ps,
-            0,
-        )
-        ask_others(gossip, node, now)
-    if probe.answered_ps <= min(now, probe.decided_ps):
-        well(own)
+def continue_probe(state, node, now_ps):
+    """Advance an open probe: try indirect pings and TCP, and suspect the target at the deadline."""
+    local = state.nodes[node]
+    probe, target = local.probe, local.probe.target
+    if probe.indirect_ps <= now_ps:
+        probe.indirect_ps, probe.tcp_attempt_ps = NEVER_PS, now_ps
+        probe.tcp_backoff_ps, probe.tcp_succeeded = state.config.redial_ps, 0
+        send_indirect_pings(state, node, now_ps)
+    if probe.ack_ps <= min(now_ps, probe.deadline_ps):
+        pass_probe(local)
         return
-    if probe.connects_ps <= now < probe.decided_ps:
-        probe.reached = by_tcp(gossip, node, now)
-        probe.connects_ps = FAR if probe.reached else now + probe.connects_in_ps
-        probe.connects_in_ps *= 2
-    if probe.decided_ps > now:
+    if probe.tcp_attempt_ps <= now_ps < probe.deadline_ps:
+        probe.tcp_succeeded = try_tcp_ping(state, node, now_ps)
+        probe.tcp_attempt_ps = NEVER_PS if probe.tcp_succeeded else now_ps + probe.tcp_backoff_ps
+        probe.tcp_backoff_ps *= 2
+    if probe.deadline_ps > now_ps:
         return
-    if probe.reached:
-        well(own)
+    if probe.tcp_succeeded:
+        pass_probe(local)
     else:
-        own.score, probe.asked = (
-            min(gossip.rules.awareness_most - 1, own.score + probe.missing_nacks),
-            NOBODY,
-        )
-        suspect(
-            gossip, node, member, belief(gossip, node, member).incarnation, node, probe.decided_ps
-        )
+        local.awareness = min(state.config.awareness_max - 1, local.awareness + probe.missing_nacks)
+        probe.target = NO_NODE
+        incarnation = get_belief(state, node, target).incarnation
+        suspect_member(state, node, target, incarnation, node, probe.deadline_ps)
 
 
-def answered(gossip, a, b):
-    """Whether a datagram and its answer get through."""
-    links, draws = gossip.links, gossip.queues.draws
-    return arrives(links, draws, a, b) and arrives(links, draws, b, a)
+def draw_exchange(state, src, dst):
+    """Draw whether a datagram and its reply both arrive."""
+    links, rng = state.links, state.queues.rng
+    return draw_delivery(links, rng, src, dst) and draw_delivery(links, rng, dst, src)
 
 
-def ask_others(gossip, node, now):
-    """Three others are asked to ping: an answer may come by them, and if none does, how ill the asker must be is how many of their nacks are missing in the end,
-    or one if nobody could be asked."""
-    probe, rules = gossip.members[node].probe, gossip.rules
-    count = choose(gossip, gossip.queues.draws, node, LIVING, rules.indirect_checks, now)
+def send_indirect_pings(state, node, now_ps):
+    """Have other members ping the target, and count the nacks that will not arrive in time.
+
+    Missing nacks suggest that the probing node itself is at fault (Lifeguard). Having no relay at
+    all counts as one missing nack.
+    """
+    probe, config, links = state.nodes[node].probe, state.config, state.links
+    count = pick_members(
+        state, state.queues.rng, node, ALIVE_MEMBERS, config.indirect_checks, now_ps
+    )
     probe.missing_nacks = int(count == 0)
     if count > 0:
-        count_sent(gossip.queues, node, rules.ping_bytes, 0)
-    for place in range(count):
-        other = gossip.chosen[place]
-        count_sent(gossip.queues, other, rules.ping_bytes, 0)
-        there, back_ps = answered(gossip, node, other), now + round_trip(gossip.links, node, other)
-        if not there or back_ps + rules.probe_timeout_ps > probe.decided_ps:
+        count_sent_packet(state.queues, node, config.ping_bytes, 0)
+    for index in range(count):
+        relay = state.picked[index]
+        count_sent_packet(state.queues, relay, config.ping_bytes, 0)
+        relay_responds = draw_exchange(state, node, relay)
+        reply_ps = now_ps + get_round_trip_ps(links, node, relay)
+        if not relay_responds or reply_ps + config.probe_timeout_ps > probe.deadline_ps:
             probe.missing_nacks += 1
-        if there and answered(gossip, other, probe.asked):
-            probe.answered_ps = min(
-                probe.answered_ps, back_ps + round_trip(gossip.links, other, probe.asked)
+        if relay_responds and draw_exchange(state, relay, probe.target):
+            probe.ack_ps = min(
+                probe.ack_ps, reply_ps + get_round_trip_ps(links, relay, probe.target)
             )
 
 
-def by_tcp(gossip, node, now):
-    """Whether a SYN, its answer, the ping and its answer get through in time."""
-    probe, links = gossip.members[node].probe, gossip.links
+def try_tcp_ping(state, node, now_ps):
+    """Draw whether a TCP handshake and a ping both complete before the probe's deadline."""
+    probe, links = state.nodes[node].probe, state.links
+    target = probe.target
     if (
-        not both(links, node, probe.asked)
-        or now + 2 * round_trip(links, node, probe.asked) > probe.decided_ps
+        not can_connect(links, node, target)
+        or now_ps + 2 * get_round_trip_ps(links, node, target) > probe.deadline_ps
     ):
         return False
-    share = kept(links, node, probe.asked) * kept(links, probe.asked, node)
-    return random(gossip.queues.draws) < share * share
+    success = get_delivery_probability(links, node, target) * get_delivery_probability(
+        links, target, node
+    )
+    return draw_uniform(state.queues.rng) < success * success

@@ -1,110 +1,116 @@
 # mypy: disable-error-code="no-untyped-def,no-untyped-call"
-"""Two members exchange all that they know, over TCP: each node now and then with one that it holds for alive, and once a second it tries one that it holds for
-dead (MB networkdb/cluster.go reconnectNode), unless it still waits for the last one."""
+"""Full state exchanges between two members over TCP.
+
+Each node periodically exchanges its state with a live member. Once per second it also tries to
+reconnect to a dead member, unless an attempt is still open (Moby networkdb/cluster.go,
+reconnectNode). In all functions, `state` is a `MemberlistState`.
+"""
 
 from __future__ import annotations
 
-from netsim.simulation.controlplane.gossip.draws import random
-from netsim.simulation.controlplane.gossip.suspicion import refute, revive, suspect
+from netsim.simulation.controlplane.gossip.draws import draw_uniform
+from netsim.simulation.controlplane.gossip.suspicion import mark_alive, refute, suspect_member
 from netsim.simulation.controlplane.gossip.views import (
     ALIVE,
+    ALIVE_MEMBERS,
     DEAD,
-    FAR,
-    LIVING,
-    NOBODY,
-    any_dead,
-    any_member,
-    belief,
+    NEVER_PS,
+    NO_NODE,
+    get_belief,
+    pick_dead_member,
+    pick_member,
 )
-from netsim.simulation.controlplane.reachability import both, round_trip
+from netsim.simulation.controlplane.reachability import can_connect, get_round_trip_ps
 
-#: Stages of a connection: it is tried again; what was sent is under way; who has joined a dead member tells the others so, before it asks for its rows.
-DIALLING, STREAMING, ANNOUNCING = range(3)
-
-
-def begin(gossip, node, now):
-    """The connections that are due in a node's tick."""
-    own, rules = gossip.members[node], gossip.rules
-    if own.join.next_ps <= now and own.join.due_ps == FAR:
-        own.join.next_ps = now + rules.reconnect_ps
-        dial(own.join, any_dead(gossip, node), now, now + rules.unreachable_ps)
-    if own.push.next_ps <= now:
-        own.push.next_ps = now + rules.push_ps
-        peer = any_member(gossip, gossip.queues.draws, node, LIVING, 0, now)
-        dial(own.push, peer, now, now + rules.stream_timeout_ps)
+#: The stages of a connection. After reconnecting, a node announces its join before a bulk sync.
+DIALING, STREAMING, ANNOUNCING = range(3)
 
 
-def dial(connection, peer, now, until_ps):
-    """A connection begins, if there is somebody."""
-    if peer != NOBODY:
-        connection.peer, connection.stage, connection.waited_ps = peer, DIALLING, 0
-        connection.due_ps, connection.until_ps = now, until_ps
-
-
-def go_on(gossip, node, connection, joins, now):
-    """A connection is due. The exchange is two round trips after a SYN gets through, if both live then and TCP has not been given up."""
-    rules, peer = gossip.rules, connection.peer
-    connection.due_ps = FAR
-    if not both(gossip.links, node, peer):
-        if connection.stage == DIALLING:
-            redial(gossip, node, connection, now)
-        return
-    takes_ps = 2 * round_trip(gossip.links, node, peer)
-    if connection.stage == ANNOUNCING:
-        gossip.members[node].synced = peer
-    elif connection.stage == STREAMING or takes_ps <= rules.gossip_step_ps:
-        exchange(gossip, node, peer, now)
-        if joins:
-            times = gossip.transmissions[gossip.members[node].cluster_size]
-            ticks = times / rules.gossip_nodes + random(gossip.queues.draws)
-            connection.stage, connection.due_ps = ANNOUNCING, now + int(ticks * rules.gossip_ps)
-    elif takes_ps <= rules.stream_timeout_ps:
-        connection.stage, connection.due_ps = STREAMING, now + takes_ps
-
-
-def redial(gossip, node, connection, now):
-    """A connection is tried again, until it is given up: first by repeated SYNs, after twice as long each time, and when ARP has forgotten who is meant, as soon
-    as that is found again, which is asked once a second."""
-    forgotten = (
-        now >= belief(gossip, node, connection.peer).suspected_ps + gossip.rules.neighbour_ps
-    )
-    wait_ps = (
-        gossip.rules.redial_ps
-        if forgotten or connection.waited_ps == 0
-        else 2 * connection.waited_ps
-    )
-    if gossip.links.live[node] and now + wait_ps <= connection.until_ps:
-        connection.due_ps, connection.waited_ps = now + wait_ps, wait_ps
-
-
-def exchange(gossip, a, b, now):
-    """Both take over what the other knows."""
-    merge(gossip, a, b, now)
-    merge(gossip, b, a, now)
-
-
-def merge(gossip, node, peer, now):
-    """Whom a peer knows to be alive, with a newer incarnation, is alive for the node; whom it suspects or holds for dead becomes a suspect (ML state.go mergeState).
-    The node learns who is on the networks, too, but not of whom it holds for dead."""
-    for slot in range(1, gossip.queues.counts.messages):
-        member, held, told = (
-            gossip.subject[slot],
-            gossip.beliefs[slot, node],
-            gossip.beliefs[slot, peer],
+def start_due_connections(state, node, now_ps):
+    """Start a node's reconnect attempt and its periodic exchange if their timers have expired."""
+    local, config = state.nodes[node], state.config
+    if local.reconnect.next_start_ps <= now_ps and local.reconnect.due_ps == NEVER_PS:
+        local.reconnect.next_start_ps = now_ps + config.reconnect_interval_ps
+        dial(
+            local.reconnect,
+            pick_dead_member(state, node),
+            now_ps,
+            now_ps + config.arp_unreachable_ps,
         )
+    if local.push_pull.next_start_ps <= now_ps:
+        local.push_pull.next_start_ps = now_ps + config.scaled_push_pull_ps
+        peer = pick_member(state, state.queues.rng, node, ALIVE_MEMBERS, 0, now_ps)
+        dial(local.push_pull, peer, now_ps, now_ps + config.stream_timeout_ps)
+
+
+def dial(connection, peer, now_ps, deadline_ps):
+    """Start connecting to a peer, unless the peer is `NO_NODE`."""
+    if peer != NO_NODE:
+        connection.peer, connection.stage, connection.backoff_ps = peer, DIALING, 0
+        connection.due_ps, connection.deadline_ps = now_ps, deadline_ps
+
+
+def advance_connection(state, node, connection, is_reconnect, now_ps):
+    """Move a connection to its next stage. The exchange ends two round trips after the SYN."""
+    config, peer = state.config, connection.peer
+    connection.due_ps = NEVER_PS
+    if not can_connect(state.links, node, peer):
+        if connection.stage == DIALING:
+            schedule_redial(state, node, connection, now_ps)
+        return
+    duration_ps = 2 * get_round_trip_ps(state.links, node, peer)
+    if connection.stage == ANNOUNCING:
+        state.nodes[node].sync_peer = peer
+    elif connection.stage == STREAMING or duration_ps <= config.gossip_step_ps:
+        merge_remote_state(state, node, peer, now_ps)
+        merge_remote_state(state, peer, node, now_ps)
+        if is_reconnect:
+            transmits = state.retransmit_limits[state.nodes[node].cluster_size]
+            ticks = transmits / config.gossip_nodes + draw_uniform(state.queues.rng)
+            connection.stage = ANNOUNCING
+            connection.due_ps = now_ps + int(ticks * config.gossip_interval_ps)
+    elif duration_ps <= config.stream_timeout_ps:
+        connection.stage, connection.due_ps = STREAMING, now_ps + duration_ps
+
+
+def schedule_redial(state, node, connection, now_ps):
+    """Schedule the next attempt, unless it would be after the connection's deadline.
+
+    SYNs back off exponentially. Once the peer's ARP entry has expired, ARP retries every second.
+    """
+    suspected_ps = get_belief(state, node, connection.peer).suspected_ps
+    is_fixed_delay = (
+        now_ps >= suspected_ps + state.config.arp_expiry_ps or connection.backoff_ps == 0
+    )
+    delay_ps = state.config.redial_ps if is_fixed_delay else 2 * connection.backoff_ps
+    if state.links.live[node] and now_ps + delay_ps <= connection.deadline_ps:
+        connection.due_ps, connection.backoff_ps = now_ps + delay_ps, delay_ps
+
+
+def merge_remote_state(state, node, peer, now_ps):
+    """Merge a peer's beliefs into a node's (state.go, mergeState).
+
+    A member that the peer considers dead becomes only a suspect. The node also learns the network
+    attachments of all members that it does not consider dead.
+    """
+    for slot in range(1, state.queues.counters.message_count):
+        member = state.member_by_slot[slot]
+        mine, theirs = state.beliefs[slot, node], state.beliefs[slot, peer]
         if member == node:
-            if told.state != ALIVE:
-                refute(gossip, node, told.incarnation)
-        elif told.state == ALIVE and held.state != ALIVE:
-            revive(gossip, node, member, told.incarnation)
-        elif told.state != ALIVE and held.state == ALIVE and told.incarnation >= held.incarnation:
-            suspect(gossip, node, member, held.incarnation, node, now)
-        if not told.forgotten and held.state != DEAD:
-            held.forgotten = 0
+            if theirs.state != ALIVE:
+                refute(state, node, theirs.incarnation)
+        elif theirs.state == ALIVE and mine.state != ALIVE:
+            mark_alive(state, node, member, theirs.incarnation)
+        elif (
+            theirs.state != ALIVE and mine.state == ALIVE and theirs.incarnation >= mine.incarnation
+        ):
+            suspect_member(state, node, member, mine.incarnation, node, now_ps)
+        if not theirs.is_forgotten and mine.state != DEAD:
+            mine.is_forgotten = 0
 
 
-def under_way(gossip, node, connection):
-    """Whether a connection will come to something."""
-    if connection.due_ps == FAR:
+def is_in_progress(state, node, connection):
+    """Return whether a connection is open or about to succeed."""
+    if connection.due_ps == NEVER_PS:
         return False
-    return connection.stage != DIALLING or both(gossip.links, node, connection.peer)
+    return connection.stage != DIALING or can_connect(state.links, node, connection.peer)

@@ -1,7 +1,9 @@
 # mypy: disable-error-code="no-untyped-def,no-untyped-call"
-"""What a node makes of what it hears of a member: suspicion, death, and refutation (ML state.go suspectNode, deadNode, aliveNode).
+"""memberlist's handling of suspect, dead and alive messages (state.go).
 
-What is new to it, it sends on. Its queue has one message about a member at most, the latest (ML broadcast.go Invalidates), so that says what it believes.
+A node rebroadcasts each message that changes its belief. Its queue holds only the latest message
+about each member (broadcast.go, Invalidates), so a queued message always equals the node's belief.
+In all functions, `state` is a `MemberlistState` and `node` the node whose beliefs change.
 """
 
 from __future__ import annotations
@@ -11,164 +13,172 @@ import math
 import numpy as np
 
 from netsim.core.arrays import Ints
-from netsim.simulation.controlplane.gossip.broadcasts import count_sent, enqueue, fill, postpone
+from netsim.network.model.swarm_constants import SwarmTable
+from netsim.simulation.controlplane.gossip.broadcasts import (
+    add_delayed_message,
+    count_sent_packet,
+    fill_packet,
+    set_transmits_left,
+)
 from netsim.simulation.controlplane.gossip.views import (
     ALIVE,
-    BURIED,
+    BECAME_ALIVE,
+    BECAME_DEAD,
     DEAD,
-    FAR,
+    NEVER_PS,
     SUSPECT,
-    UNBURIED,
-    belief,
-    enrol,
+    get_belief,
+    track_member,
 )
 
-#: `Belief.accusers` has the last three, each in so many bits, the latest lowest: no more are needed before a suspicion is as short as it gets.
+#: `MemberBelief.accusers` packs the last three accusers, with the latest in the lowest bits. Three
+#: are enough to reach the shortest suspicion timeout.
 ACCUSER_BITS = 20
-ACCUSER, TWO_ACCUSERS = (1 << ACCUSER_BITS) - 1, (1 << 2 * ACCUSER_BITS) - 1
+LAST_ACCUSER_MASK, LAST_TWO_ACCUSERS_MASK = (1 << ACCUSER_BITS) - 1, (1 << 2 * ACCUSER_BITS) - 1
 
 
-def suspicion_ps(table_min: int, most: int, members: int, probe_ps: int) -> tuple[int, int]:
-    """Shortest and longest time from suspicion to death: multiplier x max(1, log10 n) probe intervals."""
-    least = round(table_min * max(1.0, math.log10(max(1, members))) * probe_ps)
-    return least, least * most
+def compute_timeout_range_ps(
+    multiplier: int, max_multiplier: int, member_count: int, probe_interval_ps: int
+) -> tuple[int, int]:
+    """Return the shortest and the longest suspicion timeout (util.go, suspicionTimeout)."""
+    min_ps = round(multiplier * max(1.0, math.log10(max(1, member_count))) * probe_interval_ps)
+    return min_ps, min_ps * max_multiplier
 
 
-def suspicion_left(least: int, longest: int, confirmations: int, wanted: int) -> int:
-    """The timeout after so many independent confirmations (memberlist suspicion.go remainingSuspicionTime)."""
-    if wanted < 1:
-        return least
-    share = math.log(confirmations + 1.0) / math.log(wanted + 1.0)
-    return max(least, round(longest - share * (longest - least)))
+def compute_timeout_ps(min_ps: int, max_ps: int, confirmations: int, max_confirmations: int) -> int:
+    """Return the suspicion timeout after some confirmations (suspicion.go)."""
+    if max_confirmations < 1:
+        return min_ps
+    progress = math.log(confirmations + 1.0) / math.log(max_confirmations + 1.0)
+    return max(min_ps, round(max_ps - progress * (max_ps - min_ps)))
 
 
-def suspicions(multiplier: int, most: int, members: int, probe_ps: int) -> tuple[Ints, Ints]:
-    """``wanted`` and ``lasts_ps`` of `netsim.simulation.controlplane.gossip.views.Gossip`, for up to so many members."""
-    enough = multiplier - 2
-    wanted = [enough * (size - 2 >= enough) for size in range(members + 1)]
-    lasts = [
-        [
-            suspicion_left(*suspicion_ps(multiplier, most, size, probe_ps), confirmations, of)
-            for confirmations in range(max(1, enough + 1))
-        ]
-        for size, of in enumerate(wanted)
-    ]
-    return np.array(wanted), np.array(lasts)
+def build_timeout_tables(constants: SwarmTable, member_count: int) -> tuple[Ints, Ints]:
+    """Return `max_confirmations` and `suspicion_timeouts_ps` of a `MemberlistState`."""
+    multipliers = constants.suspicion_multiplier, constants.suspicion_max_multiplier
+    expected = constants.suspicion_multiplier - 2
+    max_confirmations = [expected * (size - 2 >= expected) for size in range(member_count + 1)]
+    timeouts_ps = []
+    for size, limit in enumerate(max_confirmations):
+        range_ps = compute_timeout_range_ps(*multipliers, size, constants.probe_interval_ps)
+        timeouts_ps.append(
+            [compute_timeout_ps(*range_ps, n, limit) for n in range(max(1, expected + 1))]
+        )
+    return np.array(max_confirmations), np.array(timeouts_ps)
 
 
-def spread(gossip, node, member):
-    """A node begins to tell others what it now believes of a member."""
-    enqueue(
-        gossip.queues,
-        node,
-        gossip.slot[member],
-        gossip.transmissions[gossip.members[node].cluster_size],
-    )
+def broadcast_belief(state, node, member):
+    """Queue a message with the node's current belief about a member."""
+    transmits = state.retransmit_limits[state.nodes[node].cluster_size]
+    set_transmits_left(state.queues, node, state.slot_by_member[member], transmits)
 
 
-def has_accused(held, accuser):
-    """Whether a suspicion has been confirmed by that one already, or began with it."""
-    for k in range(min(3, held.confirmations + 1)):  # noqa: SIM110
-        if held.accusers >> (ACCUSER_BITS * k) & ACCUSER == accuser:
+def has_accused(belief, accuser):
+    """Return whether `accuser` has already started or confirmed a suspicion."""
+    for index in range(min(3, belief.confirmations + 1)):  # noqa: SIM110
+        if belief.accusers >> (ACCUSER_BITS * index) & LAST_ACCUSER_MASK == accuser:
             return True
     return False
 
 
-def suspect(gossip, node, member, incarnation, accuser, since_ps):
-    """A node suspects a member from then on, or the sooner holds it for dead the more others do."""
-    held, own = gossip.beliefs[enrol(gossip, member), node], gossip.members[node]
-    if incarnation < held.incarnation or held.state == DEAD:
+def suspect_member(state, node, member, incarnation, accuser, since_ps):
+    """Start suspecting a member, or shorten the timeout if a new accuser confirms the suspicion."""
+    belief, local = state.beliefs[track_member(state, member), node], state.nodes[node]
+    if incarnation < belief.incarnation or belief.state == DEAD:
         return
-    if held.state == ALIVE:
-        held.state, held.incarnation, held.suspected_ps, held.confirmations = (
-            SUSPECT,
-            incarnation,
-            since_ps,
-            0,
-        )
-    elif held.confirmations < gossip.wanted[own.cluster_size] and not has_accused(held, accuser):
-        held.confirmations += 1
+    if belief.state == ALIVE:
+        belief.state, belief.incarnation = SUSPECT, incarnation
+        belief.suspected_ps, belief.confirmations = since_ps, 0
+    elif belief.confirmations < state.max_confirmations[local.cluster_size] and not has_accused(
+        belief, accuser
+    ):
+        belief.confirmations += 1
     else:
         return
-    held.accusers = (held.accusers & TWO_ACCUSERS) << ACCUSER_BITS | accuser
-    held.dies_ps = held.suspected_ps + gossip.lasts_ps[own.cluster_size, held.confirmations]
-    own.buries_ps = min(own.buries_ps, held.dies_ps)
-    spread(gossip, node, member)
+    belief.accusers = (belief.accusers & LAST_TWO_ACCUSERS_MASK) << ACCUSER_BITS | accuser
+    timeout_ps = state.suspicion_timeouts_ps[local.cluster_size, belief.confirmations]
+    belief.dead_at_ps = belief.suspected_ps + timeout_ps
+    local.next_expiry_ps = min(local.next_expiry_ps, belief.dead_at_ps)
+    broadcast_belief(state, node, member)
 
 
-def bury(gossip, node, member, incarnation, now):
-    """A node holds a member for dead, unless it has heard of a later incarnation."""
-    held = belief(gossip, node, member)
-    if held.state == DEAD or incarnation < held.incarnation:
+def mark_dead(state, node, member, incarnation, now_ps):
+    """Declare a member dead, unless the node knows of a later incarnation."""
+    belief = get_belief(state, node, member)
+    if belief.state == DEAD or incarnation < belief.incarnation:
         return
-    held.state, held.incarnation, held.dies_ps, held.news = DEAD, incarnation, now, BURIED
-    gossip.changed[gossip.slot[member]] = True
-    gossip.members[node].cluster_size -= 1
-    spread(gossip, node, member)
+    belief.state, belief.incarnation = DEAD, incarnation
+    belief.dead_at_ps, belief.changes = now_ps, BECAME_DEAD
+    state.has_changes[state.slot_by_member[member]] = True
+    state.nodes[node].cluster_size -= 1
+    broadcast_belief(state, node, member)
 
 
-def revive(gossip, node, member, incarnation):
-    """A node holds a member for alive, if that is a later incarnation."""
-    held = belief(gossip, node, member)
-    if incarnation <= held.incarnation or gossip.members[member].leaving:
+def mark_alive(state, node, member, incarnation):
+    """Consider a member alive again if `incarnation` is later than the one the node knows."""
+    belief = get_belief(state, node, member)
+    if incarnation <= belief.incarnation or state.nodes[member].is_leaving:
         return
-    if held.state == DEAD:
-        held.news |= UNBURIED
-        gossip.changed[gossip.slot[member]] = True
-        gossip.members[node].cluster_size += 1
-    held.state, held.incarnation = ALIVE, incarnation
-    spread(gossip, node, member)
+    if belief.state == DEAD:
+        belief.changes |= BECAME_ALIVE
+        state.has_changes[state.slot_by_member[member]] = True
+        state.nodes[node].cluster_size += 1
+    belief.state, belief.incarnation = ALIVE, incarnation
+    broadcast_belief(state, node, member)
 
 
-def refute(gossip, node, incarnation):
-    """A node hears that it is suspected or dead, and says otherwise with a higher incarnation."""
-    held, own = belief(gossip, node, node), gossip.members[node]
-    if incarnation >= held.incarnation and not own.leaving:
-        held.incarnation = incarnation + 1
-        own.score = min(gossip.rules.awareness_most - 1, own.score + 1)
-        spread(gossip, node, node)
+def refute(state, node, incarnation):
+    """Make a node that is reported as suspect or dead announce a higher incarnation."""
+    belief, local = get_belief(state, node, node), state.nodes[node]
+    if incarnation >= belief.incarnation and not local.is_leaving:
+        belief.incarnation = incarnation + 1
+        local.awareness = min(state.config.awareness_max - 1, local.awareness + 1)
+        broadcast_belief(state, node, node)
 
 
-def hear(gossip, node, slot, state, incarnation, accuser, now):
-    """A message about a member gets to a node."""
-    member = gossip.subject[slot]
+def handle_message(state, node, slot, member_state, incarnation, accuser, now_ps):
+    """Apply a message which says that the member in `slot` is alive, suspect or dead."""
+    member = state.member_by_slot[slot]
     if member == node:
-        if state != ALIVE:
-            refute(gossip, node, incarnation)
-    elif state == ALIVE:
-        revive(gossip, node, member, incarnation)
-    elif state == SUSPECT:
-        suspect(gossip, node, member, incarnation, accuser, now)
+        if member_state != ALIVE:
+            refute(state, node, incarnation)
+    elif member_state == ALIVE:
+        mark_alive(state, node, member, incarnation)
+    elif member_state == SUSPECT:
+        suspect_member(state, node, member, incarnation, accuser, now_ps)
     else:
-        bury(gossip, node, member, incarnation, now)
+        mark_dead(state, node, member, incarnation, now_ps)
 
 
-def tell(gossip, sender, node, slot, takes_ps, now):
-    """What a sender believes of a member gets to a node: within this step, or later."""
-    held = gossip.beliefs[slot, sender]
-    if takes_ps <= gossip.rules.gossip_step_ps:
-        hear(gossip, node, slot, held.state, held.incarnation, held.accusers & ACCUSER, now)
+def send_belief(state, sender, receiver, slot, delay_ps, now_ps):
+    """Deliver the sender's belief about the member in `slot`, in this step or a later one."""
+    belief = state.beliefs[slot, sender]
+    accuser = belief.accusers & LAST_ACCUSER_MASK
+    if delay_ps <= state.config.gossip_step_ps:
+        handle_message(state, receiver, slot, belief.state, belief.incarnation, accuser, now_ps)
     else:
-        delayed = postpone(gossip.queues, now + takes_ps, node, slot, held.incarnation)
-        delayed.state, delayed.accuser = held.state, held.accusers & ACCUSER
+        delayed = add_delayed_message(
+            state.queues, now_ps + delay_ps, receiver, slot, belief.incarnation
+        )
+        delayed.state, delayed.accuser = belief.state, accuser
 
 
-def send(gossip, sender, node, header_bytes, takes_ps, now):
-    """A packet with what a sender spreads is at a node so much later; `FAR`: never."""
-    size = fill(gossip.queues, sender)
+def send_packet(state, sender, receiver, header_bytes, delay_ps, now_ps):
+    """Send a packet of queued messages. It is lost if `delay_ps` is `NEVER_PS`."""
+    size = fill_packet(state.queues, sender)
     if size > 0:
-        count_sent(gossip.queues, sender, header_bytes, size)
-    for place in range(size if takes_ps < FAR else 0):
-        tell(gossip, sender, node, gossip.queues.packet[place], takes_ps, now)
+        count_sent_packet(state.queues, sender, header_bytes, size)
+    for index in range(size if delay_ps < NEVER_PS else 0):
+        send_belief(state, sender, receiver, state.queues.packet[index], delay_ps, now_ps)
 
 
-def end_suspicions(gossip, node, now):
-    """Those of a node that have run out: the member is dead."""
-    own = gossip.members[node]
-    own.buries_ps = FAR
-    for slot in range(1, gossip.queues.counts.messages):
-        held = gossip.beliefs[slot, node]
-        if held.state == SUSPECT and held.dies_ps <= now:
-            bury(gossip, node, gossip.subject[slot], held.incarnation, now)
-        elif held.state == SUSPECT:
-            own.buries_ps = min(own.buries_ps, held.dies_ps)
+def expire_suspicions(state, node, now_ps):
+    """Declare dead the members whose suspicion timeout has passed on a node."""
+    local = state.nodes[node]
+    local.next_expiry_ps = NEVER_PS
+    for slot in range(1, state.queues.counters.message_count):
+        belief = state.beliefs[slot, node]
+        if belief.state == SUSPECT and belief.dead_at_ps <= now_ps:
+            mark_dead(state, node, state.member_by_slot[slot], belief.incarnation, now_ps)
+        elif belief.state == SUSPECT:
+            local.next_expiry_ps = min(local.next_expiry_ps, belief.dead_at_ps)

@@ -1,51 +1,54 @@
-"""When each node gossips: every 200 ms by a clock of its own, which its daemon started at a moment that no other knows of
-(ML state.go schedule, MB networkdb/cluster.go clusterInit: tickers of one daemon begin together). What a node hears it sends on
-within its own next tick, so news cross a swarm in about half the ticks that nodes of one clock would need.
+"""The phases of the nodes' gossip timers.
 
-A tick is divided into steps, and each node has one of them; one event is a step of all nodes that have it. Within it they keep their order,
-so who is later sends on what it has just heard from who is earlier.
+Each daemon gossips every 200 ms on its own timer (memberlist state.go, schedule; Moby
+networkdb/cluster.go, clusterInit). Because the timers are not synchronized, news crosses a swarm
+in about half as many intervals as it would in lockstep.
+
+The interval is divided into steps, and one SimPy event handles all nodes whose timer falls in a
+step. They run in the order of their phases, so a later node can relay what an earlier one sent.
 """
 
 from __future__ import annotations
 
 from bisect import bisect_right
-from typing import TYPE_CHECKING
 
 import numpy as np
 import simpy
 
 from netsim.core.arrays import Ints
-
-if TYPE_CHECKING:
-    from netsim.network.model.swarm_constants import SwarmTable
-    from netsim.simulation.controlplane.environment import Environment
+from netsim.network.model.swarm_constants import SwarmTable
+from netsim.simulation.controlplane.environment import PicosecondEnvironment
 
 
-class Ticks:
-    """The nodes' clocks. ``step``: which one of a tick's steps is each node's."""
+class GossipTicks:
+    """Assigns each node a random step of the gossip interval, which is stored in `node_steps`."""
 
     def __init__(
-        self, env: Environment, luck: np.random.Generator, count: int, table: SwarmTable
+        self,
+        env: PicosecondEnvironment,
+        rng: np.random.Generator,
+        node_count: int,
+        constants: SwarmTable,
     ) -> None:
         self.env = env
-        self.step_ps, self.tick_ps = table.gossip_step_ps, table.gossip_ps
-        steps = self.tick_ps // self.step_ps
-        phase = luck.random(count) * steps
-        self.step, order = phase.astype(np.int64), phase.argsort()
-        own = [order[self.step[order] == k] for k in range(steps)]
-        used = [k for k in range(steps) if len(own[k])]
-        self._now = [(own[k], k == used[0]) for k in range(steps)]
-        #: From the begin of each step to the next one that is some node's.
-        self._gap_ps = [
-            ([*used, used[0] + steps][bisect_right(used, k)] - k) * self.step_ps
-            for k in range(steps)
+        self.step_ps, self.interval_ps = constants.gossip_step_ps, constants.gossip_interval_ps
+        step_count = self.interval_ps // self.step_ps
+        phases = rng.random(node_count) * step_count
+        self.node_steps, order = phases.astype(np.int64), phases.argsort()
+        nodes_by_step = [order[self.node_steps[order] == step] for step in range(step_count)]
+        used = [step for step, nodes in enumerate(nodes_by_step) if len(nodes)]
+        self._steps = [(nodes, step == used[0]) for step, nodes in enumerate(nodes_by_step)]
+        # The time from the start of each step to the next step that has any nodes.
+        self._gaps_ps = [
+            ([*used, used[0] + step_count][bisect_right(used, step)] - step) * self.step_ps
+            for step in range(step_count)
         ]
 
-    def now(self) -> tuple[Ints, bool]:
-        """The nodes whose tick is in the present step, and whether that is the first one in the tick of all."""
-        return self._now[self.env.now % self.tick_ps // self.step_ps]
+    def get_current_step(self) -> tuple[Ints, bool]:
+        """Return the nodes that gossip in this step, and whether it is the interval's first step."""
+        return self._steps[self.env.now % self.interval_ps // self.step_ps]
 
-    def next_step(self) -> simpy.Event:
-        """The next one that is some node's."""
-        step, since_ps = divmod(self.env.now % self.tick_ps, self.step_ps)
-        return self.env.timeout(self._gap_ps[step] - since_ps)
+    def wait_for_next_step(self) -> simpy.Event:
+        """Return a timeout for the next step in which any node gossips."""
+        step, elapsed_ps = divmod(self.env.now % self.interval_ps, self.step_ps)
+        return self.env.timeout(self._gaps_ps[step] - elapsed_ps)

@@ -1,162 +1,136 @@
-"""What gossip takes of the nodes' links: probes, exchanges of members and tables while all is well, and what spreads or is
-copied when something happens.
+"""The bandwidth that gossip takes from the load.
 
-A node's members and partners are chosen at random, so what it sends is spread over all others. The rate is a background on
-cards and ports (`What.BACKGROUND`), not messages: of a busy swarm it would be more events than the load.
+Gossip partners are random, so each node's traffic is spread evenly over all other nodes. The data
+plane gets it as a background rate on NICs and switch ports, because in a busy swarm the individual
+messages would outnumber the requests.
 """
 
 from __future__ import annotations
 
-from collections.abc import Generator, Iterable, Iterator
-from typing import TYPE_CHECKING
+from collections.abc import Iterable, Iterator
 
 import numpy as np
 
 from netsim.core.arrays import Floats
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
-from netsim.network.model.gossip_load import NetworkDbSizes, steady_gossip_bps
+from netsim.network.model.gossip_load import BITS_PER_BYTE, NetworkDbSizes, steady_gossip_bps
 from netsim.network.model.swarm_constants import SwarmTable
-from netsim.simulation.controlplane.gossip.broadcasts import BITS
-from netsim.simulation.controlplane.link_feedback import ControlLinks
-from netsim.simulation.dataplane.commands import Change, LinkState, What
-
-if TYPE_CHECKING:
-    import simpy
-
-    from netsim.simulation.controlplane.swarm import Swarm
+from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
+from netsim.simulation.controlplane.environment import ProcessSteps
+from netsim.simulation.controlplane.transmitters import TransmitterGroups
+from netsim.simulation.dataplane.commands import Change
 
 
-def row_rates(lines: ControlLinks, sends: Floats, receives: Floats) -> Floats:
-    """What passes each row of transmitters if nodes send and receive so much, each to and from all others alike."""
-    passing = np.zeros(len(lines.stations))
-    for (_, out, into), leaves in zip(lines.layers, lines.leaves, strict=True):
-        for rows, rates in ((out, sends), (into, receives)):
-            passing += np.bincount(rows, rates * leaves, len(passing))
-    return passing
-
-
-def taken(
-    lines: ControlLinks, names: list[str], row: int, rate_bps: int, at_ps: int
+def build_idle_gossip_commands(
+    model: Model, transmitters: TransmitterGroups, constants: SwarmTable, at_ps: int
 ) -> Iterator[Change]:
-    """A row of transmitters carries so much besides the load from then on."""
-    if row < 2 * lines.count:
-        way = LinkState(direction="sends" if row < lines.count else "receives")
-        yield Change(What.BACKGROUND, names[row % lines.count], at_ps, value=rate_bps, link=way)
-        return
-    stations = lines.stations[row]
-    for station in stations:
-        yield Change(What.BACKGROUND, station, at_ps, value=rate_bps // len(stations))
+    """Yield the commands that set the gossip traffic of a swarm in which nothing changes."""
+    node_bps = steady_gossip_bps(model, constants)
+    group_bps = np.rint(transmitters.compute_group_rates(node_bps, node_bps)).astype(np.int64)
+    for group, rate_bps in enumerate(group_bps.tolist()):
+        if rate_bps:
+            yield from transmitters.build_background_commands(group, rate_bps, at_ps)
 
 
-def at_rest(model: Model, lines: ControlLinks, table: SwarmTable, at_ps: int) -> Iterator[Change]:
-    """What gossip takes of all links of a swarm in which nothing happens."""
-    steady, names = steady_gossip_bps(model, table), list(model.nodes)
-    for row, rate in enumerate(np.rint(row_rates(lines, steady, steady)).astype(np.int64).tolist()):
-        if rate:
-            yield from taken(lines, names, row, rate, at_ps)
+class GossipTraffic(SwarmComponent):
+    """Turns the bits that nodes send in one gossip interval into a rate for the next interval.
 
+    Gossip uses at most a fixed fraction of a link, and the excess is carried over. Small changes of
+    the rate are not reported to the data plane.
 
-class Traffic:
-    """Gossip of a running swarm. What nodes have to send in a tick is a rate of the next one; of a link to a node copies of
-    tables get their share at most, and what does not fit is sent in the ticks that follow. Told to the data are
-    changes of at least ``heeded_share`` of a link."""
+    Attributes:
+        tables: The size and the member nodes of each network's NetworkDB tables.
+        sent_bits: The bits that each node has sent in this interval, followed by their total.
+    """
 
-    def __init__(self, swarm: Swarm) -> None:
-        self.swarm = swarm
-        self.env = swarm.env
-        self.table = table = swarm.table
-        self.lines = swarm.underlay.lines
-        self.tables = NetworkDbSizes(swarm.model, table)
-        steady = steady_gossip_bps(swarm.model, table)
-        self.steady = row_rates(self.lines, steady, steady)
-        self._owed = np.zeros((2, self.lines.count))  # bits
-        self.sends, self.receives = self._owed
-        self._owes = False
-        self.sent_bits = np.zeros(
-            self.lines.count + 1
-        )  # in packets since the last tick: by each node, and by all
-        #: What a link carries of them in a tick, and what is heeded of its rate.
-        self._most = (
-            table.pull_share
-            * self.lines.rates_bps[: 2 * self.lines.count].reshape(2, -1)
-            * table.gossip_ps
-            / PS_PER_S
-        )
-        self._least = table.heeded_share * self.lines.rates_bps
-        self._heeded_bps = float(self._least.min())
-        self._usual = False  # whether what was told is the steady rate everywhere
-        self.told = np.zeros(len(self.lines.stations))
-        self.awake = False
-        self._tell(self.steady)
+    def __init__(self, context: SwarmContext) -> None:
+        super().__init__(context)
+        constants, self._transmitters = self.constants, self.underlay.transmitters
+        count, rates_bps = self._transmitters.node_count, self._transmitters.rates_bps
+        self.tables = NetworkDbSizes(self.model, constants)
+        node_bps = steady_gossip_bps(self.model, constants)
+        self._idle_bps = self._transmitters.compute_group_rates(node_bps, node_bps)
+        self.sent_bits = np.zeros(count + 1)
+        self._backlog_bits = np.zeros((2, count))  # To send and to receive, by node.
+        max_bps = constants.pull_link_fraction * rates_bps[: 2 * count].reshape(2, -1)
+        self._max_bits_per_interval = max_bps * constants.gossip_interval_ps / PS_PER_S
+        self._thresholds_bps = constants.min_link_fraction * rates_bps
+        self._lowest_threshold_bps = float(self._thresholds_bps.min())
+        self._reported_bps = np.zeros(len(rates_bps))
+        self._has_backlog = self._is_reported_idle = self._is_running = False
+        self._report_rates(self._idle_bps)
 
-    def sent(self) -> None:
-        """Nodes may have sent packets (``sent_bits``)."""
-        if not self.awake and self.sent_bits[-1]:
+    def on_packets_sent(self) -> None:
+        """Start accounting if compiled code has added to `sent_bits`."""
+        if not self._is_running and self.sent_bits[-1]:
             self._wake()
 
-    def joins(self, node: int, networks: Iterable[str]) -> list[str]:
-        """A node that is new on a network copies its rows from and to every other one there (MB networkdb.go
-        JoinNetwork, bulkSync with all). Returns on which it is new."""
-        new = []
+    def join_networks(self, node: int, networks: Iterable[str]) -> list[str]:
+        """Add a node to networks, and return those that it was not on before.
+
+        Joining triggers a bulk sync with every other member (Moby networkdb.go, JoinNetwork).
+        """
+        joined = []
         for network in networks:
             members = self.tables.nodes.get(network)
             if members is None or node in members:
                 continue
-            others = sorted(members)
-            members.add(node)
-            new.append(network)
-            if others:
-                bits = self.tables.bits[network] + 2 * BITS * self.table.stream_bytes
-                for a, b in ((self.sends, self.receives), (self.receives, self.sends)):
-                    a[node] += bits * len(others)
-                    b[others] += bits
-                self._owes = True
+            if peers := sorted(members):
+                sync_bits = (
+                    self.tables.bits[network] + 2 * BITS_PER_BYTE * self.constants.stream_bytes
+                )
+                self._backlog_bits[:, node] += sync_bits * len(peers)
+                self._backlog_bits[:, peers] += sync_bits
+                self._has_backlog = True
                 self._wake()
-        return new
+            members.add(node)
+            joined.append(network)
+        return joined
 
-    def leaves(self, node: int, network: str) -> None:
-        """A network is removed from a node."""
-        if network != self.swarm.model.ingress_network:
+    def leave_network(self, node: int, network: str) -> None:
+        """Remove a node from a network. Nodes never leave the ingress network."""
+        if network != self.model.ingress_network:
             self.tables.nodes.get(network, set()).discard(node)
 
-    def restarts(self, node: int) -> None:
-        """A node's daemon starts anew: it is on no network, and joins that of the mesh at once."""
+    def on_daemon_start(self, node: int) -> None:
+        """Remove a restarted node from all networks, and have it join the ingress network."""
         for members in self.tables.nodes.values():
             members.discard(node)
-        self.joins(node, [self.swarm.model.ingress_network])
+        self.join_networks(node, [self.model.ingress_network])
 
     def _wake(self) -> None:
-        if not self.awake:
-            self.awake = True
+        if not self._is_running:
+            self._is_running = True
             self.env.process(self._run())
 
-    def _run(self) -> Generator[simpy.Event, object, None]:
-        tick_ps = self.table.gossip_ps
-        while self.sent_bits[-1] or self._owes:
-            # What a row of transmitters gets is no more than what all have sent.
-            if (
-                self._owes
-                or not self._usual
-                or self.sent_bits[-1] * PS_PER_S >= self._heeded_bps * tick_ps
-            ):
-                self.sends += self.sent_bits[:-1]
-                self.receives += self.sent_bits[-1] / self.lines.count
-                now = np.minimum(self._owed, self._most)
-                self._owed -= now
-                self._owed[self._owed < 1] = 0
-                self._owes = bool(np.count_nonzero(self._owed))
-                self._tell(self.steady + row_rates(self.lines, *(now * PS_PER_S / tick_ps)))
+    def _run(self) -> ProcessSteps:
+        interval_ps, backlog_bits = self.constants.gossip_interval_ps, self._backlog_bits
+        while self.sent_bits[-1] or self._has_backlog:
+            # No link carries more than the total, so a small total needs no further work.
+            is_significant = (
+                self.sent_bits[-1] * PS_PER_S >= self._lowest_threshold_bps * interval_ps
+            )
+            if self._has_backlog or not self._is_reported_idle or is_significant:
+                backlog_bits[0] += self.sent_bits[:-1]
+                backlog_bits[1] += self.sent_bits[-1] / self._transmitters.node_count
+                bits = np.minimum(backlog_bits, self._max_bits_per_interval)
+                backlog_bits -= bits
+                backlog_bits[backlog_bits < 1] = 0
+                self._has_backlog = bool(np.count_nonzero(backlog_bits))
+                extra_bps = self._transmitters.compute_group_rates(*(bits * PS_PER_S / interval_ps))
+                self._report_rates(self._idle_bps + extra_bps)
             self.sent_bits[:] = 0
-            yield self.env.timeout(tick_ps)
-        if not self._usual:
-            self._tell(self.steady)
-        self.awake = False
+            yield self.env.timeout(interval_ps)
+        if not self._is_reported_idle:
+            self._report_rates(self._idle_bps)
+        self._is_running = False
 
-    def _tell(self, rates: Floats) -> None:
-        """The data have so much less; small changes are not told, but that all is as usual again."""
-        usual = (rates == self.steady) & (self.told != self.steady)
-        for row in np.flatnonzero((np.abs(rates - self.told) >= self._least) | usual).tolist():
-            self.told[row] = rates[row]
-            self.swarm.journal.background("gossip", row, round(float(rates[row])))
-        self._usual = not np.count_nonzero(self.told != self.steady)
+    def _report_rates(self, rates_bps: Floats) -> None:
+        """Record the rates that have changed significantly or returned to their idle value."""
+        is_idle_again = (rates_bps == self._idle_bps) & (self._reported_bps != self._idle_bps)
+        has_changed = np.abs(rates_bps - self._reported_bps) >= self._thresholds_bps
+        for group in np.flatnonzero(has_changed | is_idle_again).tolist():
+            self._reported_bps[group] = rates_bps[group]
+            self.journal.record_background_rate("gossip", group, round(float(rates_bps[group])))
+        self._is_reported_idle = not np.count_nonzero(self._reported_bps != self._idle_bps)

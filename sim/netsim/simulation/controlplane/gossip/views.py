@@ -1,8 +1,10 @@
 # mypy: disable-error-code="no-untyped-def,no-untyped-call"
-"""What nodes believe of one another, and whom they choose by that.
+"""The data structures of memberlist: each node's beliefs about the others, and random selection.
 
-Of most members all believe the same, that they are alive as they began. So beliefs are kept only of those that have been in the news: each of these has a
-``slot``, which is also the number of messages about it; slot 0 stands for all others, and is never written.
+All nodes believe the same about most members: that they are alive in their first incarnation.
+Beliefs are therefore stored only for tracked members, which have been suspected, left or
+restarted. Each has a slot, which is also the index of the messages about it. Slot 0 stands for all
+other members and is never written.
 """
 
 from __future__ import annotations
@@ -12,202 +14,204 @@ from typing import Any, NamedTuple
 from netsim.core.arrays import Ints
 from netsim.core.jit.compiled import entry_point
 from netsim.core.jit.records import Row
-from netsim.simulation.controlplane.gossip.broadcasts import Broadcasts
-from netsim.simulation.controlplane.gossip.draws import below
-from netsim.simulation.controlplane.reachability import Bools, Links
+from netsim.simulation.controlplane.gossip.broadcasts import BroadcastQueues
+from netsim.simulation.controlplane.gossip.draws import draw_below
+from netsim.simulation.controlplane.reachability import Bools, UnderlayArrays
 
-#: What a node thinks of another.
+#: Values of `MemberBelief.state`.
 ALIVE, SUSPECT, DEAD = 0, 1, 2
-#: What has become of that since the swarm was told last; bits.
-BURIED, UNBURIED = 1, 2
-FAR, NOBODY = 1 << 62, -1
-#: Whom a node may choose: who is alive; or not dead for long, for memberlist's gossip; or not dead and known on the networks, for NetworkDB.
-LIVING, REMEMBERED, ATTACHED = range(3)
-MAX_DRAWS = 8  # of a random member, before those that fit are counted
+#: Flags of `MemberBelief.changes`.
+BECAME_DEAD, BECAME_ALIVE = 1, 2
+NEVER_PS, NO_NODE = 1 << 62, -1
+#: The sets from which a node picks peers. memberlist gossips to members that are not dead or died
+#: recently, and NetworkDB to members that are not dead and whose attachments it knows.
+ALIVE_MEMBERS, GOSSIP_TARGETS, ATTACHED_MEMBERS = range(3)
+#: How many random members are tried before all members are scanned.
+MAX_REJECTION_SAMPLES = 8
 
 
-class Belief(Row, line=False):
-    """Of one node about one member."""
+class MemberBelief(Row, line=False):
+    """One node's belief about one member."""
 
     state: int
     incarnation: int
-    suspected_ps: int  # since when
-    dies_ps: int  # when the suspicion ends, or has ended
+    suspected_ps: int  # When the suspicion began.
+    dead_at_ps: int  # When the suspicion times out, or when the member was declared dead.
     confirmations: int
-    accusers: int  # the latest ones (`netsim.simulation.controlplane.gossip.suspicion`)
-    news: int
-    forgotten: int  # whether it no longer knows that the member is on the networks (`netsim.simulation.controlplane.gossip.attachments`),
-    lacks_rows: int  # and whether it has lost its rows
+    accusers: int  # Packed; see `suspicion.ACCUSER_BITS`.
+    changes: int  # Flags that Python code has not processed yet.
+    is_forgotten: int  # Whether the node has forgotten the member's network attachments.
+    lacks_entries: int  # Whether the node has lost the member's NetworkDB entries.
 
 
-class Probe(Row, line=False):
-    """A node's probes. The order of a round is ``first``, and from there in steps of ``stride``."""
+class ProbeState(Row, line=False):
+    """A node's position in its probe round, and its open probe."""
 
-    next_ps: int
-    first: int
-    stride: int
-    left: int  # of the round
-    asked: int  # who has not answered the ping; `NOBODY`: then what follows means nothing
-    answered_ps: int  # when an answer is there,
-    relays_ps: int  # others are asked,
-    connects_ps: int  # TCP tries next,
-    connects_in_ps: int  # and how long after that again
-    reached: int  # whether TCP got through
+    next_start_ps: int
+    round_offset: int
+    round_stride: int
+    round_remaining: int
+    target: int  # `NO_NODE` if no probe is open; the following fields are then unused.
+    ack_ps: int  # When a direct or indirect ack arrives.
+    indirect_ps: int  # When the indirect pings are sent.
+    tcp_attempt_ps: int
+    tcp_backoff_ps: int
+    tcp_succeeded: int
     missing_nacks: int
-    decided_ps: int
+    deadline_ps: int
 
 
-class Dial(Row, line=False):
-    """A node's connections for one purpose (`netsim.simulation.controlplane.gossip.push_pull`)."""
+class ExchangeConnection(Row, line=False):
+    """A node's periodic TCP connection for exchanging state with a peer."""
 
-    next_ps: int  # when it begins another
-    due_ps: int  # when the present one goes on; `FAR`: there is none
+    next_start_ps: int
+    due_ps: int  # When the current connection advances; `NEVER_PS` if there is none.
     peer: int
     stage: int
-    until_ps: int  # when it is given up
-    waited_ps: int  # since the SYN before
+    deadline_ps: int  # When dialing is given up.
+    backoff_ps: int  # The delay before the latest attempt.
 
 
-class Member(Row, line=False):
-    """One node's memberlist."""
+class LocalMember(Row, line=False):
+    """The state of one node's memberlist, apart from its beliefs."""
 
-    cluster_size: int  # how many it does not hold for dead
-    score: int  # how ill it takes itself to be (Lifeguard's awareness)
-    leaving: int  # then it does not contradict that it is gone
-    buries_ps: int  # none of its suspicions ends before
-    synced: int  # whom it has joined again and asks for its rows now, or `NOBODY`
-    probe: Probe
-    join: Dial
-    push: Dial
+    cluster_size: int  # The number of members that the node does not consider dead.
+    awareness: int  # Lifeguard's local health score; 0 is healthy.
+    is_leaving: int  # A node that is leaving does not refute its death.
+    next_expiry_ps: int  # A lower bound for the node's next suspicion timeout.
+    sync_peer: int  # The peer with which it wants a bulk sync after reconnecting, or `NO_NODE`.
+    probe: ProbeState
+    reconnect: ExchangeConnection
+    push_pull: ExchangeConnection
 
 
-class Rules(Row, line=False):
-    """Those of `netsim.network.model.swarm_constants.SwarmTable` by these names, but for the last two."""
+class MemberlistConfig(Row, line=False):
+    """The constants that compiled code needs. All but the last two come from `data/swarm.yaml`."""
 
-    gossip_ps: int
+    gossip_interval_ps: int
     gossip_step_ps: int
     gossip_nodes: int
     gossip_to_dead_ps: int
-    probe_ps: int
+    probe_interval_ps: int
     probe_timeout_ps: int
     indirect_checks: int
-    awareness_most: int
+    awareness_max: int
     redial_ps: int
-    neighbour_ps: int
-    reconnect_ps: int
-    unreachable_ps: int
+    arp_expiry_ps: int
+    reconnect_interval_ps: int
+    arp_unreachable_ps: int
     stream_timeout_ps: int
     ping_bytes: int
     datagram_bytes: int
-    push_ps: int  # between two full exchanges in a swarm of this size
-    round_length: int  # a prime that is no less than the members
+    scaled_push_pull_ps: int  # The push/pull interval for a cluster of this size.
+    probe_round_length: int  # The smallest prime that is at least the number of members.
 
 
-class Gossip(NamedTuple):
-    """All that memberlist's compiled steps work on."""
+class MemberlistState(NamedTuple):
+    """The state on which memberlist's compiled functions work."""
 
-    rules: Rules
-    links: Links
-    queues: Broadcasts
-    members: Any  # rows of `Member`
-    slot: Ints  # of each member
-    subject: Ints  # the member of each slot
-    beliefs: Any  # rows of `Belief`, by slot and by who believes
-    changed: Bools  # by slot: whether any of these has news
-    chosen: Ints  # what `choose` found last
-    # By `Member.cluster_size`: how often a node sends a message, how many others have to confirm a suspicion before it ends soonest, and how long one
-    # lasts that so many have confirmed.
-    transmissions: Ints
-    wanted: Ints
-    lasts_ps: Ints
+    config: MemberlistConfig
+    links: UnderlayArrays
+    queues: BroadcastQueues
+    nodes: Any  # A `LocalMember` for each node.
+    slot_by_member: Ints
+    member_by_slot: Ints
+    beliefs: Any  # A `MemberBelief` for each slot and observer.
+    has_changes: Bools  # By slot: whether any belief has `changes`.
+    picked: Ints  # The result of `pick_members`.
+    retransmit_limits: Ints  # By cluster size.
+    max_confirmations: Ints  # By cluster size: the confirmations that give the shortest timeout.
+    suspicion_timeouts_ps: Ints  # By cluster size and number of confirmations.
 
 
-def belief(gossip, node, member):
-    """What a node believes of a member."""
-    return gossip.beliefs[gossip.slot[member], node]
-
-
-@entry_point
-def enrol(gossip, member):
-    """A member is in the news, so that beliefs about it may differ from now on: its slot."""
-    if gossip.slot[member] == 0:
-        slot = gossip.queues.counts.messages
-        gossip.slot[member], gossip.subject[slot] = slot, member
-        gossip.queues.counts.messages += 1
-    return gossip.slot[member]
+def get_belief(state, node, member):
+    """Return a node's `MemberBelief` about a member."""
+    return state.beliefs[state.slot_by_member[member], node]
 
 
 @entry_point
-def attached(gossip, node, member):
-    """Whether a node knows a member on the networks and does not hold it for dead: only then it sends rows there, and takes that member's."""
-    held = belief(gossip, node, member)
-    return held.state != DEAD and held.forgotten == 0
+def track_member(state, member):
+    """Give a member its own slot if it has none, and return the slot."""
+    if state.slot_by_member[member] == 0:
+        slot = state.queues.counters.message_count
+        state.slot_by_member[member], state.member_by_slot[slot] = slot, member
+        state.queues.counters.message_count += 1
+    return state.slot_by_member[member]
 
 
-def fits(gossip, node, member, whom, size, now):
-    """Whether a node may choose a member, after so many others."""
-    for place in range(size):
-        if gossip.chosen[place] == member:
+@entry_point
+def is_attached(state, node, member):
+    """Return whether a node exchanges NetworkDB entries with a member."""
+    belief = get_belief(state, node, member)
+    return belief.state != DEAD and belief.is_forgotten == 0
+
+
+def is_candidate(state, node, member, member_set, picked_count, now_ps):
+    """Return whether a member is in a node's `member_set` and has not been picked yet."""
+    for index in range(picked_count):
+        if state.picked[index] == member:
             return False
     if member == node:
         return False
-    if whom == ATTACHED:
-        return attached(gossip, node, member)
-    held = belief(gossip, node, member)
-    if whom == LIVING:
-        return held.state == ALIVE and member != gossip.members[node].probe.asked
-    return held.state != DEAD or held.dies_ps > now - gossip.rules.gossip_to_dead_ps
+    if member_set == ATTACHED_MEMBERS:
+        return is_attached(state, node, member)
+    belief = get_belief(state, node, member)
+    if member_set == ALIVE_MEMBERS:
+        return belief.state == ALIVE and member != state.nodes[node].probe.target
+    return belief.state != DEAD or belief.dead_at_ps > now_ps - state.config.gossip_to_dead_ps
 
 
-def any_member(gossip, draws, node, whom, size, now):
-    """A random one that `fits`; `NOBODY` if there is none."""
-    members = len(gossip.slot)
-    for _ in range(MAX_DRAWS):
-        member = below(draws, members)
-        if fits(gossip, node, member, whom, size, now):
+def pick_member(state, rng, node, member_set, picked_count, now_ps):
+    """Return a random member for which `is_candidate` holds, or `NO_NODE`."""
+    member_count = len(state.nodes)
+    for _ in range(MAX_REJECTION_SAMPLES):
+        member = draw_below(rng, member_count)
+        if is_candidate(state, node, member, member_set, picked_count, now_ps):
             return member
-    fitting, chosen = 0, NOBODY
-    for member in range(members):
-        if fits(gossip, node, member, whom, size, now):
-            fitting += 1
-            if below(draws, fitting) == 0:
-                chosen = member
-    return chosen
+    candidate_count, selected = 0, NO_NODE
+    for member in range(member_count):  # Reservoir sampling.
+        if is_candidate(state, node, member, member_set, picked_count, now_ps):
+            candidate_count += 1
+            if draw_below(rng, candidate_count) == 0:
+                selected = member
+    return selected
 
 
-def choose(gossip, draws, node, whom, count, now):
-    """Up to so many random others, none twice, in ``chosen``: how many there are (ML util.go kRandomNodes, MB networkdb/cluster.go mRandomNodes)."""
-    for size in range(count):
-        gossip.chosen[size] = any_member(gossip, draws, node, whom, size, now)
-        if gossip.chosen[size] == NOBODY:
-            return size
-    return count
+def pick_members(state, rng, node, member_set, max_count, now_ps):
+    """Write distinct random members to `state.picked`, and return their number.
+
+    Sources: kRandomNodes in memberlist's util.go, and mRandomNodes in Moby's networkdb/cluster.go.
+    """
+    for count in range(max_count):
+        state.picked[count] = pick_member(state, rng, node, member_set, count, now_ps)
+        if state.picked[count] == NO_NODE:
+            return count
+    return max_count
 
 
-def any_dead(gossip, node):
-    """A random one of those whom a node holds for dead; `NOBODY` without one."""
-    dead = len(gossip.slot) - gossip.members[node].cluster_size
-    if dead == 0:
-        return NOBODY
-    left = below(gossip.queues.draws, dead)
-    for slot in range(1, gossip.queues.counts.messages):
-        if gossip.beliefs[slot, node].state == DEAD and gossip.subject[slot] != node:
-            if left == 0:
-                return gossip.subject[slot]
-            left -= 1
-    return NOBODY
+def pick_dead_member(state, node):
+    """Return a random member that a node considers dead, or `NO_NODE`."""
+    dead_count = len(state.nodes) - state.nodes[node].cluster_size
+    if dead_count == 0:
+        return NO_NODE
+    to_skip = draw_below(state.queues.rng, dead_count)
+    for slot in range(1, state.queues.counters.message_count):
+        if state.beliefs[slot, node].state == DEAD and state.member_by_slot[slot] != node:
+            if to_skip == 0:
+                return state.member_by_slot[slot]
+            to_skip -= 1
+    return NO_NODE
 
 
 @entry_point
-def agree(gossip, present):
-    """Whether those present hold one another for alive and all others for dead."""
-    for member in range(len(present)):
-        slot = gossip.slot[member]
-        if slot == 0 and present[member]:
+def is_in_agreement(state, nodes):
+    """Return whether the nodes in a mask consider each other alive and all others dead."""
+    for member in range(len(nodes)):
+        slot = state.slot_by_member[member]
+        if slot == 0 and nodes[member]:
             continue
-        for node in range(len(present)):
-            if present[node] and gossip.beliefs[slot, node].state != (
-                ALIVE if present[member] else DEAD
-            ):
+        expected = ALIVE if nodes[member] else DEAD
+        for node in range(len(nodes)):
+            if nodes[node] and state.beliefs[slot, node].state != expected:
                 return False
     return True

@@ -1,223 +1,237 @@
-"""Engines that share overlays through a key-value store: what stands where swarm mode has managers.
+"""Docker hosts that share overlay networks through a key-value store instead of managers.
 
-Networks, endpoints and names are keys of the store; who is on which address is told by Serf (libnetwork
-drivers/overlay/ov_serf.go), and asked for by it when a packet meets no entry. Without the store nothing can join or
-leave, and what is there goes on.
+The store holds networks, endpoints and names. Serf announces which host has which address, and
+answers queries when a packet finds no entry (libnetwork drivers/overlay/ov_serf.go). While the
+store is unavailable, existing containers keep working, but none can join or leave a network.
 """
 
 from __future__ import annotations
 
 import math
 from collections import Counter
-from collections.abc import Generator
 from dataclasses import replace
-
-import simpy
 
 from netsim.core.arrays import Ints
 from netsim.core.cause import Cause
+from netsim.core.messages import message
 from netsim.network.model.entities import Model
-from netsim.network.model.swarm_constants import SwarmTable
-from netsim.scenario.schema.nodes import ClusterStore
-from netsim.simulation.controlplane.agents.standalone import Alone
-from netsim.simulation.controlplane.failover_timeline import Mark
-from netsim.simulation.controlplane.kv.constants import store_table
-from netsim.simulation.controlplane.kv.discovery import Discovery
-from netsim.simulation.controlplane.kv.stale_state import TORN, Addresses, Sandboxes, Watches
-from netsim.simulation.controlplane.swarm import Swarm
+from netsim.network.model.swarm_constants import swarm_table
+from netsim.simulation.controlplane.agents.standalone import StandaloneContainer
+from netsim.simulation.controlplane.environment import ProcessSteps
+from netsim.simulation.controlplane.failover_timeline import FailoverRecord
+from netsim.simulation.controlplane.kv.constants import load_kv_constants
+from netsim.simulation.controlplane.kv.discovery import KvDiscovery
+from netsim.simulation.controlplane.kv.stale_state import OverlayAddresses, StoreWatches
+from netsim.simulation.controlplane.pending_reasons import add_consequence
+from netsim.simulation.controlplane.swarm import SwarmCluster
 
 
-class Cluster(Swarm):
-    """One replication's control plane without swarm mode; faults, gossip and the clock are a swarm's."""
+class KvCluster(SwarmCluster):
+    """The control plane of one run without swarm mode. The store's nodes form the Raft group."""
 
     def __init__(self, model: Model, seed: int, replication: int) -> None:
-        spec = model.scenario.cluster_store
-        assert spec is not None
-        self.spec: ClusterStore = spec
-        self.times = store_table(spec.kind)
-        super().__init__(model, seed, replication)
-        self.overlays = {
-            name for name, plan in model.networks.items() if plan.driver.scope == "swarm"
-        }
-        self.voters, self.apart = spec.kind, frozenset(self.raft.peers)
-        self.addresses, self.watches, self.sandboxes = (
-            Addresses(self),
-            Watches(self),
-            Sandboxes(self),
+        assert model.scenario.cluster_store is not None
+        self.store_spec = model.scenario.cluster_store
+        kv = self.kv_constants = load_kv_constants(self.store_spec.kind)
+        constants = replace(
+            swarm_table(),
+            raft_tick_ps=kv.raft_tick_ps,
+            election_ticks=kv.election_ticks,
+            election_spread=kv.election_spread,
+            campaign_ticks=kv.campaign_ticks,
+            lease_ticks=kv.lease_ticks,
         )
-        self.telling: Counter[int] = (
-            Counter()
-        )  # of each node, the names of which it has not heard yet
+        super().__init__(model, seed, replication, constants)
+        self.addresses = OverlayAddresses(self.context)
+        self.watches = StoreWatches(self.context, self.sessions, self.store_spec.heartbeat)
+        self._undelivered_names: Counter[int] = Counter()  # By node.
+        # After a power loss, no container can join an overlay on these nodes until dockerd is
+        # restarted a second time.
+        self._broken_sandbox_nodes: set[int] = set()
 
-    def _table(self) -> SwarmTable:
-        store = self.times
-        return replace(
-            super()._table(),
-            tick_ps=store.tick_ps,
-            election_ticks=store.election_ticks,
-            election_spread=store.election_spread,
-            campaign_ticks=store.campaign_ticks,
-            lease_ticks=store.lease_ticks,
+    def _create_session_tracker(self) -> KvDiscovery:
+        return KvDiscovery(
+            self.context, self.raft, self.store_spec, self.on_node_down, self.on_node_ready
         )
 
-    def _voters(self) -> list[int]:
-        names = self.scenario.store_nodes()
-        return [node.index for node in self.model.nodes.values() if node.name in names]
-
-    def _sessions(self) -> Discovery:
-        return Discovery(self)
-
-    def views_agree(self) -> bool:
-        """Of the engines; the store's nodes keep no rows."""
-        present = self.underlay.present(self.raft.acting)
-        engines = present.copy()
-        engines[sorted(self.apart)] = False
-        agreed = self.members.agree(present) and self.rows.stale(engines) == 0
-        unheard = any(present[node] for node in self.telling.elements())
-        return agreed and not unheard and not self.addresses.mislead()
-
-    def restored(self, node: int, containers: list[Alone]) -> list[Alone]:
-        """Those on overlays need what a power cut may have left in disorder, and the store."""
-        for container, network in self.addresses.restarted(node):
-            self.journal.heard(self._number(container, f"{network} by Serf"), [node], asked=True)
-        return self.sandboxes.restored(node, containers)
-
-    def stays_exited(self, one: Alone, why: str) -> None:
-        """The latest event that struck its host is to blame."""
-        self.log("stays exited", one.name, why)
-        for mark in [m for m in self.clock.marks if one.node in m.struck][-1:]:
-            mark.cause = Cause("stays_exited", one.name, f"{one.name} stays exited: {why}")
-
-    def node_down(self, node: int) -> None:
-        """Nothing of it is forgotten but its registration."""
-        super().node_down(node)
-        there = [one.name for one in self.alone.on(node) if one.networks & self.overlays]
-        for mark in [m for m in self.clock.marks if node in m.struck][-1:] if there else ():
-            why = (
-                f"{' and '.join(there)} keeps name and address, until docker network disconnect -f"
+    def has_converged(self) -> bool:
+        """Return whether all reachable hosts agree on members, names and addresses."""
+        nodes = self.underlay.find_reachable_nodes(self.raft.active_leader)
+        hosts = nodes.copy()
+        hosts[list(self.context.kv_nodes)] = False
+        return (
+            self.members.is_in_agreement(nodes)
+            and not self.networkdb.has_undelivered_entries(hosts)
+            and not any(nodes[node] for node in self._undelivered_names.elements())
+            and not any(
+                self.addresses.find_stale_nodes(*e) for e in self.addresses.list_endpoints()
             )
-            mark.cause = Cause("endpoints_stay", there[0], why)
-
-    def node_ready(self, node: int) -> None:
-        """It has its endpoints still."""
-        super().node_ready(node)
-        for mark in self.clock.marks:
-            if (
-                node in mark.struck
-                and mark.cause is not None
-                and mark.cause.code == "endpoints_stay"
-            ):
-                mark.cause = None
-
-    def shaken(self) -> None:
-        """Watches may have ended, too."""
-        super().shaken()
-        self.watches.look()
-
-    def buried(self, observers: Ints, node: int) -> None:
-        """Serf says that a host is dead, and nobody drops its rows."""
-
-    def forces(self) -> bool:
-        """`docker network disconnect -f` works from any host."""
-        return any(
-            self.dispatcher.reachable(k)
-            for k in range(len(self.underlay.names))
-            if k not in self.apart
         )
 
-    def attach(
-        self, container: str, network: str, present: bool
-    ) -> Generator[simpy.Event, object, None]:
-        """A container joins or leaves a network: first in the store, or not at all."""
-        node, env = self.model.tasks[container].node.index, self.env
-        verb = "connect" if present else "disconnect"
-        mark = self.clock.begin(Mark(f"{verb} {container}", env.now, waits=True))
-        if not self.underlay.lives(node):
-            node = next(k for k in range(len(self.underlay.names)) if self.dispatcher.reachable(k))
-        if present and node in self.sandboxes.barred:
-            self._refuse(mark, Cause("stays_exited", container, TORN))
+    def select_restorable(
+        self, node: int, containers: list[StandaloneContainer]
+    ) -> list[StandaloneContainer]:
+        """Return the containers that start with dockerd, and clear the node's stale addresses.
+
+        Containers on an overlay stay exited if the store is unavailable, or if a power loss has
+        left their sandboxes behind.
+        """
+        for container, network in self.addresses.clear_stale_entries(node):
+            self.views.deliver(
+                self._get_serf_entry_id(container, network), [node], is_query_reply=True
+            )
+        on_overlays = self._list_overlay_containers(node)
+        reason = None if self.sessions.is_connected(node) else message("cause.kv_store_down")
+        self._broken_sandbox_nodes.discard(node)
+        if any(container.lost_power for container in on_overlays):
+            self._broken_sandbox_nodes.add(node)
+            reason = message("cause.broken_sandbox")
+        for candidate in on_overlays:
+            candidate.lost_power = False
+            if reason is not None and candidate in containers:
+                self.log("stays exited", candidate.name, reason)
+                cause = Cause(code="stays_exited", where=candidate.name, message=reason)
+                consequence = message("cause.stays_exited", container=candidate.name)
+                self._blame_latest_fault(node, add_consequence(cause, consequence))
+        return [c for c in containers if reason is None or c not in on_overlays]
+
+    def _list_overlay_containers(self, node: int) -> list[StandaloneContainer]:
+        return [
+            c for c in self.standalone.list_on_node(node) if c.networks & self.standalone.overlays
+        ]
+
+    def _blame_latest_fault(self, node: int, cause: Cause) -> None:
+        for record in [r for r in self.failovers.records if node in r.failed_nodes][-1:]:
+            record.cause = cause
+
+    def on_node_down(self, node: int) -> None:
+        """Expire a host's registration. Its containers' endpoints stay in the store."""
+        super().on_node_down(node)
+        if names := [container.name for container in self._list_overlay_containers(node)]:
+            reason = message("cause.endpoints_stay", containers=names)
+            self._blame_latest_fault(
+                node, Cause(code="endpoints_stay", where=names[0], message=reason)
+            )
+
+    def on_node_ready(self, node: int) -> None:
+        """Register a host again, which makes its leftover endpoints valid again."""
+        super().on_node_ready(node)
+        for record in self.failovers.records:
+            if (
+                node in record.failed_nodes
+                and record.cause
+                and record.cause.code == "endpoints_stay"
+            ):
+                record.cause = None
+
+    def on_connectivity_change(self) -> None:
+        """Also end the watches of hosts that can no longer reach the store."""
+        super().on_connectivity_change()
+        self.watches.end_broken_watches()
+
+    def on_member_dead(self, observers: Ints, member: int) -> None:
+        """Do nothing, because hosts keep the entries of a member that Serf declares dead."""
+
+    def can_force_disconnect(self) -> bool:
+        """Return whether any host reaches the store to run `docker network disconnect -f`."""
+        hosts = set(range(len(self.underlay.names))) - self.context.kv_nodes
+        return any(self.sessions.is_connected(node) for node in hosts)
+
+    def set_attachment(self, container: str, network: str, *, attached: bool) -> ProcessSteps:
+        """Connect or disconnect a container. The operation fails if the store cannot commit it."""
+        node, env, kv = self.model.tasks[container].node.index, self.env, self.kv_constants
+        verb = "connect" if attached else "disconnect"
+        record = self.failovers.add(FailoverRecord(f"{verb} {container}", env.now, is_pending=True))
+        if not self.underlay.is_live(node):  # Another host forces the disconnect.
+            node = next(filter(self.sessions.is_connected, range(len(self.underlay.names))))
+        if attached and node in self._broken_sandbox_nodes:
+            reason = message("cause.broken_sandbox")
+            self._refuse(record, Cause(code="stays_exited", where=container, message=reason))
             return
-        until = env.now + self._patience(node, present)
-        while not self.dispatcher.reachable(node):
-            yield env.timeout(max(1, min(self.times.request_ps, until - env.now)))
-            if env.now >= until and not self.dispatcher.reachable(node):
-                cut_off = f"{self.underlay.names[node]} does not reach it"
-                self._refuse(
-                    mark,
-                    self.obstacles.no_majority() or Cause("unreachable", self.spec.kind, cut_off),
-                )
+        deadline_ps = env.now + self._get_timeout_ps(node, is_connect=attached)
+        while not self.sessions.is_connected(node):
+            yield env.timeout(max(1, min(kv.request_timeout_ps, deadline_ps - env.now)))
+            if env.now >= deadline_ps and not self.sessions.is_connected(node):
+                reason = message("cause.kv_store_unreachable", node=self.underlay.names[node])
+                unreachable = Cause(code="unreachable", where=self.store_spec.kind, message=reason)
+                self._refuse(record, self.blockers.explain_lost_quorum() or unreachable)
                 return
         yield from self.raft.commit()
-        lead = self.raft.acting
-        yield env.timeout(2 * self.underlay.delay(node, node if lead is None else lead))
-        yield env.timeout(self.times.connect_ps if present else 0)
-        self.alone.attached(container, network, present)
-        self.endpoint(container, network, present)
-        yield env.timeout(
-            self.times.join_ps if present else 0
-        )  # others know its name before it is there
-        self.log(f"{verb}ed", container, network)
-        misled = self.addresses.misled(container, network) if present else None
-        if misled:
-            names = " and ".join(self.underlay.names[k] for k in sorted(misled))
-            sends = "sends" if len(misled) == 1 else "send"
-            why = f"what {names} {sends} to its address goes to a dead host, until dockerd is restarted there"
-            mark.cause = Cause("old_address", container, f"{container} is not reached: {why}")
-        mark.waits = False
+        leader = self.raft.active_leader
+        yield env.timeout(2 * self.underlay.get_delay_ps(node, node if leader is None else leader))
+        yield env.timeout(kv.endpoint_creation_ps if attached else 0)
+        self.standalone.set_attachment(container, network, attached=attached)
+        self.announce_endpoint(container, network, attached=attached)
+        # Other hosts can resolve the name before the container has joined.
+        yield env.timeout(kv.sandbox_join_ps if attached else 0)
+        self.log(f"{verb}ed", container, message("swarm.network", network=network))
+        if attached and (stale_nodes := self.addresses.find_stale_nodes(container, network)):
+            names = [self.underlay.names[stale] for stale in sorted(stale_nodes)]
+            reason = message("cause.stale_address", container=container, nodes=names)
+            record.cause = Cause(code="old_address", where=container, message=reason)
+        record.is_pending = False
 
-    def _refuse(self, mark: Mark, cause: Cause) -> None:
-        self.log("refused", mark.text, cause.text)
-        mark.refused, mark.cause = True, cause.of(f"{mark.text} was refused")
+    def _refuse(self, record: FailoverRecord, cause: Cause) -> None:
+        self.log("refused", record.label, cause.message)
+        record.is_refused = True
+        record.cause = add_consequence(cause, message("cause.refused", operation=record.label))
 
-    def _patience(self, node: int, connects: bool) -> int:
-        """How long an engine asks a store in vain: one without a majority, one whose ports refuse, or one of which nothing is heard."""
-        underlay, times = self.underlay, self.times
-        near = [k for k in self.apart if underlay.one_way(node, k) and underlay.one_way(k, node)]
-        if any(underlay.lives(k) for k in near):
-            return times.connect_refused_ps if connects else times.disconnect_refused_ps
-        return times.closed_ps if near else times.silent_ps
+    def _get_timeout_ps(self, node: int, *, is_connect: bool) -> int:
+        """Return how long a host waits for a store that has no quorum, is stopped or is cut off."""
+        underlay, kv = self.underlay, self.kv_constants
+        reachable = [
+            member
+            for member in self.context.kv_nodes
+            if underlay.can_deliver(node, member) and underlay.can_deliver(member, node)
+        ]
+        if any(underlay.is_live(member) for member in reachable):
+            return kv.connect_refused_ps if is_connect else kv.disconnect_refused_ps
+        return kv.port_closed_timeout_ps if reachable else kv.unreachable_timeout_ps
 
-    def endpoint(self, container: str, network: str, present: bool) -> None:
-        """The engines that watch the store hear of the name, and by Serf of the address behind it."""
+    def _get_serf_entry_id(self, container: str, network: str) -> int:
+        return self._get_endpoint_id(container, f"{network} by Serf")
+
+    def announce_endpoint(self, container: str, network: str, *, attached: bool) -> None:
+        """Publish a container's name through the store, and its address through Serf."""
         node = self.model.tasks[container].node.index
-        number = self._number(container, network)
-        self.journal.endpoint(container, network, node, number, present)
+        name_id = self._get_endpoint_id(container, network)
+        self.views.write_endpoint(container, network, node, name_id, attached=attached)
         if self.model.networks[network].driver.scope != "swarm":
             return
-        (self.addresses.take if present else self.addresses.give_back)(container, network)
-        place, misled = (
-            self._number(container, f"{network} by Serf"),
-            self.addresses.misled(container, network),
-        )
-        if present:
-            self.journal.forward(container, network, node, place, self.times.quiescent_ps)
-            if not misled:
-                self.rows.write(place, node)
+        (self.addresses.allocate if attached else self.addresses.release)(container, network)
+        address_id = self._get_serf_entry_id(container, network)
+        stale_nodes = self.addresses.find_stale_nodes(container, network)
+        if attached:
+            delay_ps = self.kv_constants.quiescent_ps
+            self.views.write_forwarding_entry(container, network, node, address_id, delay_ps)
+            if not stale_nodes:
+                self.networkdb.write_entry(address_id, node)
         for other in range(len(self.underlay.names)):
-            if other != node and self.underlay.lives(other):
-                told = place if present and other not in misled else None
-                self.env.process(self._watched(other, number, told))
+            if other != node and self.underlay.is_live(other):
+                can_query = attached and other not in stale_nodes
+                self.env.process(
+                    self._deliver_name(other, name_id, address_id if can_query else None)
+                )
 
-    def _watched(
-        self, node: int, number: int, place: int | None
-    ) -> Generator[simpy.Event, object, None]:
-        """An engine that watches the store hears of a name. Who uses it before Serf has told the address asks for it: the
-        query goes from engine to engine as any gossip, the answer comes at once."""
-        self.telling[node] += 1
-        yield from self.watches.heard(node)
-        while not self.dispatcher.reachable(node):
-            yield self.env.timeout(self.table.tick_ps)
-        lead = self.raft.acting
-        yield self.env.timeout(self.underlay.delay(node if lead is None else lead, node))
-        self.journal.heard(number, [node])
-        self.telling[node] -= 1
-        if place is None:
+    def _deliver_name(self, node: int, name_id: int, address_id: int | None) -> ProcessSteps:
+        """Deliver a name through a host's watch, and then let the host query Serf for the address.
+
+        The query spreads by gossip, and the reply comes directly.
+        """
+        self._undelivered_names[node] += 1
+        yield from self.watches.wait_until_watching(node)
+        while not self.sessions.is_connected(node):
+            yield self.env.timeout(self.constants.raft_tick_ps)
+        leader = self.raft.active_leader
+        yield self.env.timeout(self.underlay.get_delay_ps(node if leader is None else leader, node))
+        self.views.deliver(name_id, [node])
+        self._undelivered_names[node] -= 1
+        if address_id is None:
             return
-        rounds = max(1, math.ceil(math.log(len(self.underlay.names), 1 + self.table.gossip_nodes)))
-        first = self.chance.uniform(
-            self.underlay.names[node], "peer lookup", 0, self.table.gossip_ps
-        )
+        names, interval_ps = self.underlay.names, self.constants.gossip_interval_ps
+        rounds = max(1, math.ceil(math.log(len(names), 1 + self.constants.gossip_nodes)))
+        phase_ps = round(self.rng.uniform(names[node], "peer lookup", 0, interval_ps))
         yield self.env.timeout(
-            round(first) + (rounds - 1) * self.table.gossip_ps + 2 * self.underlay.base_ps
+            phase_ps + (rounds - 1) * interval_ps + 2 * self.underlay.base_delay_ps
         )
-        self.journal.heard(place, [node], asked=True)
+        self.views.deliver(address_id, [node], is_query_reply=True)

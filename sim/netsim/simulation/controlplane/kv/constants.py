@@ -1,4 +1,4 @@
-"""Constants of key-value stores, from ``data/kv.yaml``."""
+"""The timing of external key-value stores, from `data/kv.yaml`."""
 
 from __future__ import annotations
 
@@ -9,31 +9,46 @@ from netsim.core.data_files import extract_values, load_data_table
 
 
 @dataclass(frozen=True, slots=True)
-class StoreTable:
-    """Of one kind of store: its elections, how late it looks for what has expired, the session that its keys live by
-    (0: their own TTL). ``request_ps``: how long a client waits for an answer before it asks again. When it gives up (ps): without a majority,
-    where ports refuse (``closed_ps``), and where nothing is heard. ``connect_ps``: joining a network, until its name is out, and
-    ``join_ps`` until the container is there; ``quiescent_ps``: of Serf's events."""
+class KvStoreConstants:
+    """The constants of one kind of store.
 
-    tick_ps: int
+    Attributes:
+        raft_tick_ps: The unit of the election timeouts.
+        election_ticks: A follower's minimum election timeout.
+        election_spread: The number of different values that the timeout can have.
+        campaign_ticks: A candidate's minimum election timeout.
+        lease_ticks: How long a follower ignores votes after a heartbeat; 0 for hashicorp/raft.
+        expiry_scan_ps: How often the store looks for expired keys.
+        session_timeout_ps: The lifetime of a client's keys; 0 if each key has its own TTL.
+        request_timeout_ps: How long a client waits for a response before it retries.
+        connect_refused_ps: When `docker network connect` fails if the store has no quorum.
+        disconnect_refused_ps: When `docker network disconnect` fails if the store has no quorum.
+        port_closed_timeout_ps: When either command fails if the store refuses connections.
+        unreachable_timeout_ps: When either command fails if the store does not respond.
+        endpoint_creation_ps: The time from `docker network connect` to publishing the name.
+        sandbox_join_ps: The time from publishing the name until the container has joined.
+        quiescent_ps: How long Serf holds back an event in order to coalesce it.
+    """
+
+    raft_tick_ps: int
     election_ticks: int
     election_spread: int
     campaign_ticks: int
-    expiry_ps: int
-    session_ps: int
     lease_ticks: int
-    request_ps: int
+    expiry_scan_ps: int
+    session_timeout_ps: int
+    request_timeout_ps: int
     connect_refused_ps: int
     disconnect_refused_ps: int
-    closed_ps: int
-    silent_ps: int
-    connect_ps: int
-    join_ps: int
+    port_closed_timeout_ps: int
+    unreachable_timeout_ps: int
+    endpoint_creation_ps: int
+    sandbox_join_ps: int
     quiescent_ps: int
 
 
 @cache
-def store_table(kind: str) -> StoreTable:
-    """The shipped table of ``consul``, ``etcd`` or ``zookeeper``."""
+def load_kv_constants(kind: str) -> KvStoreConstants:
+    """Return the constants of "consul", "etcd" or "zookeeper"."""
     data = load_data_table("kv.yaml")
-    return StoreTable(**extract_values({**data[kind], **data["serf"]}))
+    return KvStoreConstants(**extract_values({**data[kind], **data["serf"]}))

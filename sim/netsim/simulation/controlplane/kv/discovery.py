@@ -1,93 +1,103 @@
-"""Discovery by the store: each engine writes its key with a TTL again and again, and who stops is forgotten.
+"""Node discovery through a key-value store: each host keeps refreshing a key that has a TTL.
 
-Keys do not expire while the store has no leader, and a new one lets them live for a whole TTL (Consul starts its
-session timers anew, etcd extends its leases, ZooKeeper touches its sessions).
+Keys do not expire while the store has no leader, and a new leader grants them a full TTL. Consul
+restarts its session timers, etcd extends its leases, and ZooKeeper touches its sessions.
 """
 
 from __future__ import annotations
 
-from collections.abc import Generator
-from typing import TYPE_CHECKING
+from collections.abc import Callable
 
-import simpy
+from netsim.scenario.schema.nodes import ClusterStore
+from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
+from netsim.simulation.controlplane.environment import ProcessSteps
+from netsim.simulation.controlplane.kv.constants import load_kv_constants
+from netsim.simulation.controlplane.managers.raft import RaftGroup
 
-if TYPE_CHECKING:
-    from netsim.simulation.controlplane.kv.cluster import Cluster
-
-SESSION_PINGS = 3  # a session is kept up by a ping each third of its time-out
+PINGS_PER_SESSION_TIMEOUT = 3
 
 
-class Discovery:
-    """Every engine's key. It stands where a swarm has its dispatcher."""
+class KvDiscovery(SwarmComponent):
+    """Tracks the registration key of each host. It takes the place of the swarm's dispatcher."""
 
-    def __init__(self, cluster: Cluster) -> None:
-        self.cluster = cluster
-        self.env, self.underlay, self.chance = cluster.env, cluster.underlay, cluster.chance
-        spec, store = cluster.spec, cluster.times
-        self.period = spec.heartbeat if not store.session_ps else store.session_ps // SESSION_PINGS
-        self.ttl_ps = spec.ttl if not store.session_ps else store.session_ps
-        self.late_ps = store.expiry_ps
-        self.engines = [k for k in range(len(self.underlay.names)) if k not in cluster.raft.peers]
-        self.deadline = dict.fromkeys(self.engines, 0)
-        self.epoch = dict.fromkeys(self.engines, 0)
-        cluster.raft.on_leader.append(self._leader_changed)
-        for node in self.engines:
-            phase = round(
-                self.chance.uniform(self.underlay.names[node], "registration phase", 0, self.period)
-            )
-            self.deadline[node] = self.env.now + self.ttl_ps - phase
-            self.env.process(self._beats(node, self.epoch[node], self.period - phase))
-            self.env.process(self._expire(node))
+    def __init__(
+        self,
+        context: SwarmContext,
+        raft: RaftGroup,
+        spec: ClusterStore,
+        on_node_down: Callable[[int], None],
+        on_node_ready: Callable[[int], None],
+    ) -> None:
+        super().__init__(context)
+        self.raft = raft
+        self._on_node_down = on_node_down
+        self._on_node_ready = on_node_ready
+        kv = load_kv_constants(spec.kind)
+        self.period_ps = kv.session_timeout_ps // PINGS_PER_SESSION_TIMEOUT or spec.heartbeat
+        self.ttl_ps = kv.session_timeout_ps or spec.ttl
+        self.expiry_scan_ps = kv.expiry_scan_ps
+        self._expires_at_ps: dict[int, int] = {}
+        # Incremented to make a host's previous heartbeat process exit.
+        self._epochs = {
+            node: 0 for node in range(len(self.underlay.names)) if node not in raft.peers
+        }
+        raft.on_leader_change.append(self._on_leader_change)
+        for node in self._epochs:
+            name = self.underlay.names[node]
+            age_ps = round(self.rng.uniform(name, "registration phase", 0, self.period_ps))
+            self._expires_at_ps[node] = self.env.now + self.ttl_ps - age_ps
+            self.env.process(self._refresh_key(node, 0, self.period_ps - age_ps))
+            self.env.process(self._expire_key(node))
 
-    def resume_agent(self, node: int) -> None:
-        """The next registration comes late."""
-        self.restart_agent(node)
+    def on_daemon_start(self, node: int) -> None:
+        """Register a host at once when its dockerd starts."""
+        if node in self._epochs:
+            self._epochs[node] += 1
+            self.env.process(self._refresh_key(node, self._epochs[node], 0))
 
-    def path(self, node: int) -> tuple[int, ...]:
-        """From the engine to the store's leader."""
-        lead = self.cluster.raft.acting
-        return () if lead is None else (node, lead)
+    def on_daemon_stop(self, node: int) -> None:
+        """Stop refreshing a host's key, which stays until it expires."""
+        if node in self._epochs:
+            self._epochs[node] += 1
 
-    def reachable(self, node: int) -> bool:
-        """Whether the engine's writes get to a store that can commit."""
-        lead = self.cluster.raft.acting
-        return lead is not None and self.underlay.both(node, lead)
+    def on_daemon_resume(self, node: int) -> None:
+        """Send the overdue registration of a host that was frozen."""
+        self.on_daemon_start(node)
 
-    def lose_agent(self, node: int) -> None:
-        """The engine is gone; its key stays until it expires."""
-        if node in self.epoch:
-            self.epoch[node] += 1
+    def get_path_to_leader(self, node: int) -> tuple[int, ...]:
+        """Return the host and the store's leader; empty if the store cannot commit."""
+        leader = self.raft.active_leader
+        return () if leader is None else (node, leader)
 
-    def restart_agent(self, node: int) -> None:
-        """dockerd starts, and registers at once."""
-        if node in self.epoch:
-            self.epoch[node] += 1
-            self.env.process(self._beats(node, self.epoch[node], 0))
+    def is_connected(self, node: int) -> bool:
+        """Return whether a host's writes reach a store that can commit them."""
+        leader = self.raft.active_leader
+        return leader is not None and self.underlay.can_connect(node, leader)
 
-    def _beats(self, node: int, epoch: int, first: int) -> Generator[simpy.Event, object, None]:
-        yield self.env.timeout(first)
-        while self.epoch[node] == epoch and self.underlay.lives(node):
-            if self.reachable(node):
-                yield from self.cluster.raft.commit()
-                self.deadline[node] = self.env.now + self.ttl_ps
-                if self.cluster.nodes[node].state == "down":
-                    self.cluster.node_ready(node)
-                    self.env.process(self._expire(node))
-            yield self.env.timeout(self.period)
+    def _refresh_key(self, node: int, epoch: int, first_delay_ps: int) -> ProcessSteps:
+        yield self.env.timeout(first_delay_ps)
+        while self._epochs[node] == epoch and self.underlay.is_live(node):
+            if self.is_connected(node):
+                yield from self.raft.commit()
+                self._expires_at_ps[node] = self.env.now + self.ttl_ps
+                if self.store.nodes[node].state == "down":
+                    self._on_node_ready(node)
+                    self.env.process(self._expire_key(node))
+            yield self.env.timeout(self.period_ps)
 
-    def _expire(self, node: int) -> Generator[simpy.Event, object, None]:
+    def _expire_key(self, node: int) -> ProcessSteps:
         while True:
-            while self.env.now < self.deadline[node]:
-                yield self.env.timeout(self.deadline[node] - self.env.now)
-            late = round(self.chance.uniform(self.underlay.names[node], "expiry", 0, self.late_ps))
-            yield self.env.timeout(late)
-            if self.env.now >= self.deadline[node] and self.cluster.raft.acting is not None:
-                break
-            if self.cluster.raft.acting is None:
-                yield self.env.timeout(self.cluster.table.tick_ps)
-        self.cluster.node_down(node)
+            while self.env.now < self._expires_at_ps[node]:
+                yield self.env.timeout(self._expires_at_ps[node] - self.env.now)
+            scan_ps = self.rng.uniform(self.underlay.names[node], "expiry", 0, self.expiry_scan_ps)
+            yield self.env.timeout(round(scan_ps))
+            if self.raft.active_leader is None:
+                yield self.env.timeout(self.constants.raft_tick_ps)
+            elif self.env.now >= self._expires_at_ps[node]:
+                self._on_node_down(node)
+                return
 
-    def _leader_changed(self, leader: int | None) -> None:
+    def _on_leader_change(self, leader: int | None) -> None:
         if leader is not None:
-            for node in self.engines:
-                self.deadline[node] = max(self.deadline[node], self.env.now + self.ttl_ps)
+            for node, expires_at_ps in self._expires_at_ps.items():
+                self._expires_at_ps[node] = max(expires_at_ps, self.env.now + self.ttl_ps)

@@ -1,7 +1,9 @@
-"""What swarmkit's managers do. A change of the swarm passes through them in this order:
+"""The SwarmKit managers. A change to the swarm passes through the modules in this order.
 
-1. `dispatcher` keeps a session with each agent, and calls a node down whose heartbeats stay away.
-2. `raft` commits each change, if a leader has a majority (over `peer_links`; `snapshots` for who is far behind); the `store` holds it.
-3. `orchestrator` makes tasks until there are as many as wanted; `updates`, `jobs` and `autoscale` say when others are wanted.
-4. `allocator` gives a new task its addresses, `scheduler` a node, and the dispatcher tells that node's agent.
+1. `dispatcher` keeps a session with each agent and marks nodes Down when their heartbeats stop.
+2. `raft` commits the change to the `store`, using `peer_links` and `snapshots`.
+3. `orchestrator` decides which tasks to create or stop. `updates`, `jobs` and `autoscale` do the
+   same for rolling updates, jobs and autoscaling rules.
+4. `tasks` creates a task, has the `allocator` give it IP addresses and the `scheduler` a node,
+   sends it to the agent, and applies the agent's status reports.
 """

@@ -1,211 +1,215 @@
-"""Who has which address: the managers' allocator for networks of the swarm, each node's own for those of one node.
+"""IP address management: by the managers for swarm networks, and by each node for local networks.
 
-A task has its addresses before it has a node, and keeps them until the managers know that it has ended. So the tasks of a
-node that is down keep theirs until it is back, or is given up after a day, whoever replaces them. A node on which a
-network has tasks has a balancer there with an address, from the first of them until the last has ended. What finds no
-address waits until something is given back (swarmkit's manager/allocator/network.go; libnetwork's cnmallocator).
+A task gets its addresses before it is scheduled and keeps them until the managers know that it
+has ended. The tasks of a down node therefore keep theirs until the node returns, or until they
+are orphaned after a day. A node also needs one address for its load balancer on each network where
+it has tasks. Tasks and load balancers wait if no address is free (SwarmKit
+manager/allocator/network.go, libnetwork cnmallocator).
 """
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
-from typing import TYPE_CHECKING
+from collections.abc import Iterable, Sequence
 
 from netsim.network.build import task_networks
 from netsim.network.drivers.ipam import AddressPool, address_to_int, int_to_address
 from netsim.network.drivers.registry import GWBRIDGE
 from netsim.network.model.addresses import create_address_pool
 from netsim.network.model.entities import NetworkPlan
-from netsim.simulation.controlplane.managers.store import TaskRow
+from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
+from netsim.simulation.controlplane.managers.store import StoredTask
 
-if TYPE_CHECKING:
-    from netsim.simulation.controlplane.swarm import Swarm
+#: A network name, and a node name if each node has its own pool (otherwise "").
+PoolKey = tuple[str, str]
+#: A network name and a node index.
+BalancerKey = tuple[str, int]
 
-#: A network, and the node if each gives out the addresses by itself, else "".
-Place = tuple[str, str]
 
+class AddressAllocator(SwarmComponent):
+    """Allocates IP addresses, represented as integers, to tasks and load balancers.
 
-class Allocator:
-    """Addresses as numbers. ``held``: by network of the swarm, of tasks that have not ended for all that the managers know;
-    ``here``: by network of a node, of containers there; ``balancers``: of nodes. ``waiting``: tasks for which there was none."""
+    Attributes:
+        swarm_addresses: Each task's addresses on swarm-scoped networks, by network.
+        local_addresses: Each container's addresses on node-local networks.
+        balancer_addresses: The address of each node's load balancer on each network.
+        waiting_tasks: The tasks for which no address was free.
+    """
 
-    def __init__(self, swarm: Swarm) -> None:
-        self.swarm = swarm
-        self.model = swarm.model
-        self.held: dict[TaskRow, dict[str, int]] = {}
-        self.here: dict[TaskRow, dict[Place, int]] = {}
-        self.waiting: list[TaskRow] = []
-        self.balancers: dict[tuple[str, int], int] = {}
-        self._pools: dict[Place, AddressPool] = {}
-        self._tasks: Counter[tuple[str, int]] = Counter()  # on a network and a node
-        self._placed: set[TaskRow] = set()
-        self._lacking: dict[tuple[str, int], None] = {}  # balancers that found no address
-        self._joined: dict[tuple[str, int], tuple[NetworkPlan, ...]] = {}
-        for name, plan in self.model.networks.items():
-            if plan.driver.has_load_balancer:
-                for node, address in plan.load_balancer_ips.items():
-                    self.balancers[name, self.model.nodes[node].index] = address_to_int(address)
-        for task in self.model.containers.values():
-            self._tasks.update((name, task.node.index) for name in task.addresses)
-        if any(port.mode == "ingress" for port in self.model.ports):
-            self._tasks.update(
-                (self.model.ingress_network, node.index) for node in self.model.nodes.values()
+    def __init__(self, context: SwarmContext) -> None:
+        super().__init__(context)
+        model = self.model
+        self.swarm_addresses: dict[StoredTask, dict[str, int]] = {}
+        self.local_addresses: dict[StoredTask, dict[PoolKey, int]] = {}
+        self.balancer_addresses = {
+            (name, model.nodes[node].index): address_to_int(address)
+            for name, network in model.networks.items()
+            if network.driver.has_load_balancer
+            for node, address in network.load_balancer_ips.items()
+        }
+        self.waiting_tasks: list[StoredTask] = []
+        self._waiting_balancers: dict[BalancerKey, None] = {}  # An ordered set.
+        self._pools: dict[PoolKey, AddressPool] = {}
+        self._balancer_users: Counter[BalancerKey] = Counter()
+        self._scheduled_tasks: set[StoredTask] = set()
+        self._networks_by_version: dict[tuple[str, int], list[NetworkPlan]] = {}
+        for task in model.containers.values():
+            self._balancer_users.update((name, task.node.index) for name in task.addresses)
+        if any(port.mode == "ingress" for port in model.ports):
+            self._balancer_users.update(
+                (model.ingress_network, node.index) for node in model.nodes.values()
             )
 
-    def adopt(self, tasks: Sequence[TaskRow], names: Iterable[str]) -> None:
-        """Tasks of a service that run when the clock starts have the addresses that the model gave them."""
-        plans = self._networks(tasks[0])
-        shared = [plan.name for plan in plans if plan.driver.scope == "swarm"]
-        own = [plan for plan in plans if plan.driver.scope != "swarm"]
+    def adopt(self, tasks: Sequence[StoredTask], names: Iterable[str]) -> None:
+        """Register the addresses that the model gave to the initial tasks of one service."""
+        networks = self._get_networks(tasks[0])
+        swarm_scoped = [network.name for network in networks if network.driver.scope == "swarm"]
+        local = [network for network in networks if network.driver.scope != "swarm"]
         for task, name in zip(tasks, names, strict=True):
             given = self.model.tasks[name].addresses
-            self.held[task] = {
-                name: address_to_int(given[name]) for name in shared if name in given
+            self.swarm_addresses[task] = {
+                n: address_to_int(given[n]) for n in swarm_scoped if n in given
             }
-            self.here[task] = {
-                self._place(p, task): address_to_int(given[p.name]) for p in own if p.name in given
+            self.local_addresses[task] = {
+                self._get_pool_key(network, task): address_to_int(given[network.name])
+                for network in local
+                if network.name in given
             }
-        here = Counter(task.node for task in tasks if task.node is not None)
-        for plan in plans:
-            if plan.driver.has_load_balancer:
-                self._tasks.update({(plan.name, node): count for node, count in here.items()})
-        self._placed.update(tasks)
+        counts = Counter(task.node for task in tasks if task.node is not None)
+        for network in networks:
+            if network.driver.has_load_balancer:
+                self._balancer_users.update({(network.name, k): n for k, n in counts.items()})
+        self._scheduled_tasks.update(tasks)
 
-    def submit(self, task: TaskRow) -> None:
-        """A new task: to the scheduler, as soon as it has an address on each network of the swarm."""
-        if self._allocate(task):
-            self.swarm.scheduler.submit(task)
-        else:
-            self.waiting.append(task)
-            self.swarm.obstacles.starves(task)
+    def allocate(self, task: StoredTask) -> bool:
+        """Give a task an address on all its swarm networks, or else queue it and return False."""
+        addresses: dict[str, int] = {}
+        for network in self._get_networks(task):
+            if network.driver.scope == "swarm":
+                address = self._get_pool(network.name).allocate()
+                if address is None:
+                    self._return_to_pools(addresses)
+                    self.waiting_tasks.append(task)
+                    return False
+                addresses[network.name] = address
+        self.swarm_addresses[task] = addresses
+        return True
 
-    def placed(self, task: TaskRow) -> None:
-        """A task has a node, which needs a balancer on each network of it."""
-        self._placed.add(task)
-        for key in self._members(task):
-            self._tasks[key] += 1
-            self._balancer(key)
+    def attach_node(self, task: StoredTask) -> None:
+        """Make sure that a scheduled task's node has a load balancer on the task's networks."""
+        self._scheduled_tasks.add(task)
+        for key in self._list_balancers(task):
+            self._balancer_users[key] += 1
+            self._update_balancer(key)
 
-    def lacks(self, task: TaskRow) -> bool:
-        """Whether its node has no balancer on one of its networks yet, for which its agent waits."""
-        return any(key in self._lacking for key in self._members(task))
+    def is_attachment_pending(self, task: StoredTask) -> bool:
+        """Return whether a load balancer that the task needs is still waiting for an address."""
+        return any(key in self._waiting_balancers for key in self._list_balancers(task))
 
-    def release(self, task: TaskRow) -> None:
-        """The managers know that a task has ended, or is not wanted before it has a node."""
-        if task in self.waiting:
-            self.waiting.remove(task)
-        addresses = self.held.pop(task, None)
-        if addresses is None:
-            return
-        for name, number in addresses.items():
-            self._pool((name, "")).release(number)
-        if task in self._placed:
-            self._placed.remove(task)
-            for key in self._members(task):
-                self._tasks[key] -= 1
-                self._balancer(key)
-        self._retry()
+    def release(self, task: StoredTask) -> list[StoredTask]:
+        """Free a task's swarm addresses, and return the waiting tasks that got theirs as a result."""
+        if task in self.waiting_tasks:
+            self.waiting_tasks.remove(task)
+        if task not in self.swarm_addresses:
+            return []
+        self._return_to_pools(self.swarm_addresses.pop(task))
+        if task in self._scheduled_tasks:
+            self._scheduled_tasks.remove(task)
+            for key in self._list_balancers(task):
+                self._balancer_users[key] -= 1
+                self._update_balancer(key)
+        waiting, self.waiting_tasks = self.waiting_tasks, []
+        unblocked = [other for other in waiting if self.allocate(other)]
+        for key in list(self._waiting_balancers):
+            self._update_balancer(key)
+        return unblocked
 
-    def full(self, task: TaskRow) -> tuple[str, int] | None:
-        """The first network of a task that has no address left, and how many it has; None if there is room on all."""
-        for plan in self._networks(task):
-            shared = plan.driver.scope == "swarm"
-            if not shared and task.node is None:
+    def find_exhausted_network(self, task: StoredTask) -> tuple[str, int] | None:
+        """Return the name and size of the task's first network without a free address, if any."""
+        for network in self._get_networks(task):
+            if network.driver.scope == "swarm":
+                pool = self._get_pool(network.name)
+            elif task.node is not None:
+                pool = self._get_pool(*self._get_pool_key(network, task))
+            else:
                 continue
-            pool = self._pool((plan.name, "") if shared else self._place(plan, task))
             if pool.is_full:
-                return plan.name, pool.last - pool.first + 1
+                return network.name, pool.last - pool.first + 1
         return None
 
-    def enter(self, task: TaskRow) -> bool:
-        """A container is started: its node gives it an address on each network of its own. False: there is none left."""
-        addresses = self.here[task] = {}
-        for plan in self._networks(task):
-            if plan.driver.scope != "swarm":
-                place = self._place(plan, task)
-                number = self._pool(place).allocate()
-                if number is None:
-                    self.leave(task)
+    def allocate_local(self, task: StoredTask) -> bool:
+        """Give a starting container an address on each local network; False if one is full."""
+        addresses = self.local_addresses[task] = {}
+        for network in self._get_networks(task):
+            if network.driver.scope != "swarm":
+                key = self._get_pool_key(network, task)
+                address = self._get_pool(*key).allocate()
+                if address is None:
+                    self.release_local(task)
                     return False
-                addresses[place] = number
+                addresses[key] = address
         return True
 
-    def leave(self, task: TaskRow) -> None:
-        """A container's sandbox is gone, and with it what its node gave it."""
-        for place, number in self.here.pop(task, {}).items():
-            self._pool(place).release(number)
+    def release_local(self, task: StoredTask) -> None:
+        """Free the local addresses of a container whose sandbox has been removed."""
+        for key, address in self.local_addresses.pop(task, {}).items():
+            self._get_pool(*key).release(address)
 
-    def addresses(self, task: TaskRow) -> dict[str, str]:
-        """Those of a container that is being started, by network."""
-        shared = {name: int_to_address(number) for name, number in self.held[task].items()}
-        return shared | {
-            place[0]: int_to_address(number) for place, number in self.here[task].items()
+    def format_addresses(self, task: StoredTask) -> dict[str, str]:
+        """Return all addresses of a started container in dotted notation, by network."""
+        local = {network: address for (network, _), address in self.local_addresses[task].items()}
+        return {
+            name: int_to_address(ip) for name, ip in (self.swarm_addresses[task] | local).items()
         }
 
-    def _retry(self) -> None:
-        waiting, self.waiting = self.waiting, []
-        for task in waiting:
-            if self._allocate(task):
-                self.swarm.scheduler.submit(task)
-            else:
-                self.waiting.append(task)
-        for key in list(self._lacking):
-            self._balancer(key)
+    def _return_to_pools(self, addresses: dict[str, int]) -> None:
+        for network, address in addresses.items():
+            self._get_pool(network).release(address)
 
-    def _allocate(self, task: TaskRow) -> bool:
-        """All of its addresses on networks of the swarm, or none."""
-        addresses: dict[str, int] = {}
-        for plan in self._networks(task):
-            if plan.driver.scope == "swarm":
-                number = self._pool((plan.name, "")).allocate()
-                if number is None:
-                    for name, given in addresses.items():
-                        self._pool((name, "")).release(given)
-                    return False
-                addresses[plan.name] = number
-        self.held[task] = addresses
-        return True
+    def _get_pool(self, network_name: str, node_name: str = "") -> AddressPool:
+        """Return this run's own copy of an address pool."""
+        key = network_name, node_name
+        if key not in self._pools:
+            network = self.model.networks[network_name]
+            initial = network.pools.get(node_name)
+            pool = self._pools[key] = (
+                create_address_pool(network) if initial is None else initial.copy()
+            )
+            if initial is None and network_name == GWBRIDGE:
+                pool.allocate()  # The ingress sandbox has the first address on each node.
+        return self._pools[key]
 
-    def _pool(self, place: Place) -> AddressPool:
-        """What is left of a network, or of its part on a node, in this replication."""
-        if place not in self._pools:
-            plan = self.model.networks[place[0]]
-            given = plan.pools.get(place[1])
-            pool = self._pools[place] = create_address_pool(plan) if given is None else given.copy()
-            if given is None and plan.name == GWBRIDGE:
-                pool.allocate()  # the mesh's sandbox has the first one on each node
-        return self._pools[place]
-
-    def _balancer(self, key: tuple[str, int]) -> None:
-        """A node's balancer on a network comes with the first task there, and goes with the last."""
-        if self._tasks[key] and key not in self.balancers:
-            number = self._pool((key[0], "")).allocate()
-            if number is None:
-                self._lacking[key] = None
-            else:
-                self.balancers[key] = number
-                self._lacking.pop(key, None)
-        elif not self._tasks[key]:
-            self._lacking.pop(key, None)
-            if key in self.balancers:
-                self._pool((key[0], "")).release(self.balancers.pop(key))
-
-    def _members(self, task: TaskRow) -> Iterator[tuple[str, int]]:
+    def _get_pool_key(self, network: NetworkPlan, task: StoredTask) -> PoolKey:
         assert task.node is not None
-        return (
-            (plan.name, task.node) for plan in self._networks(task) if plan.driver.has_load_balancer
-        )
+        return network.name, self.underlay.names[
+            task.node
+        ] if network.driver.has_subnet_per_node else ""
 
-    def _place(self, plan: NetworkPlan, task: TaskRow) -> Place:
-        if not plan.driver.has_subnet_per_node:
-            return plan.name, ""
+    def _update_balancer(self, key: BalancerKey) -> None:
+        """Allocate a load balancer's address for its first task, and free it after its last."""
+        if not self._balancer_users[key]:
+            self._waiting_balancers.pop(key, None)
+            if key in self.balancer_addresses:
+                self._get_pool(key[0]).release(self.balancer_addresses.pop(key))
+        elif key not in self.balancer_addresses:
+            address = self._get_pool(key[0]).allocate()
+            if address is None:
+                self._waiting_balancers[key] = None
+            else:
+                self.balancer_addresses[key] = address
+                self._waiting_balancers.pop(key, None)
+
+    def _list_balancers(self, task: StoredTask) -> list[BalancerKey]:
         assert task.node is not None
-        return plan.name, self.swarm.underlay.names[task.node]
+        return [
+            (net.name, task.node)
+            for net in self._get_networks(task)
+            if net.driver.has_load_balancer
+        ]
 
-    def _networks(self, task: TaskRow) -> tuple[NetworkPlan, ...]:
+    def _get_networks(self, task: StoredTask) -> list[NetworkPlan]:
         key = task.service, task.version
-        if key not in self._joined:
+        if key not in self._networks_by_version:
             names, _ = task_networks(self.model, task.service, task.spec)
-            self._joined[key] = tuple(self.model.networks[name] for name in names)
-        return self._joined[key]
+            self._networks_by_version[key] = [self.model.networks[name] for name in names]
+        return self._networks_by_version[key]

@@ -1,144 +1,135 @@
-"""Autoscaling: something outside the swarm looks at a service every so often and tells the managers how many replicas it
-should have. Docker has no such thing; the rule is that of Kubernetes' horizontal pod autoscaler.
+"""An external autoscaler that follows the rule of the Kubernetes Horizontal Pod Autoscaler.
 
-A control plane runs before its data plane, and what a rule reads is there only afterwards. So a run is made in
-passes: each knows the decisions that were made before it, goes on to the first new one, and the next pass begins
-from the start with one decision more. What comes before a decision is the same in every pass.
+Docker has no autoscaler of its own. The metrics come from the data plane, which runs after the
+control plane, so a run takes several passes. Each pass replays the decisions found so far and
+stops at the first new one.
 """
 
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Iterable, Sequence
-from typing import TYPE_CHECKING, NamedTuple
+from collections.abc import Callable, Sequence
+from typing import NamedTuple
 
+from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
 from netsim.network.model.swarm_constants import swarm_table
 from netsim.scenario.schema.services import Autoscale
-from netsim.simulation.controlplane.agents.memory import Filling, Killed, Process
+from netsim.simulation.controlplane.agents.memory import (
+    ContainerProcess,
+    MemoryUsageMonitor,
+    OomKills,
+)
 from netsim.simulation.dataplane.engine import DataPlane
 
-if TYPE_CHECKING:
-    from collections.abc import Generator
-
-    import simpy
-
-    from netsim.simulation.controlplane.swarm import Swarm
+#: Takes the place of a service name for the samples of memory usage, which cover all services.
+_MEMORY_SAMPLE = ""
 
 
-class Decision(NamedTuple):
-    """A rule wants another number of replicas from ``at_ps`` on; ``why``: what it has read."""
+class ScalingDecision(NamedTuple):
+    """The autoscaler's decision to set a service's replicas. `detail` goes into the timeline."""
 
     at_ps: int
     service: str
-    before: int
     replicas: int
-    why: str
+    detail: Message | None = None
 
 
-#: What somebody does about what was seen of the load.
-Reaction = Decision | Killed
+#: A control plane event that the load causes.
+LoadReaction = ScalingDecision | OomKills
 
 
-def carry_out(swarm: Swarm, reactions: Iterable[Reaction]) -> None:
-    """What was done about the load is done at these times: by somebody who says `docker service scale`, and by the kernel."""
-    for one in reactions:
-        swarm.env.process(_at(swarm, one))
+def compute_desired_replicas(rule: Autoscale, metric_total: float, replicas: int) -> int:
+    """Return the number of replicas that keeps each task at or below the rule's target.
 
-
-def _at(swarm: Swarm, one: Reaction) -> Generator[simpy.Event, object, None]:
-    yield swarm.env.timeout(one.at_ps - swarm.env.now)
-    if isinstance(one, Killed):
-        swarm.agents.memory.kill(one)
-    else:
-        swarm.log("autoscale", one.service, f"{one.before} to {one.replicas}: {one.why}")
-        yield from swarm.orchestrator.scale(one.service, one.replicas)
-
-
-def wanted(rule: Autoscale, total: float, replicas: int) -> int:
-    """How many replicas a rule wants: ``total`` over all tasks, so that each gets the target at most; none more or fewer
-    while the mean is within the tolerance of the target."""
+    Args:
+        rule: The autoscaling rule.
+        metric_total: The rule's metric, summed over all tasks.
+        replicas: The current number, which is kept if the mean is close enough to the target.
+    """
     target = rule.target.per_task
-    if abs(total / (replicas * target) - 1) <= swarm_table().autoscale_tolerance:
-        count = replicas
-    else:
-        count = math.ceil(total / target - 1e-9)
-    return min(max(count, rule.min), rule.max)
+    if abs(metric_total / (replicas * target) - 1) > swarm_table().autoscale_tolerance:
+        replicas = math.ceil(metric_total / target - 1e-9)
+    return min(max(replicas, rule.min), rule.max)
 
 
-class Watcher:
-    """Reads what the rules of a scenario need of a data plane, and what requests take of memory in these ``processes``. ``model``: with
-    the tasks that begin while the clock runs."""
+class LoadReactionFinder:
+    """Samples a data plane until an autoscaling rule fires or a process runs out of memory.
+
+    Args:
+        model: The model, including the tasks that start during the run.
+        processes: The container processes that use memory.
+        reactions: The reactions found in earlier passes.
+    """
 
     def __init__(
-        self, model: Model, processes: Sequence[Process], reactions: Sequence[Reaction]
+        self,
+        model: Model,
+        processes: Sequence[ContainerProcess],
+        reactions: Sequence[LoadReaction],
     ) -> None:
-        self.scenario = scenario = model.scenario
-        self.filling = Filling(
-            model, processes, [one for one in reactions if isinstance(one, Killed)]
-        )
-        self.rules = {
-            name: spec.autoscale
-            for name, spec in sorted(scenario.services.items())
-            if spec.autoscale is not None
-        }
-        self.tasks = {name: [task.name for task in model.services[name]] for name in self.rules}
-        self.replicas = {name: scenario.services[name].replicas for name in self.rules}
-        self.free_at = dict.fromkeys(self.rules, 0)
-        #: The last look after which somebody has reacted: all up to that one are settled.
-        self.settled = (-1, "")
-        for one in reactions:
-            name = ""
-            if isinstance(one, Decision):
-                name = one.service
-                self.replicas[name], self.free_at[name] = (
-                    one.replicas,
-                    one.at_ps + self.rules[name].cooldown,
-                )
-            self.settled = max(self.settled, (one.at_ps, name))
-        self.before: dict[str, tuple[int, int]] = {}
+        self.model, services = model, model.scenario.services
+        kills = [reaction for reaction in reactions if isinstance(reaction, OomKills)]
+        self.memory = MemoryUsageMonitor(model, processes, kills)
+        self.rules = {name: spec.autoscale for name, spec in services.items() if spec.autoscale}
+        self.replicas = {name: services[name].replicas for name in self.rules}
+        self.cooldown_until_ps = dict.fromkeys(self.rules, 0)
+        # Earlier passes have dealt with all samples up to this time and service.
+        self.last_handled_sample = (-1, _MEMORY_SAMPLE)
+        for reaction in reactions:
+            name = _MEMORY_SAMPLE
+            if isinstance(reaction, ScalingDecision):
+                name = reaction.service
+                self.replicas[name] = reaction.replicas
+                self.cooldown_until_ps[name] = reaction.at_ps + self.rules[name].cooldown
+            self.last_handled_sample = max(self.last_handled_sample, (reaction.at_ps, name))
+        self._previous_counters: dict[str, tuple[int, int]] = {}
 
-    def follow(
+    def run_until_reaction(
         self, plane: DataPlane, advance: Callable[[DataPlane, int], None]
-    ) -> Reaction | None:
-        """Let a data plane run from look to look (by ``advance``), until a rule decides what is not decided yet, or a process
-        takes too much memory; None at the end of the measured period."""
-        duration = self.scenario.duration
-        looks = {
-            (at, name)
-            for name, rule in self.rules.items()
-            for at in range(0, duration, rule.interval)
-        }
-        looks |= {(at, "") for at in self.filling.looks(duration)}
-        for at, name in sorted(looks):
-            advance(plane, at)
+    ) -> LoadReaction | None:
+        """Run the data plane with `advance`; return the first new reaction, or None at the end."""
+        duration_ps = self.model.scenario.duration
+        samples = [(at_ps, _MEMORY_SAMPLE) for at_ps in self.memory.list_sample_times(duration_ps)]
+        for name, rule in self.rules.items():
+            samples += [(at_ps, name) for at_ps in range(0, duration_ps, rule.interval)]
+        for at_ps, name in sorted(samples):
+            advance(plane, at_ps)
             if plane.stopped:
                 return None
-            decision = self.look(plane, at, name) if name else self.filling.look(plane, at)
-            if decision is not None:
-                return decision
-        advance(plane, duration)
+            reaction = (
+                self._evaluate_rule(plane, at_ps, name)
+                if name
+                else self.memory.sample(plane, at_ps)
+            )
+            if reaction is not None:
+                return reaction
+        advance(plane, duration_ps)
         return None
 
-    def look(self, plane: DataPlane, at_ps: int, name: str) -> Decision | None:
-        """What has happened since the last look, and what the rule says to it."""
-        rule, tasks = self.rules[name], self.tasks[name]
-        counts = [plane.pool(task) for task in tasks]
-        now = sum(arrived for arrived, _ in counts), sum(busy for _, busy in counts)
-        before, self.before[name] = self.before.get(name), now
-        if before is None:  # at 0
+    def _evaluate_rule(self, plane: DataPlane, at_ps: int, name: str) -> ScalingDecision | None:
+        """Apply a service's rule to the interval since the previous sample."""
+        rule, replicas = self.rules[name], self.replicas[name]
+        counters = [plane.pool(task.name) for task in self.model.services[name]]
+        arrivals, busy_ps = sum(n for n, _ in counters), sum(ps for _, ps in counters)
+        previous = self._previous_counters.get(name)
+        self._previous_counters[name] = arrivals, busy_ps
+        if (
+            previous is None
+            or (at_ps, name) <= self.last_handled_sample
+            or at_ps < self.cooldown_until_ps[name]
+        ):
             return None
-        if (at_ps, name) <= self.settled or at_ps < self.free_at[name]:
-            return None
-        replicas = self.replicas[name]
-        total = self._total(rule, name, now[0] - before[0], now[1] - before[1])
-        count = wanted(rule, total, replicas)
-        if count == replicas:
-            return None
-        return Decision(at_ps, name, replicas, count, rule.target.text(total / replicas))
-
-    def _total(self, rule: Autoscale, name: str, arrived: int, busy_ps: int) -> float:
         if rule.target.requests is not None:
-            return arrived * PS_PER_S / rule.interval
-        return busy_ps / (rule.interval * self.scenario.services[name].work.workers)
+            metric, total = "requests", (arrivals - previous[0]) * PS_PER_S / rule.interval
+        else:
+            workers = self.model.scenario.services[name].work.workers
+            metric, total = "workers", (busy_ps - previous[1]) / (rule.interval * workers)
+        desired = compute_desired_replicas(rule, total, replicas)
+        if desired == replicas:
+            return None
+        detail = message(
+            "swarm.autoscale", before=replicas, after=desired, metric=metric, value=total / replicas
+        )
+        return ScalingDecision(at_ps, name, desired, detail)

@@ -1,307 +1,305 @@
-"""The dispatcher on the leader and the agents' sessions: heartbeats, grace, back-off, registration."""
+"""SwarmKit's dispatcher and its sessions with the agents: registration, heartbeats and backoff."""
 
 from __future__ import annotations
 
-from collections.abc import Generator
-from typing import TYPE_CHECKING, Protocol
+from collections.abc import Callable, Generator
+from dataclasses import dataclass, field
+from typing import Protocol
 
 import simpy
 
-if TYPE_CHECKING:
-    from netsim.simulation.controlplane.swarm import Swarm
+from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
+from netsim.simulation.controlplane.environment import ProcessSteps
+from netsim.simulation.controlplane.managers.raft import RaftGroup
+
+#: The weight of one good or bad experience with a manager (SwarmKit remotes/remotes.go).
+OBSERVATION_WEIGHT = 10
 
 
-class Session:
-    """One agent's session. ``manager``: the node through which it talks, None without a session."""
+@dataclass(eq=False, slots=True)
+class AgentSession:
+    """The connection between one node's agent and the dispatcher.
 
-    __slots__ = (
-        "backoff",
-        "deadline",
-        "epoch",
-        "manager",
-        "node",
-        "registered",
-        "watched",
-        "weights",
-    )
+    Attributes:
+        node: The index of the agent's node.
+        manager: The manager that relays the session to the leader; None without a session.
+        backoff_ps: The upper limit of the random wait before the next connection attempt.
+        deadline_ps: When the node is marked Down unless a heartbeat arrives.
+        epoch: Incremented to make the processes of an earlier connection exit.
+        is_deadline_watched: Whether a process is waiting for the deadline.
+        registration_times_ps: The recent registrations, for rate limiting.
+        manager_weights: The agent's preference for each manager.
+    """
 
-    def __init__(self, node: int) -> None:
-        self.node = node
-        self.manager: int | None = None
-        self.backoff = 0
-        self.deadline = 0
-        self.epoch = 0
-        self.registered: list[int] = []
-        self.watched = False
-        self.weights: dict[int, float] = {}
-
-
-class Sessions(Protocol):
-    """What keeps up the nodes' sessions, as the rest of the control plane sees it."""
-
-    def restart_agent(self, node: int) -> None:
-        """The node's dockerd starts."""
-
-    def lose_agent(self, node: int) -> None:
-        """The node's dockerd is gone."""
-
-    def resume_agent(self, node: int) -> None:
-        """The node's dockerd goes on after it has stood still."""
-
-    def path(self, node: int) -> tuple[int, ...]:
-        """The nodes over which what a node reports gets to the leader, itself first; none without a session."""
-
-    def reachable(self, node: int) -> bool:
-        """Whether what the node reports can be committed, and assignments get to it."""
+    node: int
+    manager: int | None = None
+    backoff_ps: int = 0
+    deadline_ps: int = 0
+    epoch: int = 0
+    is_deadline_watched: bool = False
+    registration_times_ps: list[int] = field(default_factory=list)
+    manager_weights: dict[int, float] = field(default_factory=dict)
 
 
-class Dispatcher:
-    """All sessions. It runs where the Raft leader is; another manager passes on what it gets."""
+class SessionTracker(Protocol):
+    """Tracks which nodes are alive: the dispatcher, or discovery through a key-value store."""
 
-    def __init__(self, swarm: Swarm) -> None:
-        self.swarm = swarm
-        self.env = swarm.env
-        self.table = swarm.table
-        self.underlay = swarm.underlay
-        self.chance = swarm.chance
-        self.period = swarm.scenario.swarm.dispatcher_heartbeat
-        self.sessions = [Session(k) for k in range(len(self.underlay.names))]
-        self.leader = swarm.raft.acting
-        swarm.raft.on_leader.append(self._leader_changed)
-        for session in self.sessions:
-            session.manager = self._choose(session)
-            first = self.chance.uniform(
-                self.underlay.names[session.node], "heartbeat phase", 0, self.period
-            )
-            # The last heartbeat was a period before the next one.
-            session.deadline = (
-                self.env.now + round(first) + (self.table.grace_multiplier - 1) * self.period
-            )
-            self._watch(session)
-            self.env.process(self._beats(session, max(1, round(first))))
+    def on_daemon_start(self, node: int) -> None:
+        """Register a node whose dockerd has started."""
 
-    def restart_agent(self, node: int) -> None:
-        """The node's dockerd starts: it looks for a manager."""
+    def on_daemon_stop(self, node: int) -> None:
+        """Stop the heartbeats of a node whose dockerd has exited."""
+
+    def on_daemon_resume(self, node: int) -> None:
+        """Resume the heartbeats of a node that was frozen."""
+
+    def get_path_to_leader(self, node: int) -> tuple[int, ...]:
+        """Return the nodes on the way from a node to the leader; empty without a session."""
+
+    def is_connected(self, node: int) -> bool:
+        """Return whether a node can exchange messages with the leader."""
+
+
+class Dispatcher(SwarmComponent):
+    """Runs the sessions of all agents. The leader hosts them, and other managers act as proxies.
+
+    `on_node_down` is called when a node's grace period expires, and `on_node_ready` when a node
+    has registered.
+    """
+
+    def __init__(
+        self,
+        context: SwarmContext,
+        raft: RaftGroup,
+        on_node_down: Callable[[int], None],
+        on_node_ready: Callable[[int], None],
+    ) -> None:
+        super().__init__(context)
+        self.raft = raft
+        self._on_node_down = on_node_down
+        self._on_node_ready = on_node_ready
+        self.period_ps = self.scenario.swarm.dispatcher_heartbeat
+        self.sessions = [AgentSession(node) for node in range(len(self.underlay.names))]
+        self._leader = raft.active_leader
+        raft.on_leader_change.append(self._on_leader_change)
+        for session, name in zip(self.sessions, self.underlay.names, strict=True):
+            session.manager = self._choose_manager(session)
+            first_ps = round(self.rng.uniform(name, "heartbeat phase", 0, self.period_ps))
+            # The grace period began with the previous heartbeat, one period before the first.
+            grace_ps = (self.constants.grace_multiplier - 1) * self.period_ps
+            self._set_deadline(session, first_ps + grace_ps)
+            self.env.process(self._send_heartbeats(session, max(1, first_ps)))
+
+    def on_daemon_start(self, node: int) -> None:
+        """Start looking for a manager on behalf of a node whose dockerd has started."""
+        self._reconnect(self.sessions[node], backoff_ps=0)
+
+    def on_daemon_stop(self, node: int) -> None:
+        """End a node's session. The dispatcher notices only when the heartbeats are missing."""
+        self.sessions[node].manager = None
+        self.sessions[node].epoch += 1
+
+    def on_daemon_resume(self, node: int) -> None:
+        """Resume a frozen node's session, or reconnect if the dispatcher has dropped it.
+
+        A leader that was frozen finds expired deadlines, including its own, and marks those nodes
+        Down.
+        """
         session = self.sessions[node]
-        session.manager, session.backoff = None, 0
-        session.epoch += 1
-        self.env.process(self._connect(session, session.epoch))
-
-    def lose_agent(self, node: int) -> None:
-        """The node's dockerd is gone, and its session with it; the dispatcher learns nothing."""
-        session = self.sessions[node]
-        session.manager = None
-        session.epoch += 1
-
-    def resume_agent(self, node: int) -> None:
-        """It has noticed nothing: the next heartbeat goes out, and is refused where the session is not known any more. A leader
-        finds the clocks of nodes run out that it has not heard meanwhile, its own among them."""
-        session = self.sessions[node]
-        if self.swarm.raft.leader == node:
+        if self.raft.leader == node:
             for other in self.sessions:
-                if other.deadline <= self.env.now:
-                    self.swarm.node_down(other.node)
-        session.epoch += 1
-        if session.manager is None or self.swarm.nodes[node].state != "ready":
-            session.manager, session.backoff = None, self.table.backoff_first_ps
-            self.env.process(self._connect(session, session.epoch))
+                if other.deadline_ps <= self.env.now:
+                    self._on_node_down(other.node)
+        if session.manager is None or self.store.nodes[node].state != "ready":
+            self._reconnect(session, self.constants.session_backoff_initial_ps)
         else:
-            self.env.process(self._beats(session, 1))
+            session.epoch += 1
+            self.env.process(self._send_heartbeats(session, 1))
 
-    def path(self, node: int) -> tuple[int, ...]:
-        """From the node over its manager to the leader."""
-        manager, lead = self.sessions[node].manager, self.swarm.raft.leader
-        return () if manager is None or lead is None else (node, manager, lead)
+    def get_path_to_leader(self, node: int) -> tuple[int, ...]:
+        """Return the node, its manager and the leader; empty without a session or a leader."""
+        manager, leader = self.sessions[node].manager, self.raft.leader
+        return () if manager is None or leader is None else (node, manager, leader)
 
-    def reachable(self, node: int) -> bool:
-        """Whether assignments get to the agent and its reports back."""
-        session = self.sessions[node]
-        lead = self.swarm.raft.leader
-        if session.manager is None or lead is None:
-            return False
-        if self.swarm.raft.follows(session.manager) != lead:
-            return False
-        return self.underlay.both(node, session.manager) and self.underlay.both(
-            session.manager, lead
+    def is_connected(self, node: int) -> bool:
+        """Return whether assignments reach a node's agent and its reports reach the leader."""
+        manager, leader = self.sessions[node].manager, self.raft.leader
+        return (
+            manager is not None
+            and leader is not None
+            and self.raft.get_known_leader(manager) == leader
+            and self.underlay.can_connect(node, manager)
+            and self.underlay.can_connect(manager, leader)
         )
 
-    def _choose(self, session: Session) -> int:
-        """Weighted random; its own manager is preferred; a failed one loses weight (remotes/remotes.go)."""
-        peers = self.swarm.raft.peers
-        if session.node in peers:
+    def _choose_manager(self, session: AgentSession) -> int:
+        """Pick a manager at random by weight (remotes/remotes.go). A manager picks itself."""
+        if session.node in self.raft.peers:
             return session.node
-        nodes = list(peers)
-        least = min(session.weights.get(node, 0.0) for node in nodes)
-        weights = [session.weights.get(node, 0.0) - least + 1.0 for node in nodes]
-        at = self.chance.uniform(self.underlay.names[session.node], "manager", 0, sum(weights))
-        for node, weight in zip(nodes, weights, strict=True):
-            at -= weight
-            if at <= 0:
-                return node
-        return nodes[-1]
+        managers = list(self.raft.peers)
+        weights = [session.manager_weights.get(manager, 0.0) for manager in managers]
+        lowest = min(weights)
+        weights = [weight - lowest + 1.0 for weight in weights]
+        draw = self.rng.uniform(self.underlay.names[session.node], "manager", 0, sum(weights))
+        for manager, weight in zip(managers, weights, strict=True):
+            draw -= weight
+            if draw <= 0:
+                return manager
+        return managers[-1]
 
-    def _observe(self, session: Session, good: bool) -> None:
+    def _rate_manager(self, session: AgentSession, observation: int) -> None:
+        """Move the weight of the session's manager halfway toward `observation`."""
         if session.manager is not None:
-            old = session.weights.get(session.manager, 0.0)
-            new = 0.5 * old + 0.5 * (10 if good else -10)
-            session.weights[session.manager] = max(-256.0, min(256.0, new))
+            weight = session.manager_weights.get(session.manager, 0.0)
+            session.manager_weights[session.manager] = 0.5 * weight + 0.5 * observation
 
-    def _draw_period(self, node: int) -> int:
-        least, most = (self.period + sign * self.table.heartbeat_epsilon_ps for sign in (-1, 1))
+    def _draw_period_ps(self, node: int) -> int:
+        jitter_ps = self.constants.heartbeat_epsilon_ps
+        low_ps, high_ps = self.period_ps - jitter_ps, self.period_ps + jitter_ps
         return max(
-            1, round(self.chance.uniform(self.underlay.names[node], "heartbeat", least, most))
+            1, round(self.rng.uniform(self.underlay.names[node], "heartbeat", low_ps, high_ps))
         )
 
-    def _beats(self, session: Session, first: int) -> Generator[simpy.Event, object, None]:
-        """Heartbeats of one session until it breaks."""
-        epoch, wait, first_loss = session.epoch, first, None
+    def _is_current(self, session: AgentSession, epoch: int) -> bool:
+        """Return whether a process that began in `epoch` should keep running."""
+        return session.epoch == epoch and self.underlay.is_live(session.node)
+
+    def _send_heartbeats(self, session: AgentSession, wait_ps: int) -> ProcessSteps:
+        """Send heartbeats until one times out, and then reconnect."""
+        epoch, unreachable_since_ps = session.epoch, None
         while True:
-            yield self.env.timeout(wait)
-            if session.epoch != epoch or not self.underlay.lives(session.node):
+            yield self.env.timeout(wait_ps)
+            if not self._is_current(session, epoch):
                 return
-            if self.reachable(session.node):
-                first_loss = None
-                answered = yield from self._beat(session)
-                if session.epoch != epoch or not self.underlay.lives(session.node):
+            if self.is_connected(session.node):
+                unreachable_since_ps = None
+                period_ps = yield from self._send_heartbeat(session)
+                if not self._is_current(session, epoch):
                     return
-                if answered is None:
+                if period_ps is None:
                     break
-                wait = answered
-                continue
-            if first_loss is None:
-                # The request is on its way for as long as the agent waits; a link that returns in time saves it.
-                first_loss = self.env.now
-                wait = self.table.redial_ps
-                continue
-            if self.env.now - first_loss < self.table.rpc_timeout_ps:
-                continue
-            break
-        self._observe(session, good=False)
-        session.manager = None
+                wait_ps = period_ps
+            elif unreachable_since_ps is None:
+                # TCP keeps retransmitting, so the heartbeat survives a short outage.
+                unreachable_since_ps, wait_ps = self.env.now, self.constants.redial_ps
+            elif self.env.now - unreachable_since_ps >= self.constants.rpc_timeout_ps:
+                break
+        self._rate_manager(session, -OBSERVATION_WEIGHT)
+        self._reconnect(session, session.backoff_ps)
+
+    def _send_heartbeat(self, session: AgentSession) -> Generator[simpy.Event, object, int | None]:
+        """Send one heartbeat; return the time to the next (ps), or None if the RPC times out."""
+        if self.underlay.is_ideal:
+            return self._renew_deadline(session)
+        path, timeout_ps = self.get_path_to_leader(session.node), self.constants.rpc_timeout_ps
+        request_ps = self.context.tcp.draw_extra_delay_ps("beat", *path)
+        if request_ps:
+            yield self.env.timeout(min(request_ps, timeout_ps))
+            is_dropped = self.store.nodes[session.node].state == "down"
+            if request_ps > timeout_ps or is_dropped or not self.is_connected(session.node):
+                return None
+        period_ps = self._renew_deadline(session)
+        response_ps = self.context.tcp.draw_extra_delay_ps("beat", *reversed(path))
+        if response_ps:
+            yield self.env.timeout(min(response_ps, timeout_ps - request_ps + 1))
+        return None if request_ps + response_ps > timeout_ps else period_ps
+
+    def _renew_deadline(self, session: AgentSession) -> int:
+        """Restart a node's grace period, and return the time to its next heartbeat (ps)."""
+        period_ps = self._draw_period_ps(session.node)
+        self._set_deadline(session, self.constants.grace_multiplier * period_ps)
+        return period_ps
+
+    def _reconnect(self, session: AgentSession, backoff_ps: int) -> None:
+        session.manager, session.backoff_ps = None, backoff_ps
         session.epoch += 1
         self.env.process(self._connect(session, session.epoch))
 
-    def _heard(self, session: Session) -> int:
-        """A node's clock starts anew; the time to its next heartbeat (ps)."""
-        period = self._draw_period(session.node)
-        session.deadline = self.env.now + self.table.grace_multiplier * period
-        self._watch(session)
-        return period
-
-    def _beat(self, session: Session) -> Generator[simpy.Event, object, int | None]:
-        """A heartbeat, which starts the node's clock anew where it gets to the leader, and its answer, with the time to the
-        next one; None if the agent has waited for it in vain."""
-        if self.underlay.clear:
-            return self._heard(session)
-        path, patience = self.path(session.node), self.table.rpc_timeout_ps
-        there = self.swarm.streams.late("beat", *path)
-        if there:
-            yield self.env.timeout(min(there, patience))
-            gone = (
-                self.swarm.nodes[session.node].state == "down"
-            )  # its session is not known any more
-            if there > patience or gone or not self.reachable(session.node):
-                return None
-        period = self._heard(session)
-        back = self.swarm.streams.late("beat", *reversed(path))
-        if back:
-            yield self.env.timeout(min(back, patience - there + 1))
-        return None if there + back > patience else period
-
-    def _connect(self, session: Session, epoch: int) -> Generator[simpy.Event, object, None]:
-        """Session after session, with back-off, until one stands."""
-        name = self.underlay.names[session.node]
-        while session.epoch == epoch and self.underlay.lives(session.node):
-            yield self.env.timeout(
-                max(1, round(self.chance.uniform(name, "backoff", 0, session.backoff)))
+    def _connect(self, session: AgentSession, epoch: int) -> ProcessSteps:
+        """Try to establish a session, with exponential backoff, until one attempt succeeds."""
+        node, constants = session.node, self.constants
+        while self._is_current(session, epoch):
+            pause_ps = self.rng.uniform(self.underlay.names[node], "backoff", 0, session.backoff_ps)
+            yield self.env.timeout(max(1, round(pause_ps)))
+            session.backoff_ps = min(
+                constants.session_backoff_initial_ps + 2 * session.backoff_ps,
+                constants.session_backoff_max_ps,
             )
-            session.backoff = min(
-                self.table.backoff_first_ps + 2 * session.backoff, self.table.backoff_most_ps
-            )
-            if session.epoch != epoch or not self.underlay.lives(session.node):
+            if not self._is_current(session, epoch):
                 return
-            manager = session.manager = self._choose(session)
-            # SYNs at 0, 1 and 3 s of an attempt that is given up after 5 s.
-            given_up, wait = self.env.now + self.table.rpc_timeout_ps, self.table.redial_ps
-            while not self.reachable(session.node) and self.env.now < given_up:
-                if (
-                    self.underlay.both(session.node, manager)
-                    and self.swarm.raft.follows(manager) is None
-                ):
-                    break  # "The swarm does not have a leader", at once
-                yield self.env.timeout(min(wait, given_up - self.env.now))
-                wait *= 2
+            manager = session.manager = self._choose_manager(session)
+            # SYNs go out at 0, 1 and 3 s, and the attempt times out after 5 s.
+            deadline_ps, retry_ps = self.env.now + constants.rpc_timeout_ps, constants.redial_ps
+            while not self.is_connected(node) and self.env.now < deadline_ps:
+                is_leaderless = self.raft.get_known_leader(manager) is None
+                if is_leaderless and self.underlay.can_connect(node, manager):
+                    break  # The manager replies at once: "The swarm does not have a leader".
+                yield self.env.timeout(min(retry_ps, deadline_ps - self.env.now))
+                retry_ps *= 2
                 if session.epoch != epoch:
                     return
-                if self.env.now == given_up:
+                if self.env.now == deadline_ps:
                     session.manager = None
-            # TLS, session and registration: some round trips, then the node's new state is committed.
-            takes = self._handshake(session.node, manager)
-            in_time = takes <= given_up - self.env.now
-            if self.reachable(session.node) and not in_time:
-                yield self.env.timeout(max(1, given_up - self.env.now))
+            # TLS and registration take two round trips.
+            handshake_ps = sum(
+                self.context.tcp.draw_round_trip_ps("handshake", node, manager) for _ in range(2)
+            )
+            is_too_slow = handshake_ps > deadline_ps - self.env.now
+            if is_too_slow and self.is_connected(node):
+                yield self.env.timeout(max(1, deadline_ps - self.env.now))
                 if session.epoch != epoch:
                     return
-            if not in_time or not self.reachable(session.node) or self._limited(session):
-                self._observe(session, good=False)
+            if is_too_slow or not self.is_connected(node) or self._is_rate_limited(session):
+                self._rate_manager(session, -OBSERVATION_WEIGHT)
                 session.manager = None
                 continue
-            self._observe(session, good=True)
-            yield self.env.timeout(takes)
-            yield from self.swarm.raft.commit()
-            if session.epoch != epoch or not self.reachable(session.node):
+            self._rate_manager(session, OBSERVATION_WEIGHT)
+            yield self.env.timeout(handshake_ps)
+            yield from self.raft.commit()
+            if session.epoch != epoch or not self.is_connected(node):
                 session.manager = None
                 continue
-            session.backoff = 0
-            session.registered.append(self.env.now)
-            period = self._heard(session)
-            self.swarm.node_ready(session.node)
-            self.env.process(self._beats(session, period))
+            session.backoff_ps = 0
+            session.registration_times_ps.append(self.env.now)
+            period_ps = self._renew_deadline(session)
+            self._on_node_ready(node)
+            self.env.process(self._send_heartbeats(session, period_ps))
             return
 
-    def _handshake(self, node: int, manager: int) -> int:
-        """Two round trips (ps)."""
-        repeats = self.swarm.streams.repeats
-        ways = [(node, manager), (manager, node)] * 2
-        return sum(self.underlay.delay(a, b) + repeats("handshake", a, b) for a, b in ways)
+    def _is_rate_limited(self, session: AgentSession) -> bool:
+        """Return whether the node has registered too often recently."""
+        since_ps = self.env.now - self.constants.registration_window_ps
+        session.registration_times_ps = [t for t in session.registration_times_ps if t > since_ps]
+        return len(session.registration_times_ps) >= self.constants.registrations_per_window
 
-    def _limited(self, session: Session) -> bool:
-        """More than 3 registrations within 8 s are refused."""
-        since = self.env.now - self.table.registration_window_ps
-        session.registered = [t for t in session.registered if t > since]
-        return len(session.registered) >= self.table.registrations_per_window
+    def _set_deadline(self, session: AgentSession, grace_ps: int) -> None:
+        session.deadline_ps = self.env.now + grace_ps
+        if not session.is_deadline_watched:
+            session.is_deadline_watched = True
+            self.env.process(self._watch_deadline(session))
 
-    def _watch(self, session: Session) -> None:
-        """One pending look at a node's deadline at a time."""
-        if not session.watched:
-            session.watched = True
-            self.env.process(self._expire(session))
+    def _watch_deadline(self, session: AgentSession) -> ProcessSteps:
+        while self.env.now < session.deadline_ps:
+            yield self.env.timeout(session.deadline_ps - self.env.now)
+        session.is_deadline_watched = False
+        if self.raft.leader is None:
+            return  # The next leader sets new deadlines for all nodes.
+        batch_ps = self.rng.uniform("dispatcher", "batch", 0, self.constants.status_batch_ps)
+        yield self.env.timeout(max(1, round(batch_ps)))
+        yield from self.raft.commit()
+        if self.env.now >= session.deadline_ps and not session.is_deadline_watched:
+            self._on_node_down(session.node)
 
-    def _expire(self, session: Session) -> Generator[simpy.Event, object, None]:
-        while self.env.now < session.deadline:
-            yield self.env.timeout(session.deadline - self.env.now)
-        session.watched = False
-        if self.swarm.raft.leader is None:
-            return  # a new leader starts the clocks of all nodes again
-        batch = self.chance.uniform("dispatcher", "batch", 0, self.table.status_batch_ps)
-        yield self.env.timeout(max(1, round(batch)))
-        yield from self.swarm.raft.commit()
-        if self.env.now >= session.deadline + 0 and not session.watched:
-            self.swarm.node_down(session.node)
-
-    def _leader_changed(self, leader: int | None) -> None:
-        """Sessions end with the leader; a new one knows all nodes, unseen, with a longer grace."""
-        if leader == self.leader:
+    def _on_leader_change(self, leader: int | None) -> None:
+        """End all sessions. A new leader marks nodes Unknown and doubles their grace period."""
+        if leader == self._leader:
             return
-        self.leader = leader
-        for session in self.sessions:
+        self._leader = leader
+        for session, node in zip(self.sessions, self.store.nodes, strict=True):
             if leader is not None:
-                period = self._draw_period(session.node)
-                session.deadline = self.env.now + self.table.grace_multiplier_unknown * period
-                self._watch(session)
-                self.swarm.node_unknown(session.node)
-            if session.manager is not None and self.underlay.lives(session.node):
-                session.manager = None
-                session.epoch += 1
-                session.backoff = self.table.backoff_first_ps
-                self.env.process(self._connect(session, session.epoch))
+                period_ps = self._draw_period_ps(session.node)
+                self._set_deadline(session, self.constants.grace_multiplier_unknown * period_ps)
+                if node.state == "ready":
+                    node.state = "unknown"
+            if session.manager is not None and self.underlay.is_live(session.node):
+                self._reconnect(session, self.constants.session_backoff_initial_ps)

@@ -1,106 +1,106 @@
-"""The connections over which managers send Raft's messages, one for each direction of a pair.
+"""The gRPC connections that carry Raft messages, one for each direction between two managers.
 
-What does not get through stays in its connection, and is there when that works again, however late; Raft then makes of it what
-it makes of any old message. When that is depends on what is wrong:
+A message that cannot be delivered stays in its connection and arrives once the connection works
+again, however late. The time to recover depends on the failure:
 
-- Where the sender's own link is down, its kernel cannot send and tries every 0.5 s (TCP_RESOURCE_PROBE_INTERVAL).
-- Else TCP repeats after 0.2 s and twice as long each time, or the connection is given up and dialled again at most every 8 s (SK
-  manager/state/raft/transport/transport.go dial, WithBackoffMaxDelay). So the others are heard by a manager that
-  comes back before it hears them.
+- If the sender's own link is down, its kernel retries every 0.5 s (TCP_RESOURCE_PROBE_INTERVAL).
+- Otherwise TCP retransmits after 0.2 s with exponential backoff, or gRPC redials at least every
+  8 s (SwarmKit manager/state/raft/transport/transport.go, WithBackoffMaxDelay).
+
+A manager whose link comes back is therefore heard by the others before it hears them.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Generator
-from typing import TYPE_CHECKING
+from collections.abc import Callable
 
-import simpy
+from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
+from netsim.simulation.controlplane.environment import ProcessSteps
 
-if TYPE_CHECKING:
-    from netsim.simulation.controlplane.swarm import Swarm
-
-Act = Callable[[], None]
-Steps = Generator[simpy.Event, object, None]
-MAX_KEPT = 64  # messages in a connection that does not work: some minutes of a candidate's
+#: A message, represented by the function that handles it at the receiver.
+Delivery = Callable[[], None]
+#: The capacity of a broken connection; enough for several minutes of vote requests.
+MAX_QUEUED_MESSAGES = 64
 
 
-class PeerLinks:
-    """All of them. ``broken``: those that do not work, with what waits in each; ``ended``: managers whose Raft does not run, though
-    their daemon may still be at something."""
+class RaftTransport(SwarmComponent):
+    """Delivers messages between Raft peers.
 
-    def __init__(self, swarm: Swarm) -> None:
-        self.swarm = swarm
-        self.env = swarm.env
-        self.table = swarm.table
-        self.underlay = swarm.underlay
-        self.broken: dict[tuple[int, int], list[Act]] = {}
-        self.ended: set[int] = set()
+    Attributes:
+        backlogs: The queued messages of each broken connection, by sender and receiver.
+        stopped_nodes: The nodes whose Raft has stopped, although dockerd may still be exiting.
+    """
 
-    def usable(self, a: int, b: int) -> bool:
-        """Whether two managers hear one another."""
-        if not self.runs(a) or not self.runs(b):
+    def __init__(self, context: SwarmContext) -> None:
+        super().__init__(context)
+        self.backlogs: dict[tuple[int, int], list[Delivery]] = {}
+        self.stopped_nodes: set[int] = set()
+
+    def is_connected(self, src: int, dst: int) -> bool:
+        """Return whether the connections between two managers work in both directions."""
+        if not self.is_running(src) or not self.is_running(dst):
             return False
-        return a == b or (
-            self.underlay.both(a, b) and (a, b) not in self.broken and (b, a) not in self.broken
+        return src == dst or (
+            self.underlay.can_connect(src, dst)
+            and (src, dst) not in self.backlogs
+            and (dst, src) not in self.backlogs
         )
 
-    def runs(self, node: int) -> bool:
-        """Whether a manager's Raft runs."""
-        return node not in self.ended and self.underlay.lives(node)
+    def is_running(self, node: int) -> bool:
+        """Return whether a manager's Raft instance is running."""
+        return node not in self.stopped_nodes and self.underlay.is_live(node)
 
-    def fresh(self, node: int) -> None:
-        """A manager's daemon starts anew, and so do its connections to others; what others sent to it is lost."""
-        for pair in list(self.broken):
-            if pair[0] == node:
-                del self.broken[pair]
-            elif pair[1] == node:
-                self.broken[pair].clear()
+    def reset_connections(self, node: int) -> None:
+        """Give a restarted manager new outgoing connections, and drop what was queued for it."""
+        for src, dst in list(self.backlogs):
+            if src == node:
+                del self.backlogs[src, dst]
+            elif dst == node:
+                self.backlogs[src, dst].clear()
 
-    def send(self, src: int, dst: int, act: Act) -> None:
-        """A message, and what it does where it arrives."""
-        if not self.runs(src):
+    def send(self, src: int, dst: int, deliver: Delivery) -> None:
+        """Send a message. It is dropped if retransmissions take longer than the send timeout."""
+        if not self.is_running(src):
             return
-        # TCP repeats what is lost, for as long as the sender waits.
-        repeats = self.swarm.streams.repeats("raft", src, dst)
-        if (src, dst) in self.broken or not self._open(src, dst):
-            self._keep(src, dst, act)
-        elif repeats <= self.table.raft_send_ps:
-            self._travel(src, dst, repeats, act)
+        retransmission_ps = self.context.tcp.draw_retransmission_delay_ps("raft", src, dst)
+        if (src, dst) in self.backlogs or not self._can_deliver(src, dst):
+            self._enqueue(src, dst, deliver)
+        elif retransmission_ps <= self.constants.raft_send_timeout_ps:
+            self._transmit(src, dst, retransmission_ps, deliver)
 
-    def _travel(self, src: int, dst: int, repeats: int, act: Act) -> None:
+    def _transmit(self, src: int, dst: int, extra_delay_ps: int, deliver: Delivery) -> None:
         def arrive() -> None:
-            if self._open(src, dst):
-                act()
+            if self._can_deliver(src, dst):
+                deliver()
             else:
-                self._keep(src, dst, act)
+                self._enqueue(src, dst, deliver)
 
-        self.env.later(self.underlay.delay(src, dst) + repeats, arrive)
+        self.env.call_later(self.underlay.get_delay_ps(src, dst) + extra_delay_ps, arrive)
 
-    def _open(self, src: int, dst: int) -> bool:
-        return self.runs(dst) and self.underlay.one_way(src, dst)
+    def _can_deliver(self, src: int, dst: int) -> bool:
+        return self.is_running(dst) and self.underlay.can_deliver(src, dst)
 
-    def _keep(self, src: int, dst: int, act: Act) -> None:
-        if (src, dst) not in self.broken:
-            kept: list[Act] = []
-            self.broken[src, dst] = kept
-            self.env.process(self._again(src, dst, kept))
-        if len(self.broken[src, dst]) < MAX_KEPT:
-            self.broken[src, dst].append(act)
+    def _enqueue(self, src: int, dst: int, deliver: Delivery) -> None:
+        if (src, dst) not in self.backlogs:
+            self.backlogs[src, dst] = []
+            self.env.process(self._retry_until_flushed(src, dst, self.backlogs[src, dst]))
+        if len(self.backlogs[src, dst]) < MAX_QUEUED_MESSAGES:
+            self.backlogs[src, dst].append(deliver)
 
-    def _again(self, src: int, dst: int, kept: list[Act]) -> Steps:
-        wait = self.table.stream_rto_ps
+    def _retry_until_flushed(self, src: int, dst: int, backlog: list[Delivery]) -> ProcessSteps:
+        constants, backoff_ps = self.constants, self.constants.stream_rto_ps
         while True:
-            down = self.underlay.unplugged(src)
-            yield self.env.timeout(self.table.stream_probe_ps if down else wait)
-            if self.broken.get((src, dst)) is not kept:
-                return
-            if self.runs(src) and self._open(src, dst):
+            has_carrier = self.underlay.has_carrier(src)
+            yield self.env.timeout(backoff_ps if has_carrier else constants.stream_probe_ps)
+            if self.backlogs.get((src, dst)) is not backlog:
+                return  # The sender has restarted.
+            if self.is_running(src) and self._can_deliver(src, dst):
                 break
-            wait = wait if down else min(2 * wait, self._dial())
-        del self.broken[src, dst]
-        for act in kept:
-            self._travel(src, dst, 0, act)
-
-    def _dial(self) -> int:
-        share = self.swarm.chance.uniform("raft", "dial", -1, 1) * self.table.dial_jitter
-        return round(self.table.dial_most_ps * (1 + share))
+            if has_carrier:
+                jitter = self.rng.uniform("raft", "dial", -1, 1) * constants.dial_jitter
+                backoff_ps = min(
+                    2 * backoff_ps, round(constants.dial_backoff_max_ps * (1 + jitter))
+                )
+        del self.backlogs[src, dst]
+        for deliver in backlog:
+            self._transmit(src, dst, 0, deliver)

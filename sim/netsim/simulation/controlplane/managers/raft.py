@@ -1,346 +1,355 @@
-"""Raft among the managers as swarmkit runs it: etcd's library with CheckQuorum, without PreVote, ticks of 1 s.
+"""Raft as SwarmKit runs it: etcd's library with CheckQuorum, without PreVote, and 1 s ticks.
 
-What is replicated is one store for all, because a commit is seen by everyone who can act on it; what is
-simulated is who leads in which term, when, and how long a commit takes. Of a log only how far it goes matters: who lacks entries
-gets no votes.
+The model covers elections and commit latency. All managers share one store, because every manager
+that can act on a commit has seen it. Of each log only the last position is kept, which is enough
+to deny votes to a candidate that is behind.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Generator
+from collections.abc import Callable
 from functools import partial
-from typing import TYPE_CHECKING
 
-import simpy
+from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
+from netsim.simulation.controlplane.environment import ProcessSteps
+from netsim.simulation.controlplane.managers.peer_links import RaftTransport
+from netsim.simulation.controlplane.managers.snapshots import RaftSnapshots
+from netsim.simulation.controlplane.reachability import Bools
 
-from netsim.simulation.controlplane.managers.peer_links import PeerLinks
-from netsim.simulation.controlplane.managers.snapshots import Snapshots
-
-if TYPE_CHECKING:
-    from netsim.simulation.controlplane.swarm import Swarm
-
-Log = tuple[int, int]
+#: The term and index of the last entry of a log.
+LogPosition = tuple[int, int]
 FOLLOWER, CANDIDATE, LEADER = "follower", "candidate", "leader"
 
 
-class Peer:
-    """One manager's Raft. ``elapsed``: whole ticks since it last heard a leader or campaigned; ``log``: term and number of the
-    last entry of its log."""
+class RaftPeer:
+    """The Raft state of one manager.
 
-    def __init__(self, raft: Raft, node: int, name: str) -> None:
-        self.raft = raft
+    Attributes:
+        leader: The node that this peer believes to be the leader.
+        elapsed_ticks: The time since the peer last heard from a leader, voted or changed its role.
+        timeout_ticks: The current randomized election timeout.
+        timer_ticks: The progress of hashicorp/raft's heartbeat timer, which heartbeats do not
+            reset. Used only without a leader lease.
+        recently_active: The peers that have responded to this leader since its last quorum check.
+    """
+
+    def __init__(self, group: RaftGroup, node: int) -> None:
+        self.group = group
         self.node = node
-        self.name = name
+        self.name = group.underlay.names[node]
         self.role = FOLLOWER
         self.term = 1
-        self.log: Log = (1, 0)
-        self.voted: int | None = None
-        self.votes: set[int] = set()
-        self.refused: set[int] = set()
+        self.last_log: LogPosition = (1, 0)
+        self.voted_for: int | None = None
+        self.votes_granted: set[int] = set()
+        self.votes_rejected: set[int] = set()
         self.leader: int | None = None
-        self.elapsed = 0
-        self.active: set[int] = set()
-        self.patience = self.waited = 0
-        self.reset()
-        if not raft.table.lease_ticks:
-            self.waited = raft.chance.below(name, "timer", self.patience)
+        self.recently_active: set[int] = set()
+        self.elapsed_ticks = self.timeout_ticks = self.timer_ticks = 0
+        self.reset_election_timeout()
+        if not group.constants.lease_ticks:
+            self.timer_ticks = group.rng.randrange(self.name, "timer", self.timeout_ticks)
 
-    def reset(self) -> None:
-        """A new election timeout: uniform in [election, election + spread - 1] ticks."""
-        table = self.raft.table
-        base = table.campaign_ticks if self.role == CANDIDATE else table.election_ticks
-        self.elapsed = 0
-        self.patience = base + self.raft.chance.below(self.name, "election", table.election_spread)
+    def reset_election_timeout(self) -> None:
+        """Restart the election timer with a new random timeout."""
+        constants = self.group.constants
+        minimum = constants.campaign_ticks if self.role == CANDIDATE else constants.election_ticks
+        jitter = self.group.rng.randrange(self.name, "election", constants.election_spread)
+        self.elapsed_ticks, self.timeout_ticks = 0, minimum + jitter
 
-    def become(self, role: str, term: int, leader: int | None) -> None:
-        """Change of role. A new term forgets the vote."""
-        was = self.role
+    def change_role(self, role: str, term: int, leader: int | None) -> None:
+        """Become a follower, candidate or leader. A new term clears the peer's vote."""
+        group, was_leader = self.group, self.role == LEADER
         if term != self.term:
-            self.voted = None
+            self.voted_for = None
         self.role, self.term, self.leader = role, term, leader
-        self.raft.leading = [peer for peer in self.raft.peers.values() if peer.role == LEADER]
-        self.reset()
+        group.self_declared_leaders = [peer for peer in group.peers.values() if peer.role == LEADER]
+        self.reset_election_timeout()
         if role == LEADER:
-            self.active = {self.node}
-            self.append()
-            self.raft.elected(self)
-        elif was == LEADER:
-            self.raft.stepped_down(self)
+            self.recently_active = {self.node}
+            self.append_entry()
+            group.announce_election(self)
+        elif was_leader:
+            group.announce_step_down()
 
-    def append(self) -> None:
-        """A leader has one more entry in its own log."""
-        self.log = (self.term, self.log[1] + 1)
+    def append_entry(self) -> None:
+        """Append an entry of the current term to the leader's own log."""
+        self.last_log = (self.term, self.last_log[1] + 1)
 
     @property
-    def in_lease(self) -> bool:
-        """Whether it still hears a leader: then it ignores votes."""
-        lease = self.raft.table.lease_ticks or self.elapsed + 1
-        return self.leader is not None and self.elapsed < lease
+    def is_in_lease(self) -> bool:
+        """Whether the peer has heard from a leader recently enough to ignore vote requests."""
+        lease_ticks = self.group.constants.lease_ticks
+        return self.leader is not None and (not lease_ticks or self.elapsed_ticks < lease_ticks)
 
-    def loses_patience(self) -> bool:
-        """Whether it campaigns at this tick. Without a lease (hashicorp/raft) a follower's timer runs on whatever it hears, and only as it ends
-        the follower asks how long ago that was."""
-        if self.raft.table.lease_ticks or self.role == CANDIDATE:
-            return self.elapsed >= self.patience
-        self.waited += 1
-        if self.waited < self.patience:
+    def tick_election_timer(self) -> bool:
+        """Advance the election timer, and return whether the peer should start a campaign.
+
+        In hashicorp/raft, which has no lease, a follower checks for the leader's silence only
+        when its free-running timer expires.
+        """
+        if self.group.constants.lease_ticks or self.role == CANDIDATE:
+            return self.elapsed_ticks >= self.timeout_ticks
+        self.timer_ticks += 1
+        if self.timer_ticks < self.timeout_ticks:
             return False
-        silent = self.elapsed >= self.raft.table.election_ticks
-        self.waited, elapsed = 0, self.elapsed
-        self.reset()
-        self.elapsed = elapsed
-        return silent
+        silent_ticks = self.elapsed_ticks
+        self.reset_election_timeout()
+        self.timer_ticks, self.elapsed_ticks = 0, silent_ticks
+        return silent_ticks >= self.group.constants.election_ticks
 
 
-class Raft:
-    """All managers. ``leader``: the node that leads the newest term, None without one."""
+class RaftGroup(SwarmComponent):
+    """The Raft peers of all managers, starting with an elected leader.
 
-    def __init__(self, swarm: Swarm, members: list[int]) -> None:
-        self.swarm = swarm
-        self.env = swarm.env
-        self.table = swarm.table
-        self.chance = swarm.chance
-        self.underlay = swarm.underlay
-        self.links = PeerLinks(swarm)
-        self.snapshots = Snapshots(swarm)
-        self.peers: dict[int, Peer] = {}
-        self.leading: list[
-            Peer
-        ] = []  # who takes itself for the leader: of several, the newest term is right
-        self.leaders_of: dict[int, int] = {}
-        self.slow: dict[
-            int, float
-        ] = {}  # how many times as long a node's disk takes, and how much longer
-        self.late_ps: dict[int, int] = {}
-        self.on_leader: list[Callable[[int | None], None]] = []
+    Attributes:
+        peers: The members, by node index.
+        self_declared_leaders: The peers in the leader role. There can be several in a partition.
+        leader_by_term: The node that won each term.
+        disk_faults: The slowdown factor and the added delay (ps) of each slow disk, by node.
+        on_leader_change: Callbacks that receive the new leader, or None if there is no leader.
+    """
+
+    def __init__(self, context: SwarmContext, members: list[int]) -> None:
+        super().__init__(context)
+        self.transport = RaftTransport(context)
+        self.snapshots = RaftSnapshots(context)
+        self.peers: dict[int, RaftPeer] = {}
+        self.self_declared_leaders: list[RaftPeer] = []
+        self.leader_by_term: dict[int, int] = {}
+        self.disk_faults: dict[int, tuple[float, int]] = {}
+        self.on_leader_change: list[Callable[[int | None], None]] = []
         for node in members:
-            self.join(node)
-        first = self.peers[members[self.chance.below("raft", "first leader", len(members))]]
+            self.add_member(node)
+        leader = self.rng.choice("raft", "first leader", members)
         for peer in self.peers.values():
-            peer.become(FOLLOWER, 1, first.node)
-        first.become(LEADER, 1, first.node)
+            peer.change_role(FOLLOWER, 1, leader)
+        self.peers[leader].change_role(LEADER, 1, leader)
 
-    def join(self, node: int) -> None:
-        """A node becomes a manager."""
-        peer = Peer(self, node, self.underlay.names[node])
-        lead = self.acting
-        if lead is not None:
-            peer.term, peer.leader, peer.log = self.peers[lead].term, lead, self.peers[lead].log
+    def add_member(self, node: int) -> None:
+        """Add a node as a follower whose log is up to date."""
+        peer = RaftPeer(self, node)
+        if (leader := self.active_leader) is not None:
+            peer.leader = leader
+            peer.term, peer.last_log = self.peers[leader].term, self.peers[leader].last_log
         self.peers[node] = peer
-        self.env.process(self._ticks(peer))
+        self.env.process(self._run_ticker(peer))
 
-    def leave(self, node: int) -> None:
-        """A manager becomes a worker."""
-        peer = self.peers.pop(node)
-        if peer in self.leading:
-            self.leading.remove(peer)
-            self.stepped_down(peer)
+    def remove_member(self, node: int) -> None:
+        """Remove a demoted manager from the group."""
+        self._revoke_leadership(self.peers.pop(node))
 
     @property
-    def majority(self) -> int:
-        """Members that must agree."""
+    def quorum(self) -> int:
+        """The number of members that must agree on an election or a commit."""
         return len(self.peers) // 2 + 1
 
     @property
     def leader(self) -> int | None:
-        """The leader of the newest term that runs."""
+        """The running leader with the highest term, even if it has lost its quorum."""
         newest = None
-        for peer in self.leading:
-            if (newest is None or peer.term > newest.term) and self.links.runs(peer.node):
+        for peer in self.self_declared_leaders:
+            if (newest is None or peer.term > newest.term) and self.transport.is_running(peer.node):
                 newest = peer
         return None if newest is None else newest.node
 
-    def follows(self, node: int) -> int | None:
-        """Whom a manager takes for the leader, to which it passes on what it is asked."""
+    @property
+    def active_leader(self) -> int | None:
+        """The leader if it can commit because it reaches a quorum, otherwise None."""
+        leader = self.leader
+        if leader is None:
+            return None
+        return leader if len(self._list_replicas(leader)) >= self.quorum else None
+
+    def _list_replicas(self, leader: int) -> list[int]:
+        """Return the members, including the leader, that can store a new entry now."""
+        return [
+            node
+            for node in self.peers
+            if self.transport.is_connected(leader, node) and self.snapshots.is_caught_up(node)
+        ]
+
+    def get_known_leader(self, node: int) -> int | None:
+        """Return the leader to which a manager forwards requests, if it knows one."""
         return self.peers[node].leader if node in self.peers else None
 
-    @property
-    def acting(self) -> int | None:
-        """The leader, if a majority reaches it, so that it can commit."""
-        lead = self.leader
-        if lead is None:
-            return None
-        near = sum(
-            self.links.usable(lead, node) and self.snapshots.counts(node) for node in self.peers
-        )
-        return lead if near >= self.majority else None
+    def count_connected_peers(self, node: int) -> int:
+        """Count the members, including the node itself, that a node has a network path to."""
+        return sum(self.underlay.can_connect(node, peer) for peer in self.peers)
 
-    def elected(self, peer: Peer) -> None:
-        """Called once for each leader of a term."""
-        other = self.leaders_of.setdefault(peer.term, peer.node)
-        if other != peer.node:
-            raise AssertionError(f"two leaders of term {peer.term}")
-        for tell in self.on_leader:
-            tell(peer.node)
+    def find_best_connected_peer(self) -> int | None:
+        """Return the live member that reaches the most members, or None if all are down."""
+        live = filter(self.underlay.is_live, self.peers)
+        return max(live, key=self.count_connected_peers, default=None)
 
-    def stepped_down(self, peer: Peer) -> None:
-        """A leader is one no more."""
+    def find_reachable_nodes(self) -> Bools:
+        """Return a mask of the nodes that the best-connected member reaches."""
+        return self.underlay.find_reachable_nodes(self.find_best_connected_peer())
+
+    def announce_election(self, peer: RaftPeer) -> None:
+        """Notify the listeners that a peer has won its term."""
+        winner = self.leader_by_term.setdefault(peer.term, peer.node)
+        assert winner == peer.node, f"term {peer.term} has two leaders"
+        for callback in self.on_leader_change:
+            callback(peer.node)
+
+    def announce_step_down(self) -> None:
+        """Notify the listeners if no leader is left after one has stepped down."""
         if self.leader is None:
-            for tell in self.on_leader:
-                tell(None)
+            for callback in self.on_leader_change:
+                callback(None)
 
-    def died(self, node: int) -> None:
-        """A manager's dockerd ended, or is about to; what is on disk stays."""
-        self.links.ended.add(node)
-        peer = self.peers.get(node)
-        if peer is None:
-            return
-        self.snapshots.away(node)
-        peer.leader, peer.role = None, FOLLOWER
-        if peer in self.leading:
-            self.leading.remove(peer)
-            self.stepped_down(peer)
+    def _revoke_leadership(self, peer: RaftPeer) -> None:
+        if peer in self.self_declared_leaders:
+            self.self_declared_leaders.remove(peer)
+            self.announce_step_down()
 
-    def came_back(self, node: int) -> None:
-        """It runs again, as a follower."""
-        self.links.ended.discard(node)
-        if node in self.peers:
-            self.links.fresh(node)
-            self.snapshots.back(node)
-            self.peers[node].leader = None
-            self.peers[node].reset()
+    def on_daemon_stop(self, node: int) -> None:
+        """Stop a node's Raft instance. Its term, vote and log persist on disk."""
+        self.transport.stopped_nodes.add(node)
+        if peer := self.peers.get(node):
+            self.snapshots.on_member_stop(node)
+            peer.leader, peer.role = None, FOLLOWER
+            self._revoke_leadership(peer)
 
-    def commit(self) -> Generator[simpy.Event, object, None]:
-        """Wait until a proposal is committed: a leader with a majority, its disk, a round trip, their disks.
+    def on_daemon_start(self, node: int) -> None:
+        """Restart a node's Raft instance as a follower."""
+        self.transport.stopped_nodes.discard(node)
+        if peer := self.peers.get(node):
+            self.transport.reset_connections(node)
+            self.snapshots.catch_up(node, self.leader)
+            peer.leader = None
+            peer.reset_election_timeout()
 
-        It waits for as long as there is no quorum, because whoever wanted the change asks again. A leader that nobody hears has
-        the entry in its own log meanwhile.
+    def commit(self) -> ProcessSteps:
+        """Wait until a proposal is on the disks of the leader and a quorum.
+
+        Without a quorum this waits indefinitely, because SwarmKit's components retry. An isolated
+        leader still appends the entry to its own log, which matters in the next election.
         """
-        asked = False
+        is_appended = False
         while True:
-            lead = self.acting
-            if lead is not None:
-                trips = sorted(
-                    self._append(lead, node) + self._fsync(node)
-                    for node in self.peers
-                    if node != lead
-                    and self.links.usable(lead, node)
-                    and self.snapshots.counts(node)
-                )
-                needed = self.majority - 1
-                remote = trips[needed - 1] if needed else 0
-                yield self.env.timeout(max(1, max(self._fsync(lead), remote)))
-                if self.acting == lead:
-                    self._replicate(self.peers[lead])
-                    return
-            else:
-                if not asked and self.leader is not None:
-                    self.peers[self.leader].append()
-                    asked = True
-                yield self.env.timeout(self.table.tick_ps // 10)
+            leader = self.active_leader
+            if leader is None:
+                if not is_appended and self.leader is not None:
+                    self.peers[self.leader].append_entry()
+                    is_appended = True
+                yield self.env.timeout(self.constants.raft_tick_ps // 10)
+                continue
+            ack_times_ps = sorted(
+                self.context.tcp.draw_round_trip_ps("append", leader, node)
+                + self._draw_fsync_ps(node)
+                for node in self._list_replicas(leader)
+                if node != leader
+            )
+            quorum_ps = ack_times_ps[self.quorum - 2] if self.quorum > 1 else 0
+            yield self.env.timeout(max(1, self._draw_fsync_ps(leader), quorum_ps))
+            if self.active_leader == leader:
+                self._replicate_entry(self.peers[leader])
+                return
 
-    def _replicate(self, lead: Peer) -> None:
-        """A new entry in the leader's log, and in those of all who hear it."""
-        lead.append()
-        self.snapshots.entry()
+    def _replicate_entry(self, leader: RaftPeer) -> None:
+        leader.append_entry()
+        self.snapshots.on_entry_committed()
         for peer in self.peers.values():
-            if peer.leader == lead.node and self.links.usable(lead.node, peer.node):
-                peer.log = lead.log
+            if peer.leader == leader.node and self.transport.is_connected(leader.node, peer.node):
+                peer.last_log = leader.last_log
 
-    def _append(self, lead: int, node: int) -> int:
-        """A proposal on its way to a follower, and the answer."""
-        repeats = self.swarm.streams.repeats
-        there = self.underlay.delay(lead, node) + repeats("append", lead, node)
-        return there + self.underlay.delay(node, lead) + repeats("append", node, lead)
+    def _draw_fsync_ps(self, node: int) -> int:
+        fsync_ps = self.rng.exponential(self.underlay.names[node], "fsync", self.constants.fsync_ps)
+        slowdown, delay_ps = self.disk_faults.get(node, (1.0, 0))
+        return round(fsync_ps * slowdown) + delay_ps
 
-    def _fsync(self, node: int) -> int:
-        draw = self.chance.exponential(self.underlay.names[node], "fsync", self.table.fsync_ps)
-        return round(draw * self.slow.get(node, 1.0)) + self.late_ps.get(node, 0)
+    def _send(self, src: int, dst: int, handle: Callable[[RaftPeer], None]) -> None:
+        """Send a message that `handle` processes at the receiver, if that is still a member."""
+        self.transport.send(
+            src, dst, lambda: handle(self.peers[dst]) if dst in self.peers else None
+        )
 
-    def _send(self, src: int, dst: int, act: Callable[[Peer], None]) -> None:
-        """A message between peers."""
-        self.links.send(src, dst, lambda: act(self.peers[dst]) if dst in self.peers else None)
+    def _broadcast(
+        self, sender: RaftPeer, handle: Callable[[int, int, LogPosition, RaftPeer], None]
+    ) -> None:
+        """Send a peer's node, term and log position to all other peers."""
+        handle_at_receiver = partial(handle, sender.node, sender.term, sender.last_log)
+        for node in self.peers:
+            if node != sender.node:
+                self._send(sender.node, node, handle_at_receiver)
 
-    def _ticks(self, peer: Peer) -> Generator[simpy.Event, object, None]:
-        phase = self.chance.uniform(peer.name, "raft phase", 0, self.table.tick_ps)
-        yield self.env.timeout(max(1, round(phase)))
+    def _has_quorum(self, nodes: set[int]) -> bool:
+        return len(nodes & self.peers.keys()) >= self.quorum
+
+    def _run_ticker(self, peer: RaftPeer) -> ProcessSteps:
+        phase_ps = self.rng.uniform(peer.name, "raft phase", 0, self.constants.raft_tick_ps)
+        yield self.env.timeout(max(1, round(phase_ps)))
         while self.peers.get(peer.node) is peer:
-            if self.links.runs(peer.node):
+            if self.transport.is_running(peer.node):
                 self._tick(peer)
-            yield self.env.timeout(self.table.tick_ps)
+            yield self.env.timeout(self.constants.raft_tick_ps)
 
-    def _tick(self, peer: Peer) -> None:
-        peer.elapsed += 1
+    def _tick(self, peer: RaftPeer) -> None:
+        peer.elapsed_ticks += 1
         if peer.role != LEADER:
-            if peer.loses_patience():
+            if peer.tick_election_timer():
                 self._campaign(peer)
             return
-        if peer.elapsed >= self.table.election_ticks:
-            peer.elapsed = 0
-            if len(peer.active & set(self.peers)) < self.majority:
-                peer.become(FOLLOWER, peer.term, None)
+        if peer.elapsed_ticks >= self.constants.election_ticks:  # CheckQuorum
+            peer.elapsed_ticks = 0
+            if not self._has_quorum(peer.recently_active):
+                peer.change_role(FOLLOWER, peer.term, None)
                 return
-            peer.active = {peer.node}
-        for node in self.peers:
-            if node != peer.node:
-                self._send(
-                    peer.node, node, partial(self._heard, leader=peer, term=peer.term, log=peer.log)
-                )
+            peer.recently_active = {peer.node}
+        self._broadcast(peer, self._handle_heartbeat)
 
-    def _heard(self, peer: Peer, leader: Peer, term: int, log: Log) -> None:
-        """A leader's heartbeat at a peer, and the answer."""
-        if term < peer.term:
-            newer = peer.term  # CheckQuorum: a stale leader is told the newer term
-            self._send(peer.node, leader.node, lambda p: self._newer(p, newer))
+    def _handle_heartbeat(self, leader: int, term: int, log: LogPosition, peer: RaftPeer) -> None:
+        if term < peer.term:  # With CheckQuorum, a stale leader is sent the newer term.
+            self._send(peer.node, leader, partial(self._adopt_newer_term, peer.term))
             return
-        if term > peer.term or peer.role != FOLLOWER or peer.leader != leader.node:
-            peer.become(FOLLOWER, term, leader.node)
-        peer.elapsed = 0
-        peer.log = log
+        if term > peer.term or peer.role != FOLLOWER or peer.leader != leader:
+            peer.change_role(FOLLOWER, term, leader)
+        peer.elapsed_ticks, peer.last_log = 0, log
 
-        def answer(to: Peer) -> None:
-            if to.role == LEADER and to.term == term:
-                to.active.add(peer.node)
+        def acknowledge(receiver: RaftPeer) -> None:
+            if receiver.role == LEADER and receiver.term == term:
+                receiver.recently_active.add(peer.node)
 
-        self._send(peer.node, leader.node, answer)
+        self._send(peer.node, leader, acknowledge)
 
-    def _newer(self, peer: Peer, term: int) -> None:
+    def _adopt_newer_term(self, term: int, peer: RaftPeer) -> None:
         if term > peer.term:
-            peer.become(FOLLOWER, term, None)
+            peer.change_role(FOLLOWER, term, None)
 
-    def _campaign(self, peer: Peer) -> None:
-        peer.become(CANDIDATE, peer.term + 1, None)
-        peer.voted, peer.votes, peer.refused = peer.node, {peer.node}, set()
-        if len(peer.votes) >= self.majority:
-            peer.become(LEADER, peer.term, peer.node)
-            return
-        for node in self.peers:
-            if node != peer.node:
-                self._send(
-                    peer.node,
-                    node,
-                    partial(self._asked, candidate=peer, term=peer.term, log=peer.log),
-                )
+    def _campaign(self, peer: RaftPeer) -> None:
+        peer.change_role(CANDIDATE, peer.term + 1, None)
+        peer.voted_for, peer.votes_granted, peer.votes_rejected = peer.node, {peer.node}, set()
+        if self.quorum == 1:
+            peer.change_role(LEADER, peer.term, peer.node)
+        else:
+            self._broadcast(peer, self._handle_vote_request)
 
-    def _asked(self, peer: Peer, candidate: Peer, term: int, log: Log) -> None:
-        """A request for a vote at a peer, with how far the candidate's log went."""
+    def _handle_vote_request(
+        self, candidate: int, term: int, log: LogPosition, peer: RaftPeer
+    ) -> None:
         if (
-            peer.in_lease
-            and peer.role != CANDIDATE
+            (peer.is_in_lease and peer.role != CANDIDATE)
             or term < peer.term
-            or peer.role == LEADER
-            and term == peer.term
+            or (peer.role == LEADER and term == peer.term)
         ):
             return
-        if term > peer.term:
-            peer.become(FOLLOWER, term, None)
-        if peer.voted not in (None, candidate.node) or log < peer.log:
-            # Also to a newer term, which everybody takes up and waits anew: who was away long holds up all others.
-            self._send(peer.node, candidate.node, lambda to: self._refused(to, peer.node, term))
+        # Even a candidate that is rejected resets the timers, and so delays the next election.
+        self._adopt_newer_term(term, peer)
+        granted = peer.voted_for in (None, candidate) and log >= peer.last_log
+        if granted:
+            peer.voted_for, peer.elapsed_ticks = candidate, 0
+        self._send(
+            peer.node, candidate, partial(self._count_vote, peer.node, term, granted=granted)
+        )
+
+    def _count_vote(self, voter: int, term: int, candidate: RaftPeer, *, granted: bool) -> None:
+        """Make a candidate the leader or a follower once a quorum has voted for or against it."""
+        if candidate.role != CANDIDATE or candidate.term != term:
             return
-        peer.voted = candidate.node
-        peer.elapsed = 0
-        self._send(peer.node, candidate.node, lambda to: self._granted(to, peer.node, term))
-
-    def _granted(self, to: Peer, by: int, term: int) -> None:
-        if to.role == CANDIDATE and to.term == term:
-            to.votes.add(by)
-            if len(to.votes & set(self.peers)) >= self.majority:
-                to.become(LEADER, term, to.node)
-
-    def _refused(self, to: Peer, by: int, term: int) -> None:
-        """With a majority against it, a candidate waits for another one."""
-        if to.role == CANDIDATE and to.term == term:
-            to.refused.add(by)
-            if len(to.refused & set(self.peers)) >= self.majority:
-                to.become(FOLLOWER, term, None)
+        votes = candidate.votes_granted if granted else candidate.votes_rejected
+        votes.add(voter)
+        if self._has_quorum(votes):
+            role, leader = (LEADER, candidate.node) if granted else (FOLLOWER, None)
+            candidate.change_role(role, term, leader)

@@ -1,136 +1,152 @@
-"""The scheduler on the leader: pending tasks to nodes, 50 ms after the last commit, 1 s at the latest."""
+"""SwarmKit's scheduler, which assigns pending tasks to nodes in debounced batches."""
 
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Generator, Sequence
-from typing import TYPE_CHECKING
-
-import simpy
+from collections.abc import Callable, Sequence
 
 from netsim.network.model.entities import SwarmNode
-from netsim.network.model.ranking import NodeRanking
-from netsim.simulation.controlplane.managers.store import ServiceRow, State, TaskRow
+from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
+from netsim.simulation.controlplane.environment import ProcessSteps
+from netsim.simulation.controlplane.managers.allocator import AddressAllocator
+from netsim.simulation.controlplane.managers.raft import RaftGroup
+from netsim.simulation.controlplane.managers.store import StoredService, StoredTask, TaskState
 
-if TYPE_CHECKING:
-    from netsim.simulation.controlplane.swarm import Swarm
 
+class TaskScheduler(SwarmComponent):
+    """Assigns tasks to nodes, and calls `on_scheduled` for each.
 
-class Scheduler:
-    """Counts every task that is wanted on a node and runs or will run (desired state up to COMPLETE)."""
+    `netsim.network.model.ranking` has the filters and the ranking of nodes.
 
-    def __init__(self, swarm: Swarm) -> None:
-        self.swarm = swarm
-        self.env = swarm.env
-        self.table = swarm.table
-        self.ranking = NodeRanking(swarm.model.nodes.values())
-        self.here: dict[str, Counter[str]] = defaultdict(Counter)
-        self.pending: list[TaskRow] = []
-        self._counted: set[TaskRow] = set()
-        self._holding: set[TaskRow] = set()
-        self._first: int | None = None
-        self._turn = 0
+    Attributes:
+        replicas_by_node: The number of runnable tasks, by service and node name.
+        pending_tasks: The tasks that are waiting for a node.
+        on_unschedulable: Callbacks that receive, after each batch, the first task of each service
+            that fits on no node.
+    """
 
-    def adopt(self, tasks: Sequence[TaskRow]) -> None:
-        """Tasks of a service run when the clock starts."""
-        self._counted.update(tasks)
-        self._holding.update(tasks)
+    def __init__(
+        self,
+        context: SwarmContext,
+        raft: RaftGroup,
+        allocator: AddressAllocator,
+        on_scheduled: Callable[[StoredTask], None],
+    ) -> None:
+        super().__init__(context)
+        self.raft = raft
+        self.allocator = allocator
+        self.ranking = self.store.ranking
+        self._on_scheduled = on_scheduled
+        self.on_unschedulable: list[Callable[[StoredTask], None]] = []
+        self.replicas_by_node: dict[str, Counter[str]] = defaultdict(Counter)
+        self.pending_tasks: list[StoredTask] = []
+        self._counted_tasks: set[StoredTask] = set()
+        self._reserving_tasks: set[StoredTask] = set()
+        self._debounce_start_ps: int | None = None
+        self._trigger_count = 0
+
+    def adopt(self, tasks: Sequence[StoredTask]) -> None:
+        """Account for the initial tasks of one service."""
+        self._counted_tasks.update(tasks)
+        self._reserving_tasks.update(tasks)
+        replicas = self.replicas_by_node[tasks[0].service]
         for node, count in Counter(task.node for task in tasks if task.node is not None).items():
-            self.ranking.add_tasks(
-                self.ranking.nodes[node], tasks[0].spec, self.here[tasks[0].service], count
-            )
+            self.ranking.add_tasks(self.ranking.nodes[node], tasks[0].spec, replicas, count)
 
-    def count(self, task: TaskRow) -> None:
-        """A task is on its node; one that is no longer wanted counts there no more, but has its processors and ports until it
-        has ended."""
+    def update_accounting(self, task: StoredTask) -> None:
+        """Update a node's task count and reservations after a task's state has changed.
+
+        A task that is shutting down no longer counts as a replica, but it keeps its reserved
+        resources and host ports until it has exited.
+        """
         if task.node is None:
             return
-        node = self.ranking.nodes[task.node]
-        if task.runnable != (task in self._counted):
-            (self._counted.add if task.runnable else self._counted.discard)(task)
-            self.ranking.count_tasks(node, self.here[task.service], 1 if task.runnable else -1)
-        holds = task.state <= State.RUNNING
-        if holds != (task in self._holding):
-            (self._holding.add if holds else self._holding.discard)(task)
-            self.ranking.reserve_resources(node, task.spec, 1 if holds else -1)
+        node, counts = self.ranking.nodes[task.node], task.is_runnable
+        if counts != (task in self._counted_tasks):
+            self._counted_tasks ^= {task}
+            self.ranking.count_tasks(node, self.replicas_by_node[task.service], 1 if counts else -1)
+        reserves = task.state <= TaskState.RUNNING
+        if reserves != (task in self._reserving_tasks):
+            self._reserving_tasks ^= {task}
+            self.ranking.reserve_resources(node, task.spec, 1 if reserves else -1)
 
-    def submit(self, task: TaskRow) -> None:
-        """A new task that needs a node, or has one (global services) and needs the scheduler's consent."""
-        task.state = State.PENDING
-        self.pending.append(task)
-        self.kick()
+    def submit(self, task: StoredTask) -> None:
+        """Queue a task. A task of a global service has its node, but must still pass the filters."""
+        task.state = TaskState.PENDING
+        self.pending_tasks.append(task)
+        self.trigger()
 
-    def kick(self) -> None:
-        """Something was committed that may let a pending task run."""
-        if not self.pending:
+    def trigger(self) -> None:
+        """Schedule the pending tasks after the debounce delay, which each call restarts."""
+        if not self.pending_tasks:
             return
-        self._turn += 1
-        if self._first is None:
-            self._first = self.env.now
-        wait = min(
-            self.table.scheduler_debounce_ps,
-            self._first + self.table.scheduler_latest_ps - self.env.now,
-        )
-        self.env.process(self._later(self._turn, max(1, wait)))
+        self._trigger_count += 1
+        if self._debounce_start_ps is None:
+            self._debounce_start_ps = self.env.now
+        deadline_ps = self._debounce_start_ps + self.constants.scheduler_max_latency_ps
+        delay_ps = min(self.constants.scheduler_debounce_ps, deadline_ps - self.env.now)
+        self.env.process(self._schedule_after(max(1, delay_ps), self._trigger_count))
 
-    def _later(self, turn: int, wait: int) -> Generator[simpy.Event, object, None]:
-        yield self.env.timeout(wait)
-        if turn != self._turn:
-            return
-        self._first = None
-        yield from self.swarm.raft.commit()
-        self._run()
+    def _schedule_after(self, delay_ps: int, trigger_count: int) -> ProcessSteps:
+        yield self.env.timeout(delay_ps)
+        if trigger_count == self._trigger_count:
+            self._debounce_start_ps = None
+            yield from self.raft.commit()
+            self._schedule_batch()
 
-    def _run(self) -> None:
-        waiting, self.pending = self.pending, []
+    def _schedule_batch(self) -> None:
+        batch, self.pending_tasks = self.pending_tasks, []
         allowed: dict[tuple[str, int], list[SwarmNode]] = {}
         best: list[SwarmNode] = []
-        before = None
-        for task in waiting:
-            if task.desired > State.RUNNING:
-                # Who waits for its end need not wait longer (SK scheduler.go noSuitableNode).
-                task.state = State.SHUTDOWN
+        ranked_for = None
+        for task in batch:
+            if task.desired_state > TaskState.RUNNING:
+                # This releases tasks that wait for this one (scheduler.go, noSuitableNode).
+                task.state = TaskState.SHUTDOWN
                 continue
             key = (task.service, task.version)
             if key not in allowed:
                 allowed[key] = self.ranking.eligible_nodes(task.spec)
-            # A task changes the rank of its own node alone, but for preferences: who was as good is still first for the next one.
-            if not best or before != (key, task.node) or task.spec.placement.preferences:
-                best, before = self._best(task, allowed[key]), (key, task.node)
+            # Without placement preferences, a task changes only its own node's rank, so the other
+            # tied nodes remain the best for the next task.
+            if not best or ranked_for != (key, task.node) or task.spec.placement.preferences:
+                best, ranked_for = self._find_best_nodes(task, allowed[key]), (key, task.node)
             if best:
-                self._place(task, best.pop(self._any(range(len(best)))).index)
+                self._assign(task, best.pop(self._break_tie(range(len(best)))).index)
             else:
-                self.pending.append(task)
-        for task in {task.service: task for task in reversed(self.pending)}.values():
-            self.swarm.obstacles.refused(task)
+                self.pending_tasks.append(task)
+        for task in {task.service: task for task in reversed(self.pending_tasks)}.values():
+            for callback in self.on_unschedulable:
+                callback(task)
 
-    def _best(self, task: TaskRow, allowed: list[SwarmNode]) -> list[SwarmNode]:
-        """The nodes that are as good as any for a task; none if it fits nowhere."""
-        rows, here = self.swarm.nodes, self.here[task.service]
+    def _find_best_nodes(self, task: StoredTask, allowed: list[SwarmNode]) -> list[SwarmNode]:
+        """Return the nodes that tie for the best rank; empty if the task fits nowhere."""
+        nodes, replicas = self.store.nodes, self.replicas_by_node[task.service]
         candidates = allowed if task.node is None else [self.ranking.nodes[task.node]]
-        fitting = self.ranking.nodes_with_capacity(
-            [n for n in candidates if rows[n.index].valid], task.spec, here
-        )
+        available = [node for node in candidates if nodes[node.index].accepts_tasks]
+        fitting = self.ranking.nodes_with_capacity(available, task.spec, replicas)
         if not fitting:
             return []
-        failing = self._failing(self.swarm.services[task.service], task.version)
-        return self.ranking.best_nodes(fitting, allowed, task.spec, here, failing, self._any)
+        faulty = self._find_faulty_nodes(self.store.services[task.service], task.version)
+        return self.ranking.best_nodes(
+            fitting, allowed, task.spec, replicas, faulty, self._break_tie
+        )
 
-    def _place(self, task: TaskRow, node: int) -> None:
-        task.node, task.state = node, State.ASSIGNED
-        self.swarm.nodes[node].tasks.add(task)
-        self.count(task)
-        self.swarm.allocator.placed(task)
-        self.swarm.assign(task)
+    def _assign(self, task: StoredTask, node: int) -> None:
+        task.node, task.state = node, TaskState.ASSIGNED
+        self.store.nodes[node].tasks.add(task)
+        self.update_accounting(task)
+        self.allocator.attach_node(task)
+        self._on_scheduled(task)
 
-    def _any(self, alike: Sequence[int]) -> int:
-        return self.swarm.chance.pick("scheduler", "alike", alike)
+    def _break_tie(self, tied: Sequence[int]) -> int:
+        return self.rng.choice("scheduler", "alike", tied)
 
-    def _failing(self, service: ServiceRow, version: int) -> dict[str, int]:
-        """Nodes with at least 5 failures of this version within 5 minutes, and how many."""
-        since, failing = self.env.now - self.table.failure_window_ps, {}
-        for (node, of), times in service.failures.items():
-            recent = sum(t > since for t in times)
-            if of == version and recent >= self.table.failures_to_avoid:
-                failing[self.swarm.underlay.names[node]] = recent
-        return failing
+    def _find_faulty_nodes(self, service: StoredService, version: int) -> dict[str, int]:
+        """Return the recent failure count of each node on which a version keeps failing."""
+        since_ps, faulty = self.env.now - self.constants.failure_window_ps, {}
+        for (node, failed_version), times_ps in service.failure_times_ps.items():
+            count = sum(at_ps > since_ps for at_ps in times_ps)
+            if failed_version == version and count >= self.constants.max_node_failures:
+                faulty[self.underlay.names[node]] = count
+        return faulty

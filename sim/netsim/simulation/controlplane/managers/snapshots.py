@@ -1,78 +1,78 @@
-"""Snapshots of the managers' store: one after so many entries of Raft's log, which is cut then but for the last 500; a manager that
-has missed more gets the whole store before it counts again (SK manager/state/raft/storage.go triggerSnapshot).
+"""Raft snapshots of the managers' store.
 
-How large the store is hangs on the tasks that have ended: of each slot so many are kept as the history limit says, the running
-one among them, or one more than the restart policy counts (SK manager/orchestrator/taskreaper).
+A snapshot truncates the log to its last 500 entries. A manager that has missed more must receive
+the whole store before it counts toward the quorum (SwarmKit manager/state/raft/storage.go,
+triggerSnapshot). The size of the store depends on the task history that is retained for each slot
+(manager/orchestrator/taskreaper).
 """
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
+from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
-from netsim.core.units import format_memory
-from netsim.simulation.controlplane.managers.store import ServiceRow
-
-if TYPE_CHECKING:
-    from netsim.simulation.controlplane.swarm import Swarm
+from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
 
 
-class Snapshots:
-    """``entries``: of the log since the clock started; ``taken_at``: how many there were at the last snapshot; ``kept``: snapshots
-    on each manager's disk; ``restoring``: until when managers are busy with one that they were sent (ps)."""
+class RaftSnapshots(SwarmComponent):
+    """Takes snapshots and sends them to managers that have fallen behind.
 
-    def __init__(self, swarm: Swarm) -> None:
-        self.swarm = swarm
-        self.words = swarm.scenario.swarm
-        self.entries = 0
-        self.taken_at = -swarm.chance.below("raft", "entries before", self.words.snapshot_interval)
-        self.kept = 1 + self.words.max_snapshots
-        self.restoring: dict[int, int] = {}
-        self._had: dict[int, int] = {}  # entries of managers that are away
+    Attributes:
+        log_index: The number of entries committed since the simulation started.
+        snapshot_index: The log index of the latest snapshot; negative if it predates the start.
+    """
 
-    def entry(self) -> None:
-        """The log has one more entry."""
-        self.entries += 1
-        if self.swarm.scenario.cluster_store is None and (
-            self.entries - self.taken_at >= self.words.snapshot_interval
-        ):
-            self.taken_at = self.entries
-            size = format_memory(self.size_bytes())
-            old = f"{self.kept - 1:,} older one{'' if self.kept == 2 else 's'} kept"
-            self.swarm.log("snapshot", self.swarm.voters, f"{self.stored():,} tasks, {size}; {old}")
+    def __init__(self, context: SwarmContext) -> None:
+        super().__init__(context)
+        self.log_index = 0
+        interval = self.scenario.swarm.snapshot_interval
+        self.snapshot_index = -self.rng.randrange("raft", "entries before", interval)
+        self._restoring_until_ps: dict[int, int] = {}
+        self._log_index_at_stop: dict[int, int] = {}
 
-    def away(self, node: int) -> None:
-        """A manager gets no entries from now on."""
-        self._had.setdefault(node, self.entries)
+    def on_entry_committed(self) -> None:
+        """Count a log entry, and take a snapshot if one is due."""
+        self.log_index += 1
+        settings = self.scenario.swarm
+        is_due = self.log_index - self.snapshot_index >= settings.snapshot_interval
+        if is_due and self.scenario.cluster_store is None:
+            self.snapshot_index = self.log_index
+            detail = message(
+                "swarm.snapshot",
+                tasks=self._count_stored_tasks(),
+                size_bytes=self._compute_size_bytes(),
+                retained=settings.max_snapshots,
+            )
+            self.log("snapshot", self.context.raft_group, detail)
 
-    def back(self, node: int) -> None:
-        """It gets what it lacks: entries, or the last snapshot where the log does not go back so far."""
-        had, now = self._had.pop(node, self.entries), self.swarm.env.now
-        if had >= self.taken_at - self.swarm.table.slow_follower_entries:
+    def on_member_stop(self, node: int) -> None:
+        """Remember how far a manager's log went when it stopped."""
+        self._log_index_at_stop.setdefault(node, self.log_index)
+
+    def catch_up(self, node: int, leader: int | None) -> None:
+        """Send a snapshot to a restarted manager if the log no longer has the entries it missed."""
+        last_index = self._log_index_at_stop.pop(node, self.log_index)
+        if last_index >= self.snapshot_index - self.constants.slow_follower_entries:
             return
-        lead = self.swarm.raft.leader
-        rate_bps = list(self.swarm.model.nodes.values())[node if lead is None else lead].nic.rate
-        takes_ps = round(self.size_bytes() * 8 / rate_bps * PS_PER_S)
-        self.restoring[node] = now + takes_ps
-        self.swarm.log(
-            "snapshot sent", self.swarm.underlay.names[node], format_memory(self.size_bytes())
-        )
+        sender = self.model.nodes[self.underlay.names[node if leader is None else leader]]
+        size_bytes = self._compute_size_bytes()
+        transfer_ps = round(size_bytes * 8 / sender.nic.rate * PS_PER_S)
+        self._restoring_until_ps[node] = self.env.now + transfer_ps
+        detail = message("swarm.size", size_bytes=size_bytes)
+        self.log("snapshot sent", self.underlay.names[node], detail)
 
-    def counts(self, node: int) -> bool:
-        """Whether a manager that can be reached writes new entries to its log."""
-        return self.swarm.env.now >= self.restoring.get(node, self.swarm.env.now)
+    def is_caught_up(self, node: int) -> bool:
+        """Return whether a manager can accept entries because it is not receiving a snapshot."""
+        return self.env.now >= self._restoring_until_ps.get(node, self.env.now)
 
-    def stored(self) -> int:
-        """Tasks in the store, those that have ended among them."""
-        return sum(self._of(service) for service in self.swarm.services.values())
+    def _count_stored_tasks(self) -> int:
+        """Count the tasks in the store, including the retained history of each slot."""
+        total = 0
+        for service in self.store.services.values():
+            attempts = service.spec.restart_policy.max_attempts
+            limit = max(1, attempts + 1 if attempts else self.scenario.swarm.task_history_limit)
+            total += sum(min(created, limit) for created in service.tasks_created.values())
+        return total
 
-    def _of(self, service: ServiceRow) -> int:
-        attempts = service.spec.restart_policy.max_attempts
-        most = max(1, attempts + 1 if attempts else self.words.task_history_limit)
-        return sum(min(made, most) for made in service.made.values())
-
-    def size_bytes(self) -> int:
-        """Of the store."""
-        return (
-            self.stored() + len(self.swarm.services) + len(self.swarm.nodes)
-        ) * self.swarm.table.store_object_bytes
+    def _compute_size_bytes(self) -> int:
+        objects = self._count_stored_tasks() + len(self.store.services) + len(self.store.nodes)
+        return objects * self.constants.store_object_bytes

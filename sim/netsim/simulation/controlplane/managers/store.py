@@ -1,17 +1,18 @@
-"""What the managers agree on: services, tasks and nodes, as swarmkit's store holds them."""
+"""The services, tasks and nodes in SwarmKit's replicated object store."""
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable
 from dataclasses import dataclass, field
 from enum import IntEnum
 
+from netsim.network.model.entities import Model
+from netsim.network.model.ranking import NodeRanking
 from netsim.scenario.schema.services import ServiceSpec
 
 
-class State(IntEnum):
-    """Task states of swarmkit's api/types.proto; they only increase."""
+class TaskState(IntEnum):
+    """The task states of SwarmKit's api/types.proto. A task's state only ever increases."""
 
     NEW = 0
     PENDING = 64
@@ -30,98 +31,207 @@ class State(IntEnum):
 
 
 @dataclass(eq=False, slots=True)
-class TaskRow:
-    """One task. ``state`` is what the managers know; ``desired`` what they want; times in ps.
+class StoredTask:
+    """A task as the managers know it.
 
-    ``slot``: number of a replica, or the node of a global service. ``version``: of the service's spec.
-    ``delayed``: whether it is not to be started yet, by the restart delay or until the one that it replaces has ended;
-    ``again``: whether it is to be replaced itself when that is over. ``bound``: whether its rows are in the tables of its network, so that its stop waits for gossip.
+    Attributes:
+        id: A number that counts all tasks of the run from 1.
+        name: The name that replacements share, such as `web.3` or `agent.worker-1`.
+        service: The name of the task's service.
+        slot: The replica number, or the node index for a global service.
+        version: The version of the service's spec that the task was created from.
+        spec: That version of the spec.
+        node: The index of the assigned node.
+        state: The latest state that was reported and committed.
+        desired_state: The state that the managers want the task to reach.
+        started_at_ps: When the container became ready to serve.
+        ended_at_ps: When the managers learned that the task had ended.
+        is_delayed: Whether the task is waiting for its restart delay or its predecessor's exit.
+        needs_replacement: Whether the task must itself be replaced after that wait.
+        is_published: Whether the task's node advertises it as a backend in NetworkDB.
     """
 
-    number: int
+    id: int
+    name: str
     service: str
     slot: int
     version: int
     spec: ServiceSpec
     node: int | None = None
-    state: State = State.NEW
-    desired: State = State.RUNNING
-    started: int | None = None
-    delayed: bool = False
-    again: bool = False
-    bound: bool = False
-    attempts: int = 0
+    state: TaskState = TaskState.NEW
+    desired_state: TaskState = TaskState.RUNNING
+    started_at_ps: int | None = None
+    ended_at_ps: int | None = None
+    is_delayed: bool = False
+    needs_replacement: bool = False
+    is_published: bool = False
 
     @property
-    def runnable(self) -> bool:
-        """Wanted, and not ended."""
-        return self.desired <= State.RUNNING and self.state <= State.RUNNING
+    def is_runnable(self) -> bool:
+        """Whether the task has neither ended nor been told to shut down."""
+        return self.desired_state <= TaskState.RUNNING and self.state <= TaskState.RUNNING
+
+    @property
+    def has_service_binding(self) -> bool:
+        """Whether the task is on a network or the routing mesh, and so gets NetworkDB entries."""
+        return bool(self.spec.networks) or any(port.mode == "ingress" for port in self.spec.ports)
 
 
 @dataclass(eq=False, slots=True)
-class ServiceRow:
-    """A service: its present and previous spec, how many replicas, and its tasks that have not ended for good."""
+class JobIteration:
+    """One execution of a job.
+
+    Attributes:
+        completed: The number of tasks that succeeded.
+        failed: The number of tasks that failed or were rejected.
+        completed_at_ps: When the last required task succeeded.
+        active_tasks: The tasks that should run and have not succeeded yet.
+        slots_used: The highest slot that has had a task.
+        free_slots: A heap of the used slots whose task failed and was not restarted.
+    """
+
+    completed: int = 0
+    failed: int = 0
+    completed_at_ps: int | None = None
+    active_tasks: set[StoredTask] = field(default_factory=set)
+    slots_used: int = 0
+    free_slots: list[int] = field(default_factory=list)
+
+
+@dataclass(eq=False, slots=True)
+class StoredService:
+    """A service as the managers know it.
+
+    Attributes:
+        replicas: The desired number of tasks, or of completions for a job.
+        version: The number of updates and rollbacks so far.
+        previous_spec: The spec that a rollback would restore.
+        tasks: The service's tasks. Old tasks that have ended are pruned from time to time.
+        running_tasks: The tasks that are reported as running and should keep running.
+        restart_times_ps: When tasks were restarted after exiting, by slot.
+        failure_times_ps: When tasks failed, by node and version.
+        tasks_created: The number of tasks that each slot has had.
+        slot_candidates: The tasks of each slot that may still be runnable.
+        job: The current iteration, if the service is a job.
+    """
 
     name: str
     spec: ServiceSpec
     replicas: int
     version: int = 0
-    previous: ServiceSpec | None = None
-    tasks: list[TaskRow] = field(default_factory=list)
-    restarts: dict[int, list[int]] = field(default_factory=dict)
-    failures: dict[tuple[int, int], list[int]] = field(default_factory=dict)
-    updating: int = 0
-    made: Counter[int] = field(default_factory=Counter)  # tasks so far, by slot
-    latest: dict[int, list[TaskRow]] = field(
-        default_factory=dict
-    )  # of each slot, those that may be runnable
+    previous_spec: ServiceSpec | None = None
+    tasks: list[StoredTask] = field(default_factory=list)
+    running_tasks: set[StoredTask] = field(default_factory=set)
+    restart_times_ps: dict[int, list[int]] = field(default_factory=dict)
+    failure_times_ps: dict[tuple[int, int], list[int]] = field(default_factory=dict)
+    tasks_created: Counter[int] = field(default_factory=Counter)
+    slot_candidates: dict[int, list[StoredTask]] = field(default_factory=dict)
+    job: JobIteration = field(default_factory=JobIteration)
 
-    def add(self, task: TaskRow) -> None:
-        """One task more."""
-        self.tasks.append(task)
-        self.made[task.slot] += 1
-        self.latest.setdefault(task.slot, []).append(task)
+    @property
+    def job_concurrency(self) -> int:
+        """The number of tasks that a job should be running now."""
+        if self.spec.is_global:
+            return len(self.job.active_tasks)
+        remaining = self.replicas - self.job.completed
+        return min(remaining, self.spec.max_concurrent or remaining)
 
-    def others(self, task: TaskRow) -> bool:
-        """Whether another runnable task has its slot. One that is not runnable never will be again."""
-        runnable = self.latest[task.slot] = [t for t in self.latest[task.slot] if t.runnable]
-        return any(t is not task for t in runnable)
+    def has_other_task_in_slot(self, task: StoredTask) -> bool:
+        """Return whether another runnable task occupies the slot of `task`."""
+        runnable = [other for other in self.slot_candidates[task.slot] if other.is_runnable]
+        self.slot_candidates[task.slot] = runnable  # A task never becomes runnable again.
+        return any(other is not task for other in runnable)
 
-    def slots(self) -> dict[int, list[TaskRow]]:
-        """Runnable tasks by slot."""
-        by_slot: dict[int, list[TaskRow]] = {}
+    def group_by_slot(self) -> dict[int, list[StoredTask]]:
+        """Return the runnable tasks by slot."""
+        by_slot: dict[int, list[StoredTask]] = {}
         for task in self.tasks:
-            if task.runnable:
+            if task.is_runnable:
                 by_slot.setdefault(task.slot, []).append(task)
         return by_slot
 
-    def running(self, without: Iterable[int] = ()) -> int:
-        """Tasks shown as running and wanted, those on the nodes ``without`` left out."""
-        left_out = set(without)
-        return sum(
-            t.state == State.RUNNING and t.desired == State.RUNNING and t.node not in left_out
-            for t in self.tasks
-        )
-
 
 @dataclass(eq=False, slots=True)
-class NodeRow:
+class StoredNode:
     """A node as the managers know it."""
 
-    state: str = "ready"  # ready | down | unknown
-    availability: str = "active"  # active | pause | drain
-    tasks: set[TaskRow] = field(default_factory=set)
+    state: str = "ready"  # ready, down or unknown
+    availability: str = "active"  # active, pause or drain
+    tasks: set[StoredTask] = field(default_factory=set)
 
-    def in_order(self) -> list[TaskRow]:
-        """Its tasks, oldest first: a set's own order is that of addresses in memory."""
-        return sorted(self.tasks, key=lambda task: task.number)
+    def list_tasks(self) -> list[StoredTask]:
+        """Return the node's tasks, oldest first. The order of the set is not reproducible."""
+        return sorted(self.tasks, key=lambda task: task.id)
 
     @property
-    def valid(self) -> bool:
-        """Whether new tasks may be put there."""
+    def accepts_tasks(self) -> bool:
+        """Whether the scheduler may assign new tasks to the node."""
         return self.state == "ready" and self.availability == "active"
 
     @property
-    def invalid(self) -> bool:
-        """Whether its tasks are to be replaced (orchestrator/task.go InvalidNode)."""
+    def is_down_or_drained(self) -> bool:
+        """Whether the node's tasks must be replaced (orchestrator/task.go, InvalidNode)."""
         return self.state == "down" or self.availability == "drain"
+
+
+class SwarmStore:
+    """The cluster state that the managers have committed. All managers share this one copy.
+
+    Attributes:
+        nodes: The nodes, by index.
+        services: The services, by name.
+        ranking: The placement rules, with the resources and ports in use on each node.
+        last_task_id: The ID of the newest task.
+    """
+
+    def __init__(self, model: Model) -> None:
+        self.nodes = [StoredNode() for _ in model.nodes]
+        self.services: dict[str, StoredService] = {}
+        self.ranking = NodeRanking(model.nodes.values())
+        self.last_task_id = 0
+
+    def add_task(self, service: StoredService, slot: int) -> StoredTask:
+        """Create a task in the state NEW from the current spec of a service."""
+        self.last_task_id += 1
+        suffix = self.ranking.nodes[slot].name if service.spec.is_global else slot
+        name = f"{service.name}.{suffix}"
+        task = StoredTask(
+            self.last_task_id, name, service.name, slot, service.version, service.spec
+        )
+        service.tasks.append(task)
+        service.tasks_created[slot] += 1
+        service.slot_candidates.setdefault(slot, []).append(task)
+        return task
+
+    def find_eligible_nodes(self, service: StoredService) -> set[int]:
+        """Return the nodes that accept tasks and meet a service's placement constraints."""
+        allowed = self.ranking.eligible_nodes(service.spec)
+        return {node.index for node in allowed if self.nodes[node.index].accepts_tasks}
+
+    def find_services_on(self, nodes: frozenset[int]) -> set[str]:
+        """Return the names of the services that have running tasks on any of the nodes."""
+        return {
+            name
+            for name, service in self.services.items()
+            if any(task.node in nodes for task in service.running_tasks)
+        }
+
+    def is_job_complete(self, service: StoredService) -> bool:
+        """Return whether all required tasks of a job have succeeded."""
+        is_global = service.spec.is_global
+        required = len(self.find_eligible_nodes(service)) if is_global else service.replicas
+        return not service.job.active_tasks and service.job.completed >= required
+
+    def is_on_drained_node(self, task: StoredTask) -> bool:
+        """Return whether a task is assigned to a node whose availability is "drain"."""
+        return task.node is not None and self.nodes[task.node].availability == "drain"
+
+    def has_stopping_tasks(self, service: StoredService) -> bool:
+        """Return whether a Ready node is shutting down a task of the service."""
+        return any(
+            task.desired_state > TaskState.RUNNING
+            and TaskState.ASSIGNED <= task.state <= TaskState.RUNNING
+            and task.node is not None
+            and self.nodes[task.node].state == "ready"
+            for task in service.tasks
+        )

@@ -1,138 +1,142 @@
-"""Rolling updates and rollbacks: slot by slot, with as many workers as the parallelism says."""
+"""Rolling updates and rollbacks, which replace a service's tasks a few slots at a time."""
 
 from __future__ import annotations
 
-from collections.abc import Generator
-from typing import TYPE_CHECKING
-
-import simpy
-
+from netsim.core.messages import message
+from netsim.core.time_units import PS_PER_S
 from netsim.scenario.schema.services import ServiceSpec
-from netsim.simulation.controlplane.managers.store import ServiceRow, State, TaskRow
+from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
+from netsim.simulation.controlplane.environment import ProcessSteps
+from netsim.simulation.controlplane.failover_timeline import FailoverTimeline
+from netsim.simulation.controlplane.managers.jobs import JobOrchestrator
+from netsim.simulation.controlplane.managers.store import StoredService, StoredTask, TaskState
+from netsim.simulation.controlplane.pending_reasons import RecoveryBlockers, add_consequence
 
-if TYPE_CHECKING:
-    from netsim.simulation.controlplane.swarm import Swarm
-
-Steps = Generator[simpy.Event, object, None]
-#: How often a worker looks whether its task runs; the swarm tells it by an event of the store.
-LOOK_PS = 20_000_000_000
+#: How often an update checks its new task (20 ms). SwarmKit uses store events instead.
+TASK_POLL_INTERVAL_PS = 20_000_000_000
+#: How often an update checks for failures during its final monitoring period.
+MONITOR_POLL_INTERVAL_PS = 5 * TASK_POLL_INTERVAL_PS
 
 
-class Updater:
-    """Updates of all services. A newer update of a service replaces the one that goes on."""
+class Updater(SwarmComponent):
+    """Runs the updates of all services. A new update of a service cancels the one in progress."""
 
-    def __init__(self, swarm: Swarm) -> None:
-        self.swarm = swarm
-        self.env = swarm.env
+    def __init__(
+        self,
+        context: SwarmContext,
+        jobs: JobOrchestrator,
+        blockers: RecoveryBlockers,
+        failovers: FailoverTimeline,
+    ) -> None:
+        super().__init__(context)
+        self.jobs = jobs
+        self.raft, self.tasks = jobs.raft, jobs.tasks
+        self.blockers = blockers
+        self.failovers = failovers
 
-    def update(self, name: str, spec: ServiceSpec) -> Steps:
-        """A new form of a service; a job runs once more."""
-        yield from self.swarm.raft.commit()
-        service = self.swarm.services[name]
+    def update(self, name: str, spec: ServiceSpec) -> ProcessSteps:
+        """Roll out a new spec for a service. A job runs again instead."""
+        yield from self.raft.commit()
+        service = self.store.services[name]
         if service.spec.is_job:
-            self.swarm.jobs.again(service, spec)
-            return
-        service.previous, service.spec = service.spec, spec
-        yield from self._roll(service, rolling_back=False)
+            self.jobs.start_iteration(service, spec)
+        else:
+            service.previous_spec, service.spec = service.spec, spec
+            yield from self._roll_out(service, is_rollback=False)
 
-    def rollback(self, name: str) -> Steps:
-        """Back to the previous form; without one nothing happens."""
-        yield from self.swarm.raft.commit()
-        service = self.swarm.services[name]
-        if service.previous is None:
-            self.swarm.log("no previous form", name)
-            return
-        if service.spec.is_job:
-            self.swarm.jobs.again(service, service.previous)
-            return
-        service.spec, service.previous = service.previous, None
-        yield from self._roll(service, rolling_back=True)
+    def rollback(self, name: str) -> ProcessSteps:
+        """Restore the previous spec of a service, if it has one."""
+        yield from self.raft.commit()
+        service = self.store.services[name]
+        if service.previous_spec is None:
+            self.log("no previous form", name)
+        elif service.spec.is_job:
+            self.jobs.start_iteration(service, service.previous_spec)
+        else:
+            service.spec, service.previous_spec = service.previous_spec, None
+            yield from self._roll_out(service, is_rollback=True)
 
-    def _roll(self, service: ServiceRow, rolling_back: bool) -> Steps:
-        service.version += 1
-        service.updating = turn = service.updating + 1
-        config = service.spec.rollback_config if rolling_back else service.spec.update_config
-        monitor = config.monitor if config.delay < config.monitor else config.delay + 10**12
-        # A rollback leaves alone what the update had not reached (SK orchestrator/task.go IsTaskDirty).
-        dirty = [
+    def _roll_out(self, service: StoredService, *, is_rollback: bool) -> ProcessSteps:
+        """Replace the tasks that do not have the current spec, and apply the failure action."""
+        version = service.version = service.version + 1
+        config = service.spec.rollback_config if is_rollback else service.spec.update_config
+        monitor_ps = config.monitor if config.delay < config.monitor else config.delay + PS_PER_S
+        # A rollback skips the slots that the update never reached (task.go, IsTaskDirty).
+        dirty_slots = [
             tasks
-            for tasks in service.slots().values()
-            if any(t.spec is not service.spec for t in tasks)
+            for tasks in service.group_by_slot().values()
+            if any(task.spec is not service.spec for task in tasks)
         ]
-        total, fresh = len(dirty), []  # type: int, list[TaskRow]
-        state = {"failed": False}
+        total, has_failed = len(dirty_slots), False
+        new_tasks: list[StoredTask] = []
 
-        def failures() -> int:
-            return sum(
-                t.state > State.RUNNING
-                and t.state != State.SHUTDOWN
-                and (t.started is None or self._end_of(t) - t.started <= monitor)
-                for t in fresh
-            )
+        def should_stop() -> bool:
+            nonlocal has_failed
+            if total and config.failure_action != "continue":
+                failures = sum(_has_failed_within(task, monitor_ps) for task in new_tasks)
+                has_failed |= failures / total > config.max_failure_ratio
+            return has_failed or service.version != version
 
-        def stopped() -> bool:
-            if (
-                total
-                and failures() / total > config.max_failure_ratio
-                and config.failure_action != "continue"
-            ):
-                state["failed"] = True
-            return state["failed"] or service.updating != turn
-
-        def worker() -> Steps:
-            while dirty and not stopped():
-                old = [t for t in dirty.pop(0) if t.runnable]
-                if not old:
+        def update_slots() -> ProcessSteps:
+            while dirty_slots and not should_stop():
+                old_tasks = [task for task in dirty_slots.pop(0) if task.is_runnable]
+                if not old_tasks:
                     continue
-                new = yield from self._swap(service, old, config.order)
-                fresh.append(new)
-                while new.state < State.RUNNING and new.desired <= State.RUNNING and not stopped():
-                    yield self.env.timeout(LOOK_PS)
-                if config.order == "start-first" and new.state == State.RUNNING:
-                    yield from self.swarm.raft.commit()
-                    for task in old:
-                        self.swarm.want(task, State.SHUTDOWN)
+                yield from self.raft.commit()
+                new = self._create_successor(service, old_tasks, config.order)
+                new_tasks.append(new)
+                while new.state < TaskState.RUNNING and new.is_runnable and not should_stop():
+                    yield self.env.timeout(TASK_POLL_INTERVAL_PS)
+                if config.order == "start-first" and new.state == TaskState.RUNNING:
+                    yield from self.raft.commit()
+                    for task in old_tasks:
+                        self.tasks.shut_down(task)
                 yield self.env.timeout(max(1, config.delay))
 
-        crew = [self.env.process(worker()) for _ in range(min(config.parallelism or total, total))]
-        if crew:
-            yield self.env.all_of(crew)
-        ends = self.env.now + monitor
-        while self.env.now < ends and not stopped():
-            yield self.env.timeout(min(LOOK_PS * 5, max(1, ends - self.env.now)))
-        if service.updating != turn:
+        if parallelism := min(config.parallelism or total, total):
+            yield self.env.all_of([self.env.process(update_slots()) for _ in range(parallelism)])
+        end_ps = self.env.now + monitor_ps
+        while self.env.now < end_ps and not should_stop():
+            yield self.env.timeout(min(MONITOR_POLL_INTERVAL_PS, end_ps - self.env.now))
+        if service.version != version:
             return
-        what = "rollback" if rolling_back else "update"
-        if not state["failed"]:
-            self.swarm.log(f"{what} completed", service.name)
-        elif config.failure_action == "rollback" and not rolling_back:
-            self.swarm.log("update failed, rolls back", service.name)
-            self._taken_back(service)
+        operation = "rollback" if is_rollback else "update"
+        if not has_failed:
+            self.log(f"{operation} completed", service.name)
+        elif config.failure_action == "rollback" and not is_rollback:
+            self.log("update failed, rolls back", service.name)
+            self._record_rollback(service)
             yield from self.rollback(service.name)
         else:
-            self.swarm.log(f"{what} paused", service.name)
+            self.log(f"{operation} paused", service.name)
 
-    def _taken_back(self, service: ServiceRow) -> None:
-        """The failover clock's row of the update keeps why its tasks failed, and waits no more for the end of those that it had not reached."""
-        ending = self.swarm.obstacles.endings.get(service.name)
-        for mark in self.swarm.clock.marks[::-1]:
-            if mark.text == f"update {service.name}":
-                told = f"the update of {service.name} was taken back"
-                mark.cause = None if ending is None else ending.cause.of(told)
-                mark.tasks = tuple(task for task in mark.tasks if task.spec is not service.previous)
+    def _create_successor(
+        self, service: StoredService, old_tasks: list[StoredTask], order: str
+    ) -> StoredTask:
+        """Create a slot's new task. With stop-first, it starts after the old task has stopped."""
+        if order == "start-first":
+            return self.tasks.create(service, old_tasks[0].slot)
+        for task in old_tasks:
+            self.tasks.shut_down(task)
+        return self.tasks.create(service, old_tasks[0].slot, predecessor=old_tasks[0])
+
+    def _record_rollback(self, service: StoredService) -> None:
+        """Note why an update failed, and stop waiting for the exit of tasks it never reached."""
+        failure = self.blockers.last_failures.get(service.name)
+        for record in reversed(self.failovers.records):
+            if record.label == f"update {service.name}":
+                consequence = message("cause.rolled_back", service=service.name)
+                record.cause = add_consequence(failure.cause, consequence) if failure else None
+                record.ended_tasks = tuple(
+                    task for task in record.ended_tasks if task.spec is not service.previous_spec
+                )
                 return
 
-    def _end_of(self, task: TaskRow) -> int:
-        return self.swarm.ends.get(task, self.env.now)
 
-    def _swap(
-        self, service: ServiceRow, old: list[TaskRow], order: str
-    ) -> Generator[simpy.Event, object, TaskRow]:
-        """The new task of a slot; stop-first: prepared at once, started when the old one has stopped."""
-        yield from self.swarm.raft.commit()
-        node = old[0].node if service.spec.is_global else None
-        if order == "start-first":
-            return self.swarm.create(service, old[0].slot, node=node)
-        for task in old:
-            self.swarm.want(task, State.SHUTDOWN)
-        return self.swarm.create(service, old[0].slot, node=node, waits_for=old[0], delay=0)
+def _has_failed_within(task: StoredTask, monitor_ps: int) -> bool:
+    """Return whether a task exited by itself before it had run for the monitoring period."""
+    return (
+        task.ended_at_ps is not None
+        and task.state != TaskState.SHUTDOWN
+        and (task.started_at_ps is None or task.ended_at_ps - task.started_at_ps <= monitor_ps)
+    )

@@ -1,0 +1,98 @@
+# Why the swarm did not recover from a fault or an operation. Each entry is a clause without a final
+# period, so that `because` can join a consequence and its reason.
+because: "{{ consequence }}: {{ reason }}"
+several: "{{ causes | join('; ') }}"
+
+# Consequences.
+services_not_replaced: >-
+  {{ services | listed(limit=2) }} {{ 'was' if services | length == 1 else 'were' }} not replaced
+tasks_not_replaced: >-
+  {{ missing | number }} of {{ desired | plural('task') }} of {{ services | listed(limit=2) }}
+  {{ 'was' if missing == 1 else 'were' }} not replaced
+service_without_address: "{{ service }} has no IP address"
+tasks_without_address: >-
+  {{ tasks | plural('task') }} of {{ services | listed(limit=2) }}
+  {{ 'has' if tasks == 1 else 'have' }} no IP address
+rollout_stuck: "the {{ operation }} of {{ services | listed(limit=2) }} cannot complete"
+not_scaled: "{{ services | listed(limit=2) }} cannot reach {{ replicas | plural('replica') }}"
+rolled_back: "the update of {{ service }} was rolled back"
+swarm_frozen: the swarm can no longer replace tasks or apply changes
+drops_requests: "{{ service }} drops requests in flight"
+killed_repeatedly: "tasks of {{ service }} are killed repeatedly"
+not_rejoined: "{{ nodes | listed(limit=2) }} could not rejoin the swarm"
+stays_exited: "{{ container }} was not restarted"
+refused: "{{ operation }} was refused"
+
+# Reasons: the managers.
+no_quorum: >-
+  {% set members = 'managers' if group == 'managers' else group ~ ' nodes' -%}
+  {% if total == 1 %}the only {{ members[:-1] }} is down
+  {%- elif not connected %}all {{ total }} {{ members }} are down
+  {%- else %}quorum is lost, with {{ connected }} of {{ total }} {{ members }} reachable{% endif %}
+  {%- if connected and were_replaced %} (demote managers before you remove them){% endif %}
+  {%- if locked %} ({{ locked }} waiting for docker swarm unlock){% endif %}
+  {%- if expired %} ({{ expired }} with an expired certificate){% endif %}
+no_available_node: >-
+  {% if node %}{{ node }} is not accepting tasks
+  {%- elif not constraints %}no other node is available
+  {%- else %}no {{ 'available ' if any_node_matches }}node matches {{ constraints | join(' and ') }}
+  {%- endif %} ("{{ docker_error }}")
+no_fitting_node: >-
+  {% if node %}{{ node }} does not have{% else %}no node
+  {%- if constraints %} that matches {{ constraints | join(' and ') }}{% endif %} has{% endif %}
+  {{ requirements | join(' and ') }} ("{{ docker_error }}")
+needs_resources: >-
+  {% if cpus %}{{ cpus | number }} unreserved CPU{{ 's' if cpus != 1 }}{% endif %}
+  {{- ' and ' if cpus and memory_bytes }}
+  {%- if memory_bytes %}{{ memory_bytes | bytes }} of unreserved memory{% endif %}
+needs_ports: "port{{ 's' if ports | length > 1 }} {{ ports | listed }} free"
+needs_replica_slot: >-
+  room for another task of {{ service }} under max_replicas_per_node: {{ max_replicas }}
+no_address: >-
+  all {{ addresses | number }} addresses of network {{ network }} are in use
+  {{- ' (tasks on a down node keep their addresses)' if held_by_down_node }}
+job_node_down: >-
+  Swarm does not move job tasks, and {{ nodes | listed }}
+  {{ 'is' if nodes | length == 1 else 'are' }} down
+rejoin_error: >-
+  {% if error == 'locked' %}the manager is locked (run docker swarm unlock)
+  {%- else %}the node's certificate has expired (leave the swarm and join again){% endif %}
+
+# Reasons: the tasks.
+exits_by_itself: the process exits with code 0
+not_restarted: "the task {{ 'exited with code 0' if succeeded else 'failed' }}, and {{ setting }}"
+no_image: "the registry is unavailable, so {{ image }} cannot be pulled"
+unhealthy: the health check fails
+slow_startup: >-
+  the health check marks the task unhealthy after {{ unhealthy_after_s | duration }}, but the task
+  needs {{ startup_s | duration }} to start (increase start_period)
+grace_period: >-
+  the process needs {{ shutdown_s | duration }} to shut down, but is killed after
+  {{ grace_period_s | duration }} (increase stop_grace_period)
+memory_limit: >-
+  the process uses {{ used_bytes | bytes }}{{ ' under load' if under_load }}, which exceeds its
+  memory limit of {{ limit_bytes | bytes }} (exit code 137)
+node_memory: >-
+  {{ node }} has {{ memory_bytes | bytes }} of memory, but its processes use
+  {{ used_bytes | bytes }}{{ ' under load' if under_load }}, so the kernel kills the largest
+  (exit code 137)
+
+# Reasons: overlays with an external key-value store.
+kv_store_down: the key-value store was unavailable when dockerd started, and dockerd does not retry
+kv_store_unreachable: "{{ node }} cannot reach the key-value store"
+broken_sandbox: >-
+  the power loss left a stale sandbox ("could not get network sandbox"), so dockerd must be
+  restarted a second time
+
+# Complete causes.
+endpoints_stay: >-
+  the names and IP addresses of {{ containers | listed }} stay reserved until you run
+  docker network disconnect -f
+stale_address: >-
+  {{ container }} is unreachable from {{ nodes | listed }}, where its address still points to a dead
+  host until dockerd is restarted
+fault_lasts: "the fault ({{ event }}) lasts until the end of the run"
+run_ended: >-
+  the run ended {{ elapsed_s | duration }} after {{ event }}, before
+  {% if services %}{{ services | listed(limit=2) }} had all replicas running
+  {%- else %}a new leader was elected{% endif %}

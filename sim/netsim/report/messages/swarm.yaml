@@ -1,0 +1,31 @@
+# Details of the events in the timeline.
+on_node: "on {{ node }}"
+from_node: "from {{ node }}"
+term: "term {{ term }}"
+network: "{{ network }}"
+tasks: "{{ tasks | plural('task') }}"
+size: "{{ size_bytes | bytes }}"
+snapshot: >-
+  {{ tasks | plural('task') }}, {{ size_bytes | bytes }};
+  {{ retained | plural('older snapshot') }} retained
+restart_policy: "restart_policy.{{ key }} is {{ value }}"
+autoscale: >-
+  {{ before }} to {{ after }} replicas at
+  {% if metric == 'requests' %}{{ value | rps }} per task
+  {%- else %}{{ value | percent }} worker utilization{% endif %}
+bond_links: "using link{{ 's' if links | length > 1 }} {{ links | listed }}"
+node_down: "{{ node }} is down"
+not_locked: the node is not locked
+
+# Warnings about a run.
+control_traffic_delayed: >-
+  Heartbeats and gossip queue behind data for up to {{ delay_s | duration }} at the {{ resource }}.
+  Gossip probes time out after {{ probe_timeout_s | duration }} and heartbeats after
+  {{ heartbeat_timeout_s | duration }}, so failures are detected late and healthy nodes may be
+  marked down.
+false_failures_ignored: >-
+  Congested links would cause healthy nodes to be marked down. The effect on the load was not
+  simulated, because {{ key }} does not support changes to the swarm during a run.
+not_converged: >-
+  The load and the swarm's reaction to it did not converge within {{ passes }} passes in run
+  {{ run }}. Results after {{ since_s | duration }} show one of several possible outcomes.

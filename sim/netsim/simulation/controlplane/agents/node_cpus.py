@@ -1,0 +1,90 @@
+"""The CPU time that dockerd and the busy threads of containers use on each node."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import partial
+
+from netsim.simulation.controlplane.agents.cpu_bound_tasks import BusyThreadCpu
+from netsim.simulation.controlplane.agents.dockerd_cpu import BackgroundThreads, DockerdCpu
+from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
+from netsim.simulation.controlplane.cpu_feedback import CpuUsageTrace, SpareCpu
+from netsim.simulation.controlplane.environment import ProcessSteps
+from netsim.simulation.dataplane.commands import What
+
+
+class NodeCpus(SwarmComponent):
+    """The CPU models of all machines. Nodes on the same hypervisor share one machine.
+
+    `on_daemon_slow` is called when a busy dockerd starts to delay control messages.
+
+    Attributes:
+        dockerd: The CPU model for dockerd's work, by node.
+        busy_threads: The CPU model for CPU-bound container threads, by node.
+        machines: Both models for each machine, in the order of the nodes.
+    """
+
+    def __init__(self, context: SwarmContext, on_daemon_slow: Callable[[], None]) -> None:
+        super().__init__(context)
+        self._on_daemon_slow = on_daemon_slow
+        nodes = self.model.nodes.values()
+        guests: dict[str, dict[int, int]] = {}
+        for node in nodes:
+            guests.setdefault(node.machine, {})[node.index] = node.cores
+        by_name = {}
+        for name, cores in {node.machine: node.machine_cores for node in nodes}.items():
+            background = BackgroundThreads(
+                partial(self.rng.create_generator, f"other work {name}"),
+                self.constants.background_threads,
+                self.constants.background_thread_lifetime_ps,
+                self.env.now,
+            )
+            on_slowdown = partial(self._set_message_delays, list(guests[name]))
+            by_name[name] = (
+                DockerdCpu(self.env, cores, background, on_slowdown),
+                BusyThreadCpu(self.env, cores, guests[name]),
+            )
+        self.machines = list(by_name.values())
+        self.dockerd = [by_name[node.machine][0] for node in nodes]
+        self.busy_threads = [by_name[node.machine][1] for node in nodes]
+
+    def _set_message_delays(self, nodes: list[int], slowdowns: dict[int, float]) -> None:
+        """Delay the messages of busy daemons, in the same steps as queueing delays on links."""
+        underlay, step_ps = self.underlay, self.constants.queue_delay_step_ps
+        for node in nodes:
+            handling_ps = round(self.constants.message_work_ps * slowdowns.get(node, 0.0))
+            delay_ps = handling_ps // step_ps * step_ps
+            if delay_ps != underlay.daemon_delay_ps[node]:
+                was_delayed, underlay.daemon_delay_ps[node] = underlay.has_extra_delay, delay_ps
+                underlay.refresh()
+                if not was_delayed:
+                    self._on_daemon_slow()
+
+    def apply_cpu_usage(self, usage: CpuUsageTrace) -> None:
+        """Limit all work to the CPU that the load left unused in an earlier data plane pass."""
+        for machine, (dockerd, threads) in enumerate(self.machines):
+            dockerd.spare = threads.spare = SpareCpu(usage, machine, threads.total_cores)
+
+    def draw_work_ps(self, node: int, purpose: str, mean_ps: int) -> int:
+        """Draw the CPU time of a dockerd operation, scaled by the speed of the node's CPU."""
+        name = self.underlay.names[node]
+        scaled_ps = mean_ps / self.model.nodes[name].profile.speed
+        return round(self.rng.lognormal(name, purpose, scaled_ps, self.constants.work_cv))
+
+    def consume(self, node: int, work_ps: int, max_cores: float = 1.0) -> ProcessSteps:
+        """Wait until a node's dockerd has used the given CPU time, which requests then lack."""
+        self.journal.record_node_event(What.DAEMON_WORK, node, work_ps)
+        yield from self.dockerd[node].run_work(node, work_ps, max_cores)
+
+    def run_work(
+        self, node: int, purpose: str, mean_ps: int, max_cores: float = 1.0
+    ) -> ProcessSteps:
+        """Run a dockerd operation with the given mean CPU time. `purpose` names its random stream."""
+        yield from self.consume(node, self.draw_work_ps(node, purpose, mean_ps), max_cores)
+
+    def start_container(self, node: int, overlay_count: int) -> ProcessSteps:
+        """Run the work of starting a container that joins the given number of overlay networks."""
+        # The measured start time already includes one overlay network.
+        attach_ps = (overlay_count - 1) * self.constants.attach_work_ps
+        mean_ps = self.context.engines[node].start_work_ps + attach_ps
+        yield from self.run_work(node, "start", mean_ps, self.constants.start_cores)

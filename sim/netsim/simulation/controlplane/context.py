@@ -1,0 +1,68 @@
+"""The passive state that all components of the control plane share."""
+
+from __future__ import annotations
+
+from netsim.core.messages import Message
+from netsim.core.time_units import PS_PER_S
+from netsim.network.model.entities import Model
+from netsim.network.model.swarm_constants import SwarmTable, dockerd_behavior
+from netsim.simulation.controlplane.environment import PicosecondEnvironment
+from netsim.simulation.controlplane.journal import CommandJournal
+from netsim.simulation.controlplane.managers.store import SwarmStore
+from netsim.simulation.controlplane.random_streams import SwarmRandomStreams
+from netsim.simulation.controlplane.tcp_delay import TcpDelayModel
+from netsim.simulation.controlplane.underlay import Underlay
+
+
+class SwarmContext:
+    """The clock, network, object store and output logs of one run.
+
+    Nothing in the context runs a process or refers to a component. A component that needs another
+    component receives it, or a callback, as a constructor argument.
+
+    Attributes:
+        engines: The behavior of each node's Docker Engine release.
+        timeline: The events to report, with the keys `t_s`, `what`, `who` and `detail`.
+        raft_group: The name of the Raft group in results: "managers", or the kind of the external
+            key-value store.
+        kv_nodes: The nodes of the external key-value store, which run no containers.
+    """
+
+    def __init__(self, model: Model, constants: SwarmTable, seed: int, replication: int) -> None:
+        scenario, nodes = model.scenario, model.nodes.values()
+        self.model = model
+        self.constants = constants
+        self.env = PicosecondEnvironment(initial_time=-scenario.warmup_ps)
+        self.rng = SwarmRandomStreams(seed, replication)
+        self.underlay = Underlay(model)
+        self.tcp = TcpDelayModel(self.underlay, self.rng)
+        self.engines = [dockerd_behavior(scenario.release(node.group)) for node in nodes]
+        self.store = SwarmStore(model)
+        self.journal = CommandJournal(self.env, self.underlay, scenario)
+        self.timeline: list[dict[str, object]] = []
+        kv_store = scenario.cluster_store
+        self.raft_group = "managers" if kv_store is None else kv_store.kind
+        kv_names = () if kv_store is None else scenario.store_nodes()
+        self.kv_nodes = frozenset(model.nodes[name].index for name in kv_names)
+
+    def log(self, event: str, subject: str, detail: Message | None = None) -> None:
+        """Add an event to the timeline. `event` is a stable identifier, such as "node down"."""
+        self.timeline.append(
+            {"t_s": self.env.now / PS_PER_S, "what": event, "who": subject, "detail": detail}
+        )
+
+
+class SwarmComponent:
+    """Base class that makes the most used parts of the context available as attributes."""
+
+    def __init__(self, context: SwarmContext) -> None:
+        self.context = context
+        self.model = context.model
+        self.scenario = context.model.scenario
+        self.constants = context.constants
+        self.env = context.env
+        self.rng = context.rng
+        self.underlay = context.underlay
+        self.store = context.store
+        self.journal = context.journal
+        self.log = context.log

@@ -1,0 +1,327 @@
+# mypy: disable-error-code="no-untyped-def,no-untyped-call"
+"""Which backends each node's load balancers and DNS have, and when they learn of changes.
+
+When a node writes a NetworkDB entry, one command with an array of times by node goes into the
+journal. Its times are filled in later, as the entry reaches each node.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from typing import NamedTuple
+
+import numpy as np
+
+from netsim.core.arrays import Ints
+from netsim.core.jit.compiled import entry_point
+from netsim.core.jit.records import view_ints_at
+from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
+from netsim.simulation.controlplane.gossip.attachments import NetworkAttachments
+from netsim.simulation.controlplane.gossip.memberlist import Memberlist
+from netsim.simulation.controlplane.gossip.views import is_attached
+from netsim.simulation.controlplane.managers.store import StoredTask
+from netsim.simulation.controlplane.reachability import Bools
+from netsim.simulation.dataplane.commands import NEVER_PS, Change, What
+
+
+class BackendTable(NamedTuple):
+    """The state of all backends, indexed by task ID. The `*_address` fields point to node arrays."""
+
+    # By task and node. Stored inverted, so that the tasks that all nodes have touch no memory.
+    is_missing: Bools
+    # Whether some node's view differs from the latest entry that it has received.
+    is_irregular: Bools
+    is_added: Ints  # Whether the latest entry adds the backend.
+    owner: Ints  # The task's node.
+    delivery_times_address: Ints  # When each node receives the latest entry.
+    removal_times_address: Ints  # When each node drops the backend without an entry saying so.
+    backend_counts_address: Ints  # How many backends of the task's service each node has.
+
+
+def create_backend_table(
+    task_count: int, node_count: int, old: BackendTable | None = None
+) -> BackendTable:
+    """Create a table of the given size, with the contents of `old` if that is given."""
+    table = BackendTable(
+        np.zeros((task_count, node_count), np.bool_),
+        np.zeros(task_count, np.bool_),
+        *np.zeros((5, task_count), np.int64),
+    )
+    for column, old_column in zip(table, old or (), strict=False):
+        # Zero pages use no memory until they are written, so only nonzero rows are copied.
+        used = np.flatnonzero(old_column.any(axis=1) if old_column.ndim > 1 else old_column)
+        column[used] = old_column[used]
+    return table
+
+
+@entry_point
+def add_backends(table, members, task_ids, nodes, start, now_ps):
+    """Apply pairs of a task and a node from `start` on, and return the index of the first skipped.
+
+    This fast path handles only a new backend of a service that the node already has.
+    """
+    for index in range(start, len(nodes)):
+        task_id, node = task_ids[index], nodes[index]
+        if not 0 <= task_id < len(table.is_irregular) or not table.is_added[task_id]:
+            return index
+        counts = view_ints_at(table.backend_counts_address[task_id], 0)
+        if not is_attached(members, node, table.owner[task_id]) or counts[node] == 0:
+            return index
+        times_ps = view_ints_at(table.delivery_times_address[task_id], 0)
+        times_ps[node] = min(times_ps[node], now_ps)
+        if table.is_missing[task_id, node]:
+            table.is_missing[task_id, node] = False
+            counts[node] += 1
+    return len(nodes)
+
+
+@entry_point
+def remove_backends(table, task_ids, nodes, start, now_ps):
+    """Remove tasks from `start` on from the nodes, and return the index of the first skipped.
+
+    This fast path handles only tasks whose latest removal command has no time for the nodes yet.
+    """
+    for index in range(start, len(task_ids)):
+        task_id = task_ids[index]
+        address = table.removal_times_address[task_id]
+        times_ps, counts = (
+            view_ints_at(address, 0),
+            view_ints_at(table.backend_counts_address[task_id], 0),
+        )
+        for position in range(len(nodes)):
+            node = nodes[position]
+            if not table.is_missing[task_id, node] and (address == 0 or times_ps[node] != NEVER_PS):
+                return index
+        for position in range(len(nodes)):
+            node = nodes[position]
+            if not table.is_missing[task_id, node]:
+                table.is_missing[task_id, node] = True
+                table.is_irregular[task_id] = True
+                times_ps[node] = now_ps
+                counts[node] -= 1
+    return len(task_ids)
+
+
+class BackendViews(SwarmComponent):
+    """Tracks the backends that each node has, and writes the changes to the journal.
+
+    Attributes:
+        backend_counts: For each service, the number of its backends that each node has.
+        select_ready_nodes: Given a new backend and the nodes that have received it, returns the
+            nodes that can use it at once. The others get it through `release_backend`.
+        on_backend_removed: Callbacks that receive a node and a task whose removal it has received.
+    """
+
+    def __init__(self, context: SwarmContext, members: Memberlist) -> None:
+        super().__init__(context)
+        self.members = members
+        self.attachments = NetworkAttachments(members)
+        self._node_count = len(self.underlay.names)
+        self._table = create_backend_table(2 * len(self.model.tasks), self._node_count)
+        self.backend_counts: dict[str, Ints] = {}
+        self.select_ready_nodes: Callable[[StoredTask, Ints], Ints] = lambda task, nodes: nodes
+        self.on_backend_removed: list[Callable[[int, StoredTask], None]] = []
+        self._tasks: dict[int, StoredTask] = {}
+        self._draining_tasks: set[StoredTask] = set()
+        self._latest_entries: dict[int, tuple[What, Ints]] = {}  # Kind and delivery times, by ID.
+        self._event_delays_ps: dict[int, int] = {}
+        self._local_changes: dict[tuple[What, StoredTask], Ints] = {}
+
+    def add_tasks(self, tasks: Sequence[StoredTask]) -> None:
+        """Register started tasks of one service. All nodes have those that are already published."""
+        task_ids, service = [task.id for task in tasks], tasks[0].service
+        self._tasks.update(zip(task_ids, tasks, strict=True))
+        if max(task_ids) >= len(self._table.is_irregular):
+            self._table = create_backend_table(2 * max(task_ids), self._node_count, self._table)
+        counts = self.backend_counts.setdefault(service, np.zeros(self._node_count, np.int64))
+        counts += sum(task.is_published for task in tasks)
+        self._table.owner[task_ids] = [task.node for task in tasks if task.node is not None]
+        self._table.backend_counts_address[task_ids] = counts.ctypes.data
+        self._table.is_missing[[task.id for task in tasks if not task.is_published]] = True
+
+    def write_task(self, kind: What, task: StoredTask) -> None:
+        """Record a new entry for a started task, which takes effect on its own node at once."""
+        assert task.node is not None
+        times_ps = self._add_backend_command(kind, task)
+        self._latest_entries[task.id] = kind, times_ps
+        if kind == What.BACKEND_WEIGHT:
+            self._draining_tasks.add(task)
+        self._table.is_added[task.id] = kind == What.BACKEND_ADD
+        self._table.delivery_times_address[task.id] = times_ps.ctypes.data
+        self.deliver(task.id, [task.node])
+
+    def write_endpoint(
+        self, container: str, network: str, node: int, entry_id: int, *, attached: bool
+    ) -> None:
+        """Record that a container on `node` joins or leaves a network, and start its name entry."""
+        kind = What.ATTACH if attached else What.DETACH
+        self.journal.commands.append(Change(kind, container, self.env.now, network=network))
+        self._start_entry(
+            What.NAME_ADD if attached else What.NAME_REMOVE, container, network, entry_id
+        )
+        self.deliver(entry_id, [node])
+
+    def write_forwarding_entry(
+        self, container: str, network: str, node: int, entry_id: int, event_delay_ps: int
+    ) -> None:
+        """Record a container's new address on an overlay without swarm mode.
+
+        Only its own node can reach the address at first. Nodes that learn of it from a Serf event
+        can do so `event_delay_ps` after receiving the event.
+        """
+        times_ps = np.full(self._node_count, self.env.now, np.int64)
+        times_ps[node] = NEVER_PS
+        self.journal.commands.append(
+            Change(What.FORWARD_REMOVE, container, times_ps=times_ps, network=network)
+        )
+        self._event_delays_ps[entry_id] = event_delay_ps
+        self._start_entry(What.FORWARD_ADD, container, network, entry_id)
+
+    def _start_entry(self, kind: What, container: str, network: str, entry_id: int) -> None:
+        times_ps = np.full(self._node_count, NEVER_PS, np.int64)
+        self._latest_entries[entry_id] = kind, times_ps
+        self.journal.commands.append(Change(kind, container, times_ps=times_ps, network=network))
+
+    def deliver_batch(self, entry_ids: Ints, nodes: Ints) -> None:
+        """Deliver pairs of an entry and a node. The pairs of one entry must be adjacent."""
+        state, now_ps, start = self.members.state, self.env.now, 0
+        while (start := add_backends(self._table, state, entry_ids, nodes, start, now_ps)) < len(
+            nodes
+        ):
+            entry_id = int(entry_ids[start])
+            end = start + int((entry_ids[start:] == entry_id).sum())
+            if not self._is_delivered(entry_id, nodes[start:end].tolist()):
+                self.deliver(entry_id, nodes[start:end])
+            start = end
+
+    def deliver(
+        self, entry_id: int, nodes: Sequence[int] | Ints, *, is_query_reply: bool = False
+    ) -> None:
+        """Deliver the latest version of an entry to nodes.
+
+        A node ignores a new backend if it considers the owner dead or unattached. A reply to a
+        query takes effect without the delay of Serf events.
+        """
+        kind, times_ps = self._latest_entries[entry_id]
+        task, receivers = self._tasks.get(entry_id), np.asarray(nodes, np.int64)
+        if task is not None and kind == What.BACKEND_ADD:
+            assert task.node is not None
+            state = self.members.state
+            accepts = np.array(
+                [is_attached(state, n, task.node) for n in receivers.tolist()], np.bool_
+            )
+            if np.count_nonzero(accepts) < len(receivers):
+                self.attachments.drop_entries(receivers[~accepts], task.node)
+                receivers = receivers[accepts]
+            receivers = self.select_ready_nodes(task, receivers)
+            if len(receivers) < len(nodes):
+                self._table.is_irregular[entry_id] = True
+        delay_ps = 0 if is_query_reply else self._event_delays_ps.get(entry_id, 0)
+        times_ps[receivers] = np.minimum(times_ps[receivers], self.env.now + delay_ps)
+        if task is not None and kind != What.BACKEND_WEIGHT:
+            self._update_views(kind, task, receivers)
+            if kind == What.BACKEND_REMOVE:
+                for node in receivers.tolist():
+                    for callback in self.on_backend_removed:
+                        callback(node, task)
+
+    def _is_delivered(self, entry_id: int, nodes: list[int]) -> bool:
+        """Return whether delivering an entry to these nodes again would change nothing."""
+        (kind, times_ps), now_ps = self._latest_entries[entry_id], self.env.now
+        if entry_id not in self._tasks or kind == What.BACKEND_WEIGHT:
+            return all(times_ps[node] <= now_ps for node in nodes)
+        is_missing, is_added = self._table.is_missing[entry_id], kind == What.BACKEND_ADD
+        return all(times_ps[node] <= now_ps and is_missing[node] != is_added for node in nodes)
+
+    def find_irregular(self, entry_ids: Ints) -> Bools:
+        """Return a mask of the entries that a node may need again although it has received them."""
+        # Endpoint entries have negative IDs. They map to 0, which no task has.
+        irregular: Bools = self._table.is_irregular[entry_ids.clip(0)]
+        return irregular
+
+    def has_backend(self, node: int, task: StoredTask) -> bool:
+        """Return whether a node has a task as a backend."""
+        return task.id in self._tasks and not self._table.is_missing[task.id, node]
+
+    def remove_node_tasks(self, observers: Ints, dead_node: int) -> None:
+        """Remove all backends on a node from the observers that have declared it dead."""
+        tasks, start = self.journal.tasks_by_node.get(dead_node, []), 0
+        task_ids = np.array([task.id for task in tasks], np.int64)
+        while (
+            start := remove_backends(self._table, task_ids, observers, start, self.env.now)
+        ) < len(tasks):
+            holders = observers[~self._table.is_missing[task_ids[start], observers]]
+            self._apply_locally(What.BACKEND_REMOVE, tasks[start], holders)
+            start += 1
+
+    def restore_node_tasks(self, observer: int, owner: int) -> None:
+        """Give an observer back the backends on a node that it had declared dead."""
+        for task in self.journal.tasks_by_node.get(owner, ()):
+            if self._table.is_missing[task.id, observer] and self._is_serving(task):
+                self._apply_locally(What.BACKEND_ADD, task, observer)
+
+    def on_daemon_start(self, node: int) -> None:
+        """Give a restarted node all current backends, and remove its old tasks everywhere.
+
+        Tasks whose removal is already spreading are left to gossip (Moby
+        networkdb/event_delegate.go, purgeReincarnation).
+        """
+        for task in self._tasks.values():
+            is_missing = self._table.is_missing[task.id]
+            if task.node == node and not task.is_published:
+                if self._latest_entries.get(task.id, (None,))[0] != What.BACKEND_REMOVE:
+                    for observer in np.flatnonzero(~is_missing).tolist():
+                        self._apply_locally(What.BACKEND_REMOVE, task, observer)
+            elif self._is_serving(task) == is_missing[node]:
+                self._apply_locally(
+                    What.BACKEND_ADD if is_missing[node] else What.BACKEND_REMOVE, task, node
+                )
+
+    def hold_backend(self, node: int, task: StoredTask) -> None:
+        """Make a backend unusable on a node until `release_backend` is called."""
+        self._apply_locally(What.BACKEND_REMOVE, task, node)
+
+    def release_backend(self, node: int, task: StoredTask) -> None:
+        """Let a node use a backend that was held back, if the task is still serving."""
+        if not self._table.is_missing[task.id, node] or not self._is_serving(task):
+            return
+        kind, times_ps = self._latest_entries.get(task.id, (None, None))
+        if kind == What.BACKEND_ADD and times_ps is not None and times_ps[node] == NEVER_PS:
+            times_ps[node] = self.env.now
+            self._update_views(What.BACKEND_ADD, task, node)
+        else:
+            self._apply_locally(What.BACKEND_ADD, task, node)
+
+    def has_serving_tasks(self, node: int) -> bool:
+        """Return whether a node runs any task that other nodes should have as a backend."""
+        return any(self._is_serving(task) for task in self.journal.tasks_by_node.get(node, ()))
+
+    def _is_serving(self, task: StoredTask) -> bool:
+        if task.node is None or not task.is_published or task in self._draining_tasks:
+            return False
+        return self.underlay.is_live(task.node)
+
+    def _apply_locally(self, kind: What, task: StoredTask, nodes: int | Ints) -> None:
+        """Add or remove a backend on nodes now, reusing the last command unless they are in it."""
+        times_ps = self._local_changes.get((kind, task))
+        if times_ps is None or (times_ps[nodes] != NEVER_PS).any():
+            times_ps = self._local_changes[kind, task] = self._add_backend_command(kind, task)
+            if kind == What.BACKEND_REMOVE:
+                self._table.removal_times_address[task.id] = times_ps.ctypes.data
+        times_ps[nodes] = self.env.now
+        self._table.is_irregular[task.id] = True
+        self._update_views(kind, task, nodes)
+
+    def _add_backend_command(self, kind: What, task: StoredTask) -> Ints:
+        """Add a command that no node has applied yet, and return its array of times."""
+        times_ps = np.full(self._node_count, NEVER_PS, np.int64)
+        name, weight = self.journal.task_names[task], int(kind == What.BACKEND_ADD)
+        self.journal.commands.append(Change(kind, name, value=weight, times_ps=times_ps))
+        return times_ps
+
+    def _update_views(self, kind: What, task: StoredTask, nodes: int | Ints) -> None:
+        is_missing, is_added = self._table.is_missing[task.id], kind == What.BACKEND_ADD
+        indices = np.asarray(nodes, np.int64)
+        changed = indices[is_missing[indices] == is_added]
+        is_missing[changed] = not is_added
+        self.backend_counts[task.service][changed] += 1 if is_added else -1

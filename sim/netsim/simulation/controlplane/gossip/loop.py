@@ -1,0 +1,85 @@
+"""The SimPy process that runs memberlist while there is something to detect or to spread.
+
+Probes between healthy members change nothing, so the process sleeps while all nodes agree.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+import numpy as np
+
+from netsim.core.arrays import Ints
+from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
+from netsim.simulation.controlplane.environment import ProcessSteps
+from netsim.simulation.controlplane.gossip.memberlist import HAS_STATE_CHANGES, HAS_SYNC_REQUESTS
+from netsim.simulation.controlplane.gossip.networkdb import NetworkDB
+
+
+class MembershipLoop(SwarmComponent):
+    """Runs memberlist's steps and passes their results on to NetworkDB.
+
+    `on_member_dead` receives the nodes that have just declared a member dead, and that member.
+    """
+
+    def __init__(
+        self,
+        context: SwarmContext,
+        networkdb: NetworkDB,
+        on_member_dead: Callable[[Ints, int], None],
+    ) -> None:
+        super().__init__(context)
+        self.networkdb = networkdb
+        self.members = networkdb.members
+        self.on_member_dead = on_member_dead
+        self.is_running = False
+        self._sleep_count = 0
+        self._asleep_since_ps = self.env.now
+
+    def wake(self) -> None:
+        """Run the steps until all nodes agree again."""
+        if not self.is_running:
+            self.is_running = True
+            self.members.fast_forward(self.env.now - self._asleep_since_ps)
+            self.env.process(self._run())
+
+    def _run(self) -> ProcessSteps:
+        while True:
+            yield self.members.ticks.wait_for_next_step()
+            due_nodes, is_first_step = self.members.ticks.get_current_step()
+            if is_first_step and self.underlay.is_ideal and self.members.is_quiescent():
+                break
+            self._run_step(due_nodes)
+            if is_first_step and not self.networkdb.is_running:
+                self.networkdb.run_due_bulk_syncs()
+        self.is_running, self._asleep_since_ps = False, self.env.now
+        self._sleep_count += 1
+        self.members.cancel_pending_work()
+        yield from self._run_periodic_exchanges(self._sleep_count)
+
+    def _run_periodic_exchanges(self, sleep_count: int) -> ProcessSteps:
+        """While asleep, run only push/pull and bulk syncs, until no node lacks any entries."""
+        live, push_pull_ps = self.underlay.live, self.members.nodes["push_pull"]["next_start_ps"]
+        while self.networkdb.attachments.has_gaps(live):
+            due_ps = int(min(push_pull_ps[live].min(), self.networkdb.next_sync_ps[live].min()))
+            yield self.env.timeout(max(1, due_ps - self.env.now))
+            if self.is_running or self._sleep_count != sleep_count:
+                return
+            self._run_step(np.flatnonzero(live & (push_pull_ps <= self.env.now)))
+            self.networkdb.run_due_bulk_syncs()
+            if not self.members.is_quiescent():
+                self.wake()
+                return
+
+    def _run_step(self, due_nodes: Ints) -> None:
+        flags = self.members.run_step(due_nodes)
+        self.networkdb.traffic.on_packets_sent()
+        if flags & HAS_STATE_CHANGES:
+            for member, declared_dead_by, revived_by in self.members.pop_state_changes():
+                if len(declared_dead_by):
+                    self.on_member_dead(declared_dead_by, member)
+                for observer in revived_by.tolist():
+                    self.networkdb.on_member_alive(observer, member)
+        if flags & HAS_SYNC_REQUESTS:
+            for node, peer in self.members.pop_sync_requests():
+                self.networkdb.recover_lost_entries(node, peer)

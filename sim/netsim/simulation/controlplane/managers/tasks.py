@@ -1,0 +1,182 @@
+"""The life of a task on the managers: creation, assignment, status reports and shutdown."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from netsim.core.messages import message
+from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
+from netsim.simulation.controlplane.environment import ProcessSteps
+from netsim.simulation.controlplane.failover_timeline import FailoverTimeline
+from netsim.simulation.controlplane.managers.dispatcher import SessionTracker
+from netsim.simulation.controlplane.managers.scheduler import TaskScheduler
+from netsim.simulation.controlplane.managers.store import StoredService, StoredTask, TaskState
+from netsim.simulation.controlplane.pending_reasons import RecoveryBlockers
+
+#: How many tasks a service may have beyond twice its replicas before ended ones are pruned.
+TASK_PRUNING_SLACK = 64
+
+
+class TaskLifecycle(SwarmComponent):
+    """Changes the desired and observed states of tasks, and applies the side effects.
+
+    `on_assignment` is called when an assignment reaches a task's agent, and `on_task_end` when an
+    orchestrator must decide whether to replace a task.
+    """
+
+    def __init__(
+        self,
+        context: SwarmContext,
+        sessions: SessionTracker,
+        scheduler: TaskScheduler,
+        blockers: RecoveryBlockers,
+        failovers: FailoverTimeline,
+        *,
+        on_assignment: Callable[[StoredTask], None],
+        on_task_end: Callable[[StoredTask], None],
+    ) -> None:
+        super().__init__(context)
+        self.sessions = sessions
+        self.scheduler = scheduler
+        self.raft, self.allocator = scheduler.raft, scheduler.allocator
+        self.blockers = blockers
+        self.failovers = failovers
+        self._on_assignment = on_assignment
+        self._on_task_end = on_task_end
+
+    def create(
+        self,
+        service: StoredService,
+        slot: int,
+        delay_ps: int = 0,
+        predecessor: StoredTask | None = None,
+    ) -> StoredTask:
+        """Create a task and submit it for address allocation and scheduling.
+
+        Args:
+            service: The task's service.
+            slot: The replica number, or the node index for a global service.
+            delay_ps: The restart delay. The agent prepares the container in the meantime.
+            predecessor: A task that must stop before the new one starts.
+
+        Returns:
+            The new task.
+        """
+        task = self.store.add_task(service, slot)
+        task.node = slot if service.spec.is_global else None
+        if delay_ps or predecessor is not None:
+            task.desired_state, task.is_delayed = TaskState.READY, True
+            self.env.process(self._start_after_delay(task, delay_ps, predecessor))
+        if self.allocator.allocate(task):
+            self.scheduler.submit(task)
+        else:
+            self.blockers.report_address_wait(task)
+        return task
+
+    def _start_after_delay(
+        self, task: StoredTask, delay_ps: int, predecessor: StoredTask | None
+    ) -> ProcessSteps:
+        start_at_ps = self.env.now + delay_ps
+        deadline_ps = self.env.now + self.constants.old_task_wait_ps
+        while predecessor and predecessor.state <= TaskState.RUNNING and self.env.now < deadline_ps:
+            if predecessor.node is not None and self.store.nodes[predecessor.node].state == "down":
+                break
+            yield self.env.timeout(self.constants.scheduler_debounce_ps // 5)
+        if self.env.now < start_at_ps:
+            yield self.env.timeout(start_at_ps - self.env.now)
+        yield from self.raft.commit()
+        if task.desired_state == TaskState.READY:
+            task.desired_state = TaskState.RUNNING
+            if task.node is not None and task.state >= TaskState.ASSIGNED:
+                self.send_assignment(task)
+        task.is_delayed = False
+        if task.needs_replacement:
+            self._on_task_end(task)
+
+    def shut_down(self, task: StoredTask) -> None:
+        """Set a task's desired state to SHUTDOWN and notify its agent."""
+        if task.desired_state >= TaskState.SHUTDOWN:
+            return
+        task.desired_state = TaskState.SHUTDOWN
+        self._unlist(task)
+        self.scheduler.update_accounting(task)
+        if task.state < TaskState.ASSIGNED:
+            self._release_addresses(task)
+        elif task.node is not None and task.state <= TaskState.RUNNING:
+            self.send_assignment(task)
+        self.failovers.check_replicas()
+
+    def send_assignment(self, task: StoredTask) -> None:
+        """Send a new or changed task to its agent, after the dispatcher's batching delay."""
+        node = task.node
+        assert node is not None
+
+        def deliver() -> None:
+            if self.sessions.is_connected(node):
+                self._on_assignment(task)
+
+        path = reversed(self.sessions.get_path_to_leader(node))
+        network_ps = self.underlay.base_delay_ps + self.context.tcp.draw_extra_delay_ps(
+            "assignment", *path
+        )
+        self.env.call_later(self.constants.assignment_batch_ps + network_ps, deliver)
+
+    def report_status(self, task: StoredTask, state: TaskState, node: int) -> ProcessSteps:
+        """Send an agent's status update to the dispatcher, and apply it once it is committed."""
+        if task.state >= state:
+            return
+        while not self.sessions.is_connected(node):
+            yield self.env.timeout(self.constants.raft_tick_ps)
+            if not self.underlay.is_daemon_up(node):
+                return
+        name, path = self.underlay.names[node], self.sessions.get_path_to_leader(node)
+        batch_ps = self.rng.uniform(name, "status batch", 0, self.constants.status_batch_ps)
+        extra_ps = self.context.tcp.draw_extra_delay_ps("report", *path)
+        yield self.env.timeout(max(1, round(batch_ps) + self.underlay.base_delay_ps + extra_ps))
+        yield from self.raft.commit()
+        self.set_observed_state(task, state)
+
+    def set_observed_state(self, task: StoredTask, state: TaskState) -> None:
+        """Apply a committed status update. Updates that do not advance the state are ignored."""
+        if state <= task.state:
+            return
+        task.state = state
+        if state > TaskState.RUNNING:
+            self._handle_exit(task)
+        elif state == task.desired_state == TaskState.RUNNING:
+            self.store.services[task.service].running_tasks.add(task)
+            self.journal.set_listed(task, is_running=True)
+            self._log_state(task)
+        self.failovers.check_replicas()
+
+    def _handle_exit(self, task: StoredTask) -> None:
+        service = self.store.services[task.service]
+        self._unlist(task)
+        task.ended_at_ps = self.env.now
+        self._release_addresses(task)
+        if task.node is not None:
+            self.store.nodes[task.node].tasks.discard(task)
+            has_failed = task.state in (TaskState.FAILED, TaskState.REJECTED)
+            if has_failed and task.desired_state <= TaskState.RUNNING:
+                key = task.node, task.version
+                service.failure_times_ps.setdefault(key, []).append(self.env.now)
+        self.scheduler.update_accounting(task)
+        self._log_state(task)
+        self.failovers.on_task_exit(task)
+        self._on_task_end(task)
+        self.scheduler.trigger()
+        if len(service.tasks) > 2 * service.replicas + TASK_PRUNING_SLACK:
+            service.tasks = [t for t in service.tasks if t.desired_state <= TaskState.RUNNING]
+
+    def _unlist(self, task: StoredTask) -> None:
+        self.store.services[task.service].running_tasks.discard(task)
+        self.journal.set_listed(task, is_running=False)
+
+    def _release_addresses(self, task: StoredTask) -> None:
+        for unblocked in self.allocator.release(task):
+            self.scheduler.submit(unblocked)
+
+    def _log_state(self, task: StoredTask) -> None:
+        names = self.underlay.names
+        detail = None if task.node is None else message("swarm.on_node", node=names[task.node])
+        self.log(task.state.name.lower(), task.name, detail)

@@ -1,0 +1,117 @@
+"""The NICs and switch ports that control traffic shares with the load."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterator, Mapping
+
+import numpy as np
+
+from netsim.core.arrays import Floats, Ints
+from netsim.network.model.entities import Model, nic_tx_resource
+from netsim.network.model.fabric import (
+    DOWN,
+    UP,
+    WAN,
+    fabric_port_name,
+    nodes_by_rack,
+    rack_of,
+    site_of,
+)
+from netsim.network.path.routes import link_specs
+from netsim.simulation.dataplane.commands import Change, LinkState, What
+
+
+class TransmitterGroups:
+    """The transmitters between nodes, in groups of parallel links such as those of a bond.
+
+    Groups are numbered: first each node's NIC, then the switch port toward each node, and then
+    the uplinks and downlinks of hypervisors, racks and sites.
+
+    Attributes:
+        resources: The names of the transmitters in each group.
+        rates_bps: The total rate of each group; infinite if it has no limit.
+        layers: One entry for each level of the topology (node, hypervisor, rack, site), with three
+            arrays by node: its zone at that level, the group that leaves the zone and the group
+            that enters it. Packets cross these groups if the two nodes are in different zones.
+    """
+
+    def __init__(self, model: Model) -> None:
+        nodes = list(model.nodes.values())
+        self.node_names = list(model.nodes)
+        self.node_count = len(nodes)
+        self.slowest_nic_bps = min(node.nic.rate for node in nodes)
+        self.resources: list[tuple[str, ...]] = [node.tx_resources for node in nodes]
+        self.resources += [node.switch_resources for node in nodes]
+        indices = np.arange(len(nodes))
+        self.layers: list[tuple[Ints, Ints, Ints]] = [(indices, indices, len(nodes) + indices)]
+        uplinks = {
+            n.machine: (nic_tx_resource(n.machine, n.hypervisor_nic),)
+            for n in nodes
+            if n.hypervisor_nic
+        }
+        if uplinks:
+            downlinks = {machine: (f"switch/{machine}",) for machine in uplinks}
+            self._add_layer([node.machine for node in nodes], uplinks, downlinks)
+        if model.fabric.leaf_spine is not None:
+            spines = range(1, model.fabric.leaf_spine.spines + 1)
+            to_spines, from_spines = (
+                {
+                    rack: tuple(f"{fabric_port_name(rack, kind)}{k}" for k in spines)
+                    for rack in nodes_by_rack(model)
+                }
+                for kind in (UP, DOWN)
+            )
+            self._add_layer([rack_of(model, node) for node in nodes], to_spines, from_spines)
+        if model.fabric.wan is not None:
+            sites = [site_of(model, node) for node in nodes]
+            self._add_layer(sites, {site: (fabric_port_name(site, WAN),) for site in sites}, {})
+        # For each layer and node, the fraction of the other nodes that are in another zone.
+        self._remote_fractions = [
+            (len(nodes) - np.bincount(zones)[zones]) / max(1, len(nodes) - 1)
+            for zones, _, _ in self.layers
+        ]
+        specs = link_specs(model)
+        self.rates_bps = np.array(
+            [sum(specs[name].rate_bps or math.inf for name in names) for names in self.resources],
+            np.float64,
+        )
+
+    def _add_layer(
+        self,
+        zones: list[str],
+        egress: Mapping[str, tuple[str, ...]],
+        ingress: Mapping[str, tuple[str, ...]],
+    ) -> None:
+        """Add a topology level, given each node's zone and the transmitters of each zone."""
+        zone_ids = number_distinct(zones)
+        first_egress = len(self.resources)
+        self.resources += [egress.get(zone, ()) for zone in dict.fromkeys(zones)]
+        first_ingress = len(self.resources)
+        self.resources += [ingress.get(zone, ()) for zone in dict.fromkeys(zones)]
+        self.layers.append((zone_ids, first_egress + zone_ids, first_ingress + zone_ids))
+
+    def compute_group_rates(self, tx_bps: Floats, rx_bps: Floats) -> Floats:
+        """Return each group's traffic (bit/s) if nodes spread theirs evenly over all others."""
+        group_bps = np.zeros(len(self.resources))
+        for (_, egress, ingress), remote in zip(self.layers, self._remote_fractions, strict=True):
+            for groups, node_bps in ((egress, tx_bps), (ingress, rx_bps)):
+                group_bps += np.bincount(groups, node_bps * remote, len(group_bps))
+        return group_bps
+
+    def build_background_commands(self, group: int, rate_bps: int, at_ps: int) -> Iterator[Change]:
+        """Yield the data plane commands that set the background traffic of a group."""
+        if group < 2 * self.node_count:
+            link = LinkState(direction="sends" if group < self.node_count else "receives")
+            node = self.node_names[group % self.node_count]
+            yield Change(What.BACKGROUND, node, at_ps, value=rate_bps, link=link)
+            return
+        resources = self.resources[group]
+        for resource in resources:
+            yield Change(What.BACKGROUND, resource, at_ps, value=rate_bps // len(resources))
+
+
+def number_distinct(names: list[str]) -> Ints:
+    """Replace each name with an ID, counting from 0 in order of first appearance."""
+    ids: dict[str, int] = {}
+    return np.array([ids.setdefault(name, len(ids)) for name in names], np.int64)
