@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 from pydantic import BaseModel, ConfigDict, Field, SerializationInfo, field_serializer
 
-from netsim.core.messages import Message, message
+from netsim.core.messages import Message
 
 
 class Cause(BaseModel):
@@ -27,13 +25,6 @@ class Cause(BaseModel):
         description="The explanation in English. The wording can change between releases.",
     )
 
-    def __init__(self, *args: Any, **fields: Any) -> None:
-        """Also accept the code, the location and an English text as positional arguments."""
-        if args:
-            wrapped = message("verbatim.text", text=args[2])
-            fields = {"code": args[0], "where": args[1], "message": wrapped, "text": args[2]}
-        super().__init__(**fields)
-
     @field_serializer("text")
     def _render_text(self, text: str, info: SerializationInfo) -> str:
         """Use the renderer that `report` passes as the serialization context, if there is one."""
@@ -50,16 +41,3 @@ class Cause(BaseModel):
             other.where,
             other.message,
         )
-
-    def of(self, what: str) -> Cause:
-        """Put the consequence in front of the text."""
-        return Cause(self.code, self.where, f"{what}: {self.text}")
-
-    def to_dict(self) -> dict[str, str]:
-        """Return the code, the location and the text."""
-        return {"code": self.code, "where": self.where, "text": self.text}
-
-
-def why(text: str) -> str:
-    """Return the part of a cause's text that follows the consequence."""
-    return text.partition(": ")[2] or text

@@ -19,7 +19,7 @@ from netsim.scenario.schema.root import Scenario
 MIN_REMAINING_CAPACITY = 0.8
 MAX_INFLUENTIAL_INPUTS = 3
 MAX_TRIALS_PER_ESTIMATE = 4
-# A passing trial is trusted to predict a maximum load of up to this multiple of its own load.
+# A passing trial is trusted to predict a maximum load of up to this many times the load it had.
 MAX_EXTRAPOLATION = 5.0
 
 _KINDS: dict[object, Literal["cpu_time", "cores", "load"]] = {
