@@ -160,6 +160,7 @@ def test_min_nodes_matches_utilization_and_is_priced(global_service: Path) -> No
     assert (plan.price.per_h, plan.price.current_per_h) == pytest.approx((1.05, 1.80))
 
 
+@pytest.mark.slow
 def test_n_plus_one_needs_one_more_node(global_service: Path) -> None:
     plan = netsim.plan(global_service, min_nodes="worker", n_plus=1, thresholds=CPU_BELOW_75)
 
@@ -204,6 +205,7 @@ def test_redundancy_check_fails_with_a_single_manager(global_service: Path) -> N
     assert plan.limited_by.reason.code == "analysis.quorum_lost"
 
 
+@pytest.mark.slow
 def test_growing_backlog_limits_the_load_even_without_errors(global_service: Path) -> None:
     """One core serves 100 req/s, and the clients have no timeout."""
     plan = netsim.plan(
