@@ -112,7 +112,7 @@ def one(path: str, replications: int, out: str | None = None) -> None:
     else:
         from netsim.cli.main import main as command
 
-        sys.argv[1:] = ["run", path, "--replications", str(replications), "--out", out]
+        sys.argv[1:] = ["run", path, "--runs", str(replications), "--out", out]
         if code := command():
             sys.exit(code)
         data = json.loads((Path(out) / "result.json").read_text(encoding="utf-8"))

@@ -220,7 +220,7 @@ def record(lab: Swarm, folder: Path) -> dict[str, Any]:
             "record",
             str(folder),
             *hosts,
-            "--for",
+            "--duration",
             f"{LIGHT_S}s",
         ]
         subprocess.run([*command, "--requests", str(log), "--log-format", LOG_FORMAT], check=True)

@@ -181,7 +181,7 @@ def test_redundancy_check_needs_a_spare_node(
 
 
 def test_bottleneck_keeps_its_hostname_when_nodes_are_renumbered(global_service: Path) -> None:
-    """Removing worker-1, which has a label of its own, makes the second node worker-1."""
+    """Removing worker-1, which has a unique label, makes the second node worker-1."""
     overrides = {
         "nodes.worker.count": 2,
         "nodes.worker.hostnames": ["first", "second"],

@@ -29,7 +29,7 @@ def import_live(folder: Path, data: dict[str, Any], *more: str) -> dict[str, Any
                     "import",
                     "--live",
                     *host_options(servers),
-                    "--for",
+                    "--duration",
                     "10ms",
                     "-o",
                     str(folder / "shop.yaml"),
@@ -117,7 +117,7 @@ def test_failing_daemon_is_reported_and_others_are_used(
                     "import",
                     "--live",
                     *host_options(servers),
-                    "--for",
+                    "--duration",
                     "10ms",
                     "-o",
                     str(out),
@@ -141,7 +141,9 @@ def test_without_a_manager_nothing_is_written(
     with serve_daemons(tmp_path, load_api_recording("28.5.2")) as servers:
         out = tmp_path / "shop.yaml"
         assert (
-            main(["import", "--live", "--host", servers[1].url, "--for", "10ms", "-o", str(out)])
+            main(
+                ["import", "--live", "--host", servers[1].url, "--duration", "10ms", "-o", str(out)]
+            )
             == 2
         )
     assert "worker-1 (unix://" in capsys.readouterr().err

@@ -111,7 +111,7 @@ def test_requests_option_accepts_a_counter(
             "--live",
             "--host",
             servers[0].url,
-            "--for",
+            "--duration",
             "10ms",
             "--prometheus",
             url,

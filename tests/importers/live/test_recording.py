@@ -53,7 +53,7 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
             str(place / "access.log"),
             "--log-format",
             log_format,
-            "--for",
+            "--duration",
             "10ms",
         ]
         assert main(["record", str(place / "out"), *host_options(servers), *arguments]) == 0
@@ -157,7 +157,7 @@ def test_anonymized_recording_has_no_names_and_same_structure(tmp_path: Path) ->
                     "record",
                     str(out),
                     *host_options(servers),
-                    "--for",
+                    "--duration",
                     "10ms",
                     "--hide-names",
                     "--quiet",
@@ -171,7 +171,7 @@ def test_anonymized_recording_has_no_names_and_same_structure(tmp_path: Path) ->
                     "import",
                     "--live",
                     *host_options(servers),
-                    "--for",
+                    "--duration",
                     "10ms",
                     "-o",
                     str(tmp_path / "a.yaml"),

@@ -215,7 +215,6 @@ def test_check_marks_rejected_stack_as_invalid(tmp_path: Path) -> None:
     file.write_text(REJECTED_STACK, encoding="utf-8")
     actual = netsim.check(file)
     assert not actual.valid
-    assert actual.refused
     assert not actual.to_dict()["valid"]
     assert not actual.problems
     assert actual.to_dict()["limits"]

@@ -135,7 +135,7 @@ def test_stack_file_run_gives_capacity_range_and_key_assumption(shop: Path) -> N
         ("apiVersion: v1\nkind: Service\nmetadata: {}\n", "Kubernetes"),
         ("web:\n  image: nginx\n", "compose"),
         ("FROM nginx\nCOPY . /\n", "Dockerfile"),
-        ("# settings\nPORT=80\n", "variables"),
+        ("# settings\nPORT=80\n", "environment file"),
     ],
 )
 def test_other_kind_of_file_is_named_in_the_error(text: str, kind: str, tmp_path: Path) -> None:

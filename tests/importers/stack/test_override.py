@@ -53,7 +53,7 @@ def test_override_option_requires_a_stack_file(
             [
                 "run",
                 str(path),
-                "--override",
+                "--write-override",
                 str(tmp_path / "more.yml"),
                 "--engine",
                 "reference",

@@ -156,7 +156,7 @@ def test_two_processes_start_at_once_on_nothing(writable: bool, tmp_path: Path) 
     if not writable:
         folder.write_text("")
     both = [
-        netsim(folder, "run", str(scenario), "--replications", "1", "--format", "json")
+        netsim(folder, "run", str(scenario), "--runs", "1", "--format", "json")
         for _ in range(1 + writable)
     ]
     told = [process.communicate() for process in both]

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from typing import get_args
 
 from netsim.analysis.check import CheckData
 from netsim.core.formatting import format_count, format_number
@@ -11,7 +12,7 @@ from netsim.network.limits import Limit
 from netsim.report.messages import render
 from netsim.report.text.layout import format_section, wrap
 from netsim.report.text.page import FormattedTable, format_page, replace_node_names
-from netsim.scenario.findings import Finding
+from netsim.scenario.findings import WILL_NOT_DEPLOY, Finding, Severity
 
 _SEVERITY_BY_LIMIT_STATUS = {"exceeded": "error", "risk": "warning", "near": "warning"}
 #: A scenario has one switch unless it describes a fabric, so this says nothing about the cluster.
@@ -61,12 +62,15 @@ def render_check_errors(report: CheckData, file: str) -> str:
 
 
 def render_findings(findings: Iterable[Finding]) -> str:
-    """Render findings about stack files, each with its location and fix."""
+    """Render findings about stack files, most severe first, each with its location and fix."""
+    # WILL_NOT_DEPLOY only summarizes the other errors.
+    shown = [finding for finding in findings if finding.code != WILL_NOT_DEPLOY]
+    shown.sort(key=lambda finding: get_args(Severity).index(finding.severity))
     return "\n".join(
         _format_diagnostic(
             f"{f.severity}[{f.code.lower().replace('_', '-')}]", f.file, f.line, f.detail, f.fix, {}
         )
-        for f in findings
+        for f in shown
     )
 
 
