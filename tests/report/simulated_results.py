@@ -48,7 +48,9 @@ _SCENARIOS = {
         "none",
     ),
     "large": (
-        _CLUSTER.replace("count: 3", "count: 999").replace("runs: 2", "runs: 1") + _LOAD,
+        _CLUSTER.replace("count: 3", "count: 999").replace("runs: 2", "runs: 1")
+        + _LOAD
+        + "swarm: {default_addr_pool_mask_length: 20}\n",
         "none",
     ),
 }

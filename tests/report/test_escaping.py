@@ -62,7 +62,7 @@ def assert_markup_is_text(document: str) -> None:
     assert not {"img", "onerror"} & page.markup_names
     assert MARKUP in page.soup.get_text()
     assert "<img" not in json.dumps(page.figures)
-    assert not any(map(find_formulas, page.csv_downloads))
+    assert not any(map(find_formulas, page.csv_downloads.values()))
 
 
 @pytest.mark.parametrize("kind", ["steady", "fault"])

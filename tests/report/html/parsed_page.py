@@ -39,10 +39,13 @@ class ParsedPage:
         return [json.loads(text) for text in self.get_attributes(".chart", "data-figure")]
 
     @property
-    def csv_downloads(self) -> list[list[list[str]]]:
-        """The rows of each CSV link, including the header."""
-        encoded = (uri.partition(",")[2] for uri in self.get_attributes("a[download]", "href"))
-        return [list(csv.reader(base64.b64decode(text).decode().splitlines())) for text in encoded]
+    def csv_downloads(self) -> dict[str, list[list[str]]]:
+        """The rows of each CSV link, including the header, by file name."""
+        downloads = {}
+        for link in self.soup.select("a[download]"):
+            text = base64.b64decode(str(link["href"]).partition(",")[2]).decode()
+            downloads[str(link["download"])] = list(csv.reader(text.splitlines()))
+        return downloads
 
     @property
     def markup_names(self) -> set[str]:

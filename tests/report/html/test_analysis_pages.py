@@ -35,7 +35,7 @@ def test_sweep_table_and_csv_have_a_row_for_each_point() -> None:
     page = ParsedPage(ANALYSIS_PAGES["sweep"]())
 
     assert page.count("#summary tbody tr") == len(make_sweep().points)
-    assert max(map(len, page.csv_downloads)) == 1 + len(make_sweep().points)
+    assert len(page.csv_downloads["points.csv"]) == 1 + len(make_sweep().points)
 
 
 def test_sweep_charts_its_sensitivity_ranking_first() -> None:

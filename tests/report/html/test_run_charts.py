@@ -8,7 +8,6 @@ from netsim.core.stats.intervals import Estimate
 from netsim.network.linux.host_profile import STAGE_DESCRIPTIONS
 from netsim.report.html import charts
 from netsim.report.html.network_layers import (
-    LAYER_COLORS,
     find_layer,
     group_hops_by_node,
     sum_by_component,

@@ -171,7 +171,7 @@ def test_report_of_a_thousand_nodes_stays_small() -> None:
     page = render("large")
 
     assert len(str(page.soup)) < 500_000
-    assert max(map(len, page.csv_downloads)) == 1 + 1000
+    assert len(page.csv_downloads["utilization-by-node.csv"]) == 1 + 1000
 
 
 @pytest.mark.parametrize("kind", QUICK_KINDS)

@@ -33,7 +33,7 @@ _TICK_FORMATS = {"s": (".3~s", "s"), "share": (".3~%", ""), "bit/s": (".3~s", "b
 #: An axis is logarithmic if its largest value is more than this many times its smallest.
 _MAX_LINEAR_RATIO = 40
 #: Longer labels leave too little room for the bars on a phone.
-_MAX_LABEL_LENGTH = 28
+_MAX_LABEL_LENGTH = 34
 
 
 def escape_label(text: str) -> str:

@@ -46,6 +46,7 @@ _LAYERS = {
         NetworkLayer("TLS", GREEN): "tls",
         NetworkLayer("DNS", GREEN): "dns",
         NetworkLayer("TCP/IP"): "tcp udp ip",
+        NetworkLayer("Waiting for TCP window"): "queue:tcp_window",
         NetworkLayer("CPU wake-up"): "core",
     }.items()
     for prefix in prefixes.split()
@@ -58,6 +59,9 @@ _OTHER_COMPONENTS = {
     "queue:cpu": "Waiting for CPU",
     "queue:workers": "Waiting for a worker",
     "queue:connection": "Waiting for a connection",
+    "retry": "Failed attempts and backoff",
+    "syn.retry": "SYN retransmissions",
+    "queue:other": "Other waiting",
     "other": "Other",
 }
 LAYER_COLORS = dict(_LAYERS.values())

@@ -63,7 +63,8 @@ def _build_figures(result: ResultData) -> Iterator[tuple[str, Figure]]:
     for name in names:
         yield name, run_charts.FIGURE_BUILDERS[name](result)
     for name, workload in run_charts.select_workloads(result).items():
-        yield f"attribution/{name}", run_charts.build_latency_breakdown(workload)
+        if workload.speed_bps is None:  # A bulk transfer spends all its time in the network.
+            yield f"attribution/{name}", run_charts.build_latency_breakdown(workload)
         yield f"network/{name}", run_charts.build_network_breakdown(workload)
 
 

@@ -9,6 +9,7 @@ from netsim.analysis.sweep.result import PRICE_METRIC, SensitivityRanking, Sweep
 from netsim.report.html import charts
 from netsim.report.html.charts import escape_label
 from netsim.report.html.page import render_page
+from netsim.report.presentation.recommendations import HOURS_PER_MONTH
 from netsim.report.text import sweep as wording
 
 if TYPE_CHECKING:
@@ -74,7 +75,8 @@ def _build_load_chart(curves: list[summaries.SweepLoadCurve]) -> Figure:
 
 
 def _build_pareto_chart(front: summaries.ParetoFront) -> Figure:
-    x_title = "Cost per hour" if front.x_metric == PRICE_METRIC else "Throughput (req/s)"
+    is_cost = front.x_metric == PRICE_METRIC
+    x_title, x_scale = ("Cost per month", HOURS_PER_MONTH) if is_cost else ("Throughput (req/s)", 1)
     figure = charts.create_figure(
         300,
         xaxis=charts.build_axis("", x_title),
@@ -85,7 +87,7 @@ def _build_pareto_chart(front: summaries.ParetoFront) -> Figure:
     optimal = sorted((each.x, each.latency_s) for each in front.candidates if each.is_optimal)
     figure.add_scatter(
         name="Best trade-offs",
-        x=[x for x, _ in optimal],
+        x=[x * x_scale for x, _ in optimal],
         y=[latency_s for _, latency_s in optimal],
         mode="lines",
         line={"color": charts.GRAY, "width": 1.5},
@@ -95,7 +97,7 @@ def _build_pareto_chart(front: summaries.ParetoFront) -> Figure:
         matching = [each for each in front.candidates if each.point.result == status]
         figure.add_scatter(
             name=(status or "no thresholds").capitalize(),
-            x=[each.x for each in matching],
+            x=[each.x * x_scale for each in matching],
             y=[each.latency_s for each in matching],
             text=[escape_label(", ".join(each.point.values.values())) for each in matching],
             mode="markers",
