@@ -5,7 +5,6 @@ from __future__ import annotations
 import pytest
 
 from netsim.core.stats.intervals import Estimate
-from netsim.network.linux.host_profile import STAGE_DESCRIPTIONS
 from netsim.report.html import charts
 from netsim.report.html.network_layers import (
     find_layer,
@@ -16,6 +15,7 @@ from netsim.report.html.network_layers import (
 from netsim.report.html.run_charts import FIGURE_BUILDERS, build_figure, get_error_label
 from netsim.report.html.service_map import lay_out_service_map
 from netsim.report.html.utilization import format_utilization, list_nodes, list_services
+from netsim.results.records.latency_components import LATENCY_COMPONENTS
 from netsim.results.records.run_record import REQUEST_OUTCOMES
 from netsim.results.schema.setup import PathStage
 from tests.report.simulated_results import simulate
@@ -96,8 +96,10 @@ def test_chart_labels_are_escaped_for_plotly_but_not_in_the_csv() -> None:
     assert list(charts.list_data_points(figure)) == [["<i>", 1.0, "<b>"]]
 
 
-def test_every_built_in_stage_belongs_to_a_layer() -> None:
-    assert {find_layer(stage).label for stage in STAGE_DESCRIPTIONS} <= set(LAYER_COLORS)
+def test_every_latency_component_has_a_label() -> None:
+    unchanged = {name for name in LATENCY_COMPONENTS if find_layer(name).label == name}
+
+    assert unchanged == {"macvlan", "ipvlan"}  # These drivers are known by their lowercase names.
 
 
 def test_every_error_has_a_label() -> None:
