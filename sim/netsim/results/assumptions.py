@@ -154,7 +154,9 @@ def _list_software_assumptions(scenario: Scenario) -> Iterator[Message]:
     if depth := compute_call_depth_limit(scenario):
         yield message("modeling.call_cycle", depth=depth)
     if (store := scenario.cluster_store) is not None:
-        yield message("modeling.cluster_store", store=store.kind, nodes=len(scenario.store_nodes()))
+        yield message(
+            "modeling.cluster_store", store=store.kind, nodes=len(scenario.list_store_nodes())
+        )
     live_restore = [name for name, group in scenario.nodes.items() if group.live_restore]
     if live_restore and scenario.services:
         yield message("modeling.live_restore", groups=live_restore)
@@ -179,7 +181,7 @@ def _list_control_plane_assumptions(model: Model, engine: str) -> Iterator[Messa
         if gossip_bps.any():
             low_bps, high_bps = float(gossip_bps.min()), float(gossip_bps.max())
             yield message("modeling.gossip", low_bps=low_bps, high_bps=high_bps)
-    if not scenario.changes:
+    if not scenario.has_task_changes:
         yield message("modeling.no_faults")
     elif scenario.load:
         if scenario.services:

@@ -86,7 +86,7 @@ def _list_validations(scenario: Scenario, engine: str) -> Iterator[Message]:
             message("validity.service_cpu"),
             message("validity.forecasts"),
         )
-    if scenario.changes:
+    if scenario.has_task_changes:
         yield message("validity.failover")
     if engine == "flow":
         yield message("validity.flow_engine")

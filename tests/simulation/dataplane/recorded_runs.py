@@ -268,7 +268,7 @@ def shipped() -> Iterator[tuple[str, Swarm]]:
 def shortened(path: Path) -> tuple[Scenario, Model]:
     """Where something happens, all of it under little load; else the beginning."""
     scenario = load(path)
-    if scenario.changes:
+    if scenario.has_task_changes:
         scenario = scale_load(scenario, 0.05)
     else:
         length = scenario.duration // 20 if path.stem == "idle-900s" else S // 10

@@ -205,7 +205,7 @@ class _SummaryBuilder:
 
     def _is_steady(self, scenario: Scenario) -> bool:
         """Return whether the original runs show this scenario without faults or operations."""
-        return scenario is self.run.scenario and not scenario.changes
+        return scenario is self.run.scenario and not scenario.has_task_changes
 
     def _analyze_steady_state(self, scenario: Scenario) -> _SteadyStateFindings:
         run, records = self.run, self.run.records

@@ -54,7 +54,7 @@ def simulate_point(
 
 def _is_load_sustained(scenario: Scenario, result: ResultData) -> bool | None:
     """Check for errors and backlogs. Return None if faults or operations may explain them."""
-    if scenario.changes or not scenario.load:
+    if scenario.has_task_changes or not scenario.load:
         return None
     limits_errors = any(".errors" in text or ".failed" in text for text in scenario.thresholds)
     return not any(

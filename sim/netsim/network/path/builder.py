@@ -475,7 +475,7 @@ class PathBuilder:
             site = site_of(model, source)
             if site != site_of(model, target):
                 self._add_fabric_port(site, WAN, 1).add_delay(
-                    site, "wire", fabric.wan.one_way(site, site_of(model, target))
+                    site, "wire", fabric.wan.get_one_way_latency_ps(site, site_of(model, target))
                 )
         if crosses_spine and target_rack is not None:
             self._add_fabric_port(

@@ -347,7 +347,7 @@ class Wan(SchemaModel):
         description="Buffer size of each WAN link. Packets that do not fit are dropped.",
     )
 
-    def one_way(self, site_a: str, site_b: str) -> int:
+    def get_one_way_latency_ps(self, site_a: str, site_b: str) -> int:
         """Return the one-way latency between two sites in picoseconds; 0 within a site."""
         if site_a == site_b:
             return 0

@@ -221,7 +221,7 @@ class Scenario(SchemaModel):
         return max(5 * PS_PER_S, self.duration // 10) if self.warmup is None else self.warmup
 
     @property
-    def changes(self) -> bool:
+    def has_task_changes(self) -> bool:
         """Whether tasks or nodes can change during the run, by an event or by an OOM kill."""
         return self.has_planned_events or self._can_run_out_of_memory
 
@@ -293,7 +293,7 @@ class Scenario(SchemaModel):
         values = (spec.label(key, i) for spec in self.nodes.values() for i in range(spec.count))
         return list(dict.fromkeys(value for value in values if value is not None))
 
-    def store_nodes(self) -> list[str]:
+    def list_store_nodes(self) -> list[str]:
         """Return the names of the nodes that run `cluster_store`; none in swarm mode."""
         names = self.node_names()
         patterns = () if self.cluster_store is None else self.cluster_store.nodes

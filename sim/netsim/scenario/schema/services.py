@@ -308,12 +308,6 @@ class ScaleTarget(SchemaModel):
         """The target per task: requests per second, or a fraction of the task's workers."""
         return (self.requests if self.workers is None else self.workers) or 0.0
 
-    def text(self, value: float) -> str:
-        """Format a measured value of the metric with its unit."""
-        if self.workers is None:
-            return f"{value:.4g} req/s per task"
-        return f"{value:.0%} of workers busy"
-
 
 class Autoscale(SchemaModel):
     """An external autoscaler that adjusts a service's replicas. Docker has none built in."""

@@ -43,7 +43,9 @@ def check_supported(collector: ProblemCollector) -> None:
     features: list[UnsupportedFeature] = []
     if scenario.load:
         features += [*_iter_static_key_updates(scenario), *_iter_disconnecting_updates(scenario)]
-        features += iter_features_needing_static_tasks(scenario) if scenario.changes else ()
+        features += (
+            iter_features_needing_static_tasks(scenario) if scenario.has_task_changes else ()
+        )
     features += [*_iter_workload_features(scenario), *_iter_endpoint_features(scenario)]
     for path, description, help in features:
         collector.report(path, "UNSUPPORTED", f"cannot simulate {description}", help)

@@ -79,7 +79,9 @@ def find_unsupported_key(scenario: Scenario) -> str | None:
         for name, group in scenario.nodes.items()
         if group.nic.qdisc in FAIR_QDISCS
     ]
-    if scenario.changes:  # With the listed keys, this means that tasks can run out of memory.
+    if (
+        scenario.has_task_changes
+    ):  # With the listed keys, this means that tasks can run out of memory.
         keys.append("services.*.memory")
     return keys[0] if keys else None
 

@@ -72,7 +72,9 @@ class Underlay:
         sites = dict.fromkeys(node_sites)
         wan_delay_ps = [
             [
-                0 if fabric.wan is None or a == b else fabric.latency + fabric.wan.one_way(a, b)
+                0
+                if fabric.wan is None or a == b
+                else fabric.latency + fabric.wan.get_one_way_latency_ps(a, b)
                 for b in sites
             ]
             for a in sites

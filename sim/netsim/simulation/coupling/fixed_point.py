@@ -120,7 +120,7 @@ class FixedPointIteration:
 
     def run(self) -> RunRecord:
         """Repeat passes until the feedback changes nothing, and return the last pass's record."""
-        if self.scenario.changes:
+        if self.scenario.has_task_changes:
             trace = self.run_control_plane()
         else:
             idle = build_idle_gossip_commands(
@@ -156,7 +156,7 @@ class FixedPointIteration:
         for task in trace.runtime_tasks:
             world.servers[task.name].listens, world.servers[task.name].awaited = False, True
         plane = self.create_plane(world, self.progress)
-        may_pull = self.scenario.changes and _may_pull_images(self.scenario)
+        may_pull = self.scenario.has_task_changes and _may_pull_images(self.scenario)
         links = LinkLoadRecorder(plane, self.transmitters, swarm_table(), record_rates=may_pull)
         cpus = CpuUsageRecorder(self.model, self.start_ps)
         # CPU usage matters only if containers start, stop or compute.
@@ -196,7 +196,7 @@ class FixedPointIteration:
         if since_ps is None:
             return False
         self.passes_left -= 1
-        if not self.scenario.changes and (
+        if not self.scenario.has_task_changes and (
             problem := next(iter(iter_features_needing_static_tasks(self.scenario)), None)
         ):
             self.warnings.append(

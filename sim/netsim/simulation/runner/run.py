@@ -95,7 +95,7 @@ def check_engine(engine: str, scenario: Scenario) -> str:
     Raises:
         EngineError: The flow engine was requested and does not support the scenario.
     """
-    if not scenario.load and scenario.changes:
+    if not scenario.load and scenario.has_task_changes:
         return "swarm"
     if engine == "flow" and (key := find_unsupported_key(scenario)) is not None:
         raise EngineError(
@@ -159,7 +159,7 @@ def prepare_runs(
     # Even without faults, a saturated link can delay heartbeats until a healthy node is marked
     # Down. Any swarm of several nodes therefore runs with its control plane.
     is_cluster = sum(group.count for group in scenario.nodes.values()) > 1 and scenario.services
-    if scenario.load and engine != "flow" and (scenario.changes or is_cluster):
+    if scenario.load and engine != "flow" and (scenario.has_task_changes or is_cluster):
         engine += "-swarm"
     return SimulationJob(model, engine, seed, cost.setup_fraction), cost
 

@@ -158,7 +158,7 @@ def _count_connections(model: Model, calls: _CallGroup) -> WorkloadSize:
 def _count_control_plane_work(model: Model, started: float) -> WorkloadSize:
     """Count the control plane's work, which is zero if the swarm never changes."""
     scenario, nodes = model.scenario, len(model.nodes)
-    if not scenario.changes:
+    if not scenario.has_task_changes:
         return {}
     changes = len(scenario.faults) + len(scenario.operations)
     return {

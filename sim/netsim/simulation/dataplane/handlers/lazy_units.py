@@ -126,7 +126,9 @@ def needed(scenario: Scenario) -> list[LazyUnit]:
     units = list(from_the_start(scenario).values())
     # Advice lets a node die, if there is another one.
     if (
-        scenario.changes or scenario.outside.has_packet_faults or len(scenario.node_names()) > 1
+        scenario.has_task_changes
+        or scenario.outside.has_packet_faults
+        or len(scenario.node_names()) > 1
     ) and scenario.load:
         units.append(trouble)
     for scheduler in {service.ipvs.scheduler for service in scenario.services.values()} & set(
