@@ -51,7 +51,7 @@ managers-replaced:
     - [recovered, {}]
     - [recovered, {}]
     - [degraded, {cause.no_quorum: {connected: 3, total: 6, were_replaced: true}}]
-    - [not_recovered, {cause.tasks_not_replaced: {missing: 2}, cause.needs_resources: {cpus: null}}]
+    - [not_recovered, {cause.tasks_not_replaced: {missing: 2}, cause.no_quorum: {connected: 3}}]
   scenario: |
     duration: 180s
     warmup: 5s
@@ -179,7 +179,7 @@ autolock:
     - [degraded, {cause.rejoin_error: {error: locked}}]
     - [degraded, {cause.rejoin_error: {error: locked}}]
     - [degraded, {cause.no_quorum: {connected: 0, total: 3, locked: 3}}]
-    - [not_recovered, "2 of 4 tasks of web were never replaced: none of 3 managers is left"]
+    - [not_recovered, {cause.tasks_not_replaced: {missing: 2}, cause.no_quorum: {connected: 0}}]
   scenario: |
     duration: 300s
     warmup: 5s

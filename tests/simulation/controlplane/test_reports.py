@@ -85,4 +85,4 @@ def test_full_processors_are_a_risk_for_heartbeats(limits: str, risk: bool) -> N
     found = check_limits(build_model(loads(OVERLOADED.replace("LIMITS", limits)), audit=True))
     told = [one.detail for one in found if one.id == "heartbeats"]
     assert bool(told) == risk
-    assert not risk or "missed three heartbeats and had all containers started again" in told[0]
+    assert not risk or told[0].code == "limit.heartbeats"

@@ -10,9 +10,9 @@ snapshot: >-
   {{ retained | plural('older snapshot') }} retained
 restart_policy: "restart_policy.{{ key }} is {{ value }}"
 autoscale: >-
-  {{ before }} to {{ after }} replicas at
+  {{ before }} to {{ after }}:
   {% if metric == 'requests' %}{{ value | rps }} per task
-  {%- else %}{{ value | percent }} worker utilization{% endif %}
+  {%- else %}{{ value | percent(2) }} of workers busy{% endif %}
 bond_links: "using link{{ 's' if links | length > 1 }} {{ links | listed }}"
 node_down: "{{ node }} is down"
 not_locked: the node is not locked

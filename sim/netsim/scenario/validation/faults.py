@@ -22,7 +22,7 @@ def check_fault(collector: ProblemCollector, path: PathTuple, fault: FaultSpec) 
             collector.report(
                 (*path, option),
                 "BAD_VALUE",
-                f"{option} does not apply to a {fault.verb} fault",
+                f"{option} does not apply to {fault.verb} faults",
                 f"remove it; it applies only to {' or '.join(verbs)}",
             )
     target_path = (*path, fault.verb)

@@ -107,11 +107,9 @@ class CpuUsageRecorder:
         """Return whether the measured usage would noticeably shift container starts or job ends."""
         if not machines:
             return False
-        usage, limits, job_cpu_ps = (
-            self.build_trace(machines),
-            swarm_table(),
-            self._get_job_cpu_ps(),
-        )
+        usage = self.build_trace(machines)
+        limits = swarm_table()
+        job_cpu_ps = self._get_job_cpu_ps()
         return any(
             any(
                 abs(delay_ps)

@@ -105,7 +105,7 @@ class FailoverTimeline(SwarmComponent):
         record.milestones_s.setdefault(milestone, (self.env.now - record.at_ps) / PS_PER_S)
 
     def on_oom_kill(self, task: StoredTask) -> None:
-        """Track the first out-of-memory kill in each service as a fault of its own."""
+        """Track the first out-of-memory kill in each service as a separate fault."""
         label = f"oom_kill {task.service}"
         if not any(record.label == label for record in self.records):
             self.add(

@@ -160,10 +160,8 @@ def _is_incomplete(swarm: SwarmCluster, record: FailoverRecord, name: str) -> bo
     if service.spec.is_job:
         return not swarm.store.is_job_complete(service) and len(serving) < service.job_concurrency
     if service.spec.is_global:
-        reachable, eligible = (
-            swarm.raft.find_reachable_nodes(),
-            swarm.store.find_eligible_nodes(service),
-        )
+        reachable = swarm.raft.find_reachable_nodes()
+        eligible = swarm.store.find_eligible_nodes(service)
         return any(reachable[node] and node not in serving for node in eligible)
     return len(serving) < service.replicas
 

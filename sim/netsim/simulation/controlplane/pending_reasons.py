@@ -20,7 +20,7 @@ from netsim.simulation.controlplane.managers.raft import RaftGroup
 from netsim.simulation.controlplane.managers.scheduler import TaskScheduler
 from netsim.simulation.controlplane.managers.store import StoredService, StoredTask, TaskState
 
-_CAUSE_CODE_BY_REFUSAL = {
+_CAUSE_CODE_BY_FILTER = {
     FilterReason.RESOURCES: "no_room",
     FilterReason.PORT: "port_taken",
     FilterReason.REPLICAS: "no_suitable_node",
@@ -197,7 +197,7 @@ class RecoveryBlockers(SwarmComponent):
             constraints=spec.placement.constraints,
             docker_error=docker_error,
         )
-        return Cause(code=_CAUSE_CODE_BY_REFUSAL[refusals[0]], where=task.service, message=reason)
+        return Cause(code=_CAUSE_CODE_BY_FILTER[refusals[0]], where=task.service, message=reason)
 
     def _explain_no_address(self, task: StoredTask) -> Cause | None:
         """Return which of a task's networks has run out of addresses, if any."""

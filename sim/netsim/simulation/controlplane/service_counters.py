@@ -20,7 +20,7 @@ def collect_service_counters(
 
     Returns:
         Counters by service name. A job has `completed` and `failed` tasks in its current
-        iteration, and `finished_at_s`, the time of its completion or None. An autoscaled service has
+        iteration, and `finished_at_s`, which is None until it completes. An autoscaled service has
         `replicas_mean`, `replicas_max` and `decisions` for the measured period.
     """
     counters: dict[str, dict[str, float | None]] = {}

@@ -8,7 +8,7 @@ libnetwork/service_common.go). For a node that has not yet learned of the old ta
 - A new task on the same host receives the old task's traffic. It serves the traffic if it belongs
   to the same service; otherwise the kernel refuses the connections.
 - A new task on another host is unreachable.
-- A new task of the same service gets no backend of its own.
+- A new task of the same service gets no separate backend.
 
 The control plane runs first, so the times at which entries reach each node are all known.
 """
@@ -144,7 +144,7 @@ class _LeaseHistory:
 
 
 def _compute_listing_times(lease: AddressLease, earlier: Sequence[AddressLease]) -> Ints:
-    """Return when each node's load balancer gives the task a backend of its own."""
+    """Return when each node's load balancer gives the task a separate backend."""
     times_ps = lease.learned_ps
     for old in earlier:
         if old.task.service == lease.task.service:

@@ -214,10 +214,8 @@ class FixedPointIteration:
         """Yield a warning if control messages queue for longer than a gossip probe waits."""
         if self.link_load is None or not self.link_load.changes:
             return
-        (delay_ps, resource), constants = (
-            self.link_load.find_longest_delay(self.transmitters),
-            swarm_table(),
-        )
+        (delay_ps, resource) = self.link_load.find_longest_delay(self.transmitters)
+        constants = swarm_table()
         if delay_ps >= constants.probe_timeout_ps:
             yield message(
                 "swarm.control_traffic_delayed",

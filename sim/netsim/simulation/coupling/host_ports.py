@@ -31,7 +31,7 @@ from netsim.simulation.dataplane.engine import DRAIN_PS
 
 @dataclass(slots=True)
 class HostPortTarget(HealthCheckTarget):
-    """An address with a host-mode port. `tasks` has the start (ps) and name of each owner, sorted."""
+    """An address with a host-mode port. `tasks` has the start (ps) and name of each owner."""
 
     tasks: list[tuple[int, str]] = field(default_factory=list)
 

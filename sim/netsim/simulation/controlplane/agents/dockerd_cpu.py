@@ -119,7 +119,7 @@ class DockerdCpu(MachineCpu):
     Args:
         env: The simulation environment.
         cores: The number of cores.
-        background: Unrelated threads on the machine, each in a group of its own.
+        background: Unrelated threads on the machine, each in a separate group.
         on_slowdown: Receives, after each reallocation, the factor by which each busy node's
             dockerd is slowed down in handling a message.
     """

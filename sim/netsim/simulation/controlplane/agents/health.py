@@ -47,7 +47,7 @@ class HealthMonitor(SwarmComponent):
             container.last_check_ps = self.env.now - round(age_ps)
 
     def wait_until_healthy(self, container: TaskContainer) -> ProcessSteps:
-        """Wait until a new container is healthy, is unhealthy, exits or is told to shut down.
+        """Wait until a new container is healthy, is unhealthy, exits or is being shut down.
 
         Checks fail until the process has started up. Failures in the start period do not count.
         """

@@ -41,7 +41,7 @@ class ContainerProcess:
 
 
 class OomKills(NamedTuple):
-    """The names of the processes that requests drove out of memory at one time, with the reasons."""
+    """The processes that requests drove out of memory at one time, by name and with reasons."""
 
     at_ps: int
     victims: tuple[tuple[str, Message], ...]

@@ -79,7 +79,7 @@ class NodeCpus(SwarmComponent):
     def run_work(
         self, node: int, purpose: str, mean_ps: int, max_cores: float = 1.0
     ) -> ProcessSteps:
-        """Run a dockerd operation with the given mean CPU time. `purpose` names its random stream."""
+        """Run a dockerd operation with the given mean CPU time, drawn from stream `purpose`."""
         yield from self.consume(node, self.draw_work_ps(node, purpose, mean_ps), max_cores)
 
     def start_container(self, node: int, overlay_count: int) -> ProcessSteps:

@@ -32,11 +32,9 @@ class ImagePulls(SharedCapacity):
 
     def __init__(self, context: SwarmContext) -> None:
         super().__init__(context.env)
-        self.constants, self.underlay, self.journal = (
-            context.constants,
-            context.underlay,
-            context.journal,
-        )
+        self.constants = context.constants
+        self.underlay = context.underlay
+        self.journal = context.journal
         self.nic_rates_bps = [node.nic.rate for node in context.model.nodes.values()]
         self.link_load: LinkLoadTrace | None = None
         self.rate_history: dict[int, list[tuple[int, int]]] = defaultdict(list)

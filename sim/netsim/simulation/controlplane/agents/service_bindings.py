@@ -87,7 +87,7 @@ class ServiceBindings(SwarmComponent):
         return sum(node in members.get(network, ()) for network in task.spec.networks)
 
     def _find_new_services(self, network: str, node: int) -> Iterator[tuple[str, list[StoredTask]]]:
-        """Yield the VIP services that a node reaches only through `network`, with their backends."""
+        """Yield each VIP service that a node reaches only via `network`, with its backends."""
         for name, service in self.store.services.items():
             spec = service.spec
             if (

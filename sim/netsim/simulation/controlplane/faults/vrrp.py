@@ -1,4 +1,4 @@
-"""keepalived on the ingress nodes: which node holds the VIP, and where the router sends its traffic.
+"""keepalived on the ingress nodes: which node holds the VIP, and where its traffic goes.
 
 Each node runs the state machine of RFC 5798, section 6.4 (RFC 3768 for version 2), with
 keepalived's additions: track scripts, repeated gratuitous ARP, and a reply to a master with a lower
@@ -211,10 +211,8 @@ class VrrpGroup(SwarmComponent):
 
     def _is_stable(self) -> bool:
         """Return whether advertisements and scripts would change nothing but their own timers."""
-        masters, is_healthy = (
-            self._list_masters(),
-            self.underlay.is_ideal and self.underlay.live.all(),
-        )
+        masters = self._list_masters()
+        is_healthy = self.underlay.is_ideal and self.underlay.live.all()
         if not is_healthy or len(masters) != 1 or self.raft.active_leader is None:
             return False
         return self.holder == masters[0].node and all(

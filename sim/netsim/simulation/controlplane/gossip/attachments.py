@@ -49,7 +49,7 @@ class NetworkAttachments:
         ] = 1
 
     def on_daemon_start(self, node: int) -> None:
-        """Clear the flags of a restarted node, which joins as a new member and copies all entries."""
+        """Clear the flags of a restarted node, which rejoins and copies all entries."""
         for beliefs in (self.members.get_beliefs(node), self.members.state.beliefs[:, node]):
             beliefs["is_forgotten"] = beliefs["lacks_entries"] = 0
 

@@ -25,7 +25,7 @@ from netsim.simulation.dataplane.commands import NEVER_PS, Change, What
 
 
 class BackendTable(NamedTuple):
-    """The state of all backends, indexed by task ID. The `*_address` fields point to node arrays."""
+    """The state of all backends, by task ID. The `*_address` fields point to arrays by node."""
 
     # By task and node. Stored inverted, so that the tasks that all nodes have touch no memory.
     is_missing: Bools
@@ -84,10 +84,8 @@ def remove_backends(table, task_ids, nodes, start, now_ps):
     for index in range(start, len(task_ids)):
         task_id = task_ids[index]
         address = table.removal_times_address[task_id]
-        times_ps, counts = (
-            view_ints_at(address, 0),
-            view_ints_at(table.backend_counts_address[task_id], 0),
-        )
+        times_ps = view_ints_at(address, 0)
+        counts = view_ints_at(table.backend_counts_address[task_id], 0)
         for position in range(len(nodes)):
             node = nodes[position]
             if not table.is_missing[task_id, node] and (address == 0 or times_ps[node] != NEVER_PS):
@@ -128,7 +126,7 @@ class BackendViews(SwarmComponent):
         self._local_changes: dict[tuple[What, StoredTask], Ints] = {}
 
     def add_tasks(self, tasks: Sequence[StoredTask]) -> None:
-        """Register started tasks of one service. All nodes have those that are already published."""
+        """Register started tasks of one service. All nodes know those already published."""
         task_ids, service = [task.id for task in tasks], tasks[0].service
         self._tasks.update(zip(task_ids, tasks, strict=True))
         if max(task_ids) >= len(self._table.is_irregular):

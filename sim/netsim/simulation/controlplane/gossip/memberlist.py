@@ -142,7 +142,7 @@ def _build_config(
 
 
 class Memberlist(SwarmComponent):
-    """The memberlist instances of all nodes. `netsim.simulation.controlplane.gossip.loop` runs them.
+    """The memberlist instances of all nodes. `MembershipLoop` runs them.
 
     Attributes:
         state: The input of the compiled functions. It is replaced whenever its arrays grow.
@@ -272,10 +272,8 @@ class Memberlist(SwarmComponent):
         state = self.state
         for slot in state.has_changes.nonzero()[0].tolist():
             changes = state.beliefs["changes"][slot]
-            dead, alive = (
-                (changes & BECAME_DEAD).nonzero()[0],
-                (changes & BECAME_ALIVE).nonzero()[0],
-            )
+            dead = (changes & BECAME_DEAD).nonzero()[0]
+            alive = (changes & BECAME_ALIVE).nonzero()[0]
             changes[:] = state.has_changes[slot] = 0
             yield int(state.member_by_slot[slot]), dead, alive
 

@@ -45,7 +45,7 @@ class GossipTicks:
         ]
 
     def get_current_step(self) -> tuple[Ints, bool]:
-        """Return the nodes that gossip in this step, and whether it is the interval's first step."""
+        """Return the nodes that gossip in this step, and whether it is first in the interval."""
         return self._steps[self.env.now % self.interval_ps // self.step_ps]
 
     def wait_for_next_step(self) -> simpy.Event:

@@ -107,7 +107,7 @@ class AddressAllocator(SwarmComponent):
         return any(key in self._waiting_balancers for key in self._list_balancers(task))
 
     def release(self, task: StoredTask) -> list[StoredTask]:
-        """Free a task's swarm addresses, and return the waiting tasks that got theirs as a result."""
+        """Free a task's swarm addresses, and return the waiting tasks that this unblocks."""
         if task in self.waiting_tasks:
             self.waiting_tasks.remove(task)
         if task not in self.swarm_addresses:

@@ -1,6 +1,6 @@
 """An external autoscaler that follows the rule of the Kubernetes Horizontal Pod Autoscaler.
 
-Docker has no autoscaler of its own. The metrics come from the data plane, which runs after the
+Docker has no built-in autoscaler. The metrics come from the data plane, which runs after the
 control plane, so a run takes several passes. Each pass replays the decisions found so far and
 stops at the first new one.
 """

@@ -71,7 +71,7 @@ class TaskScheduler(SwarmComponent):
             self.ranking.reserve_resources(node, task.spec, 1 if reserves else -1)
 
     def submit(self, task: StoredTask) -> None:
-        """Queue a task. A task of a global service has its node, but must still pass the filters."""
+        """Queue a task. A global service's task has a node, but must still pass the filters."""
         task.state = TaskState.PENDING
         self.pending_tasks.append(task)
         self.trigger()

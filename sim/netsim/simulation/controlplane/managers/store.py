@@ -68,7 +68,7 @@ class StoredTask:
 
     @property
     def is_runnable(self) -> bool:
-        """Whether the task has neither ended nor been told to shut down."""
+        """Whether the task has not ended and is not being shut down."""
         return self.desired_state <= TaskState.RUNNING and self.state <= TaskState.RUNNING
 
     @property
