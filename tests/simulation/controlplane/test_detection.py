@@ -208,7 +208,7 @@ def test_the_shortest_suspicion_alone_spares_fewer() -> None:
     """Packets held back for 8 s, with 2 s between: longer than the shortest suspicion of 50 members, 6.8 s."""
     found = wrongly_buried("link: NODE, delay: 8s", 8)
     suspicion = wrongly_buried(
-        "link: NODE, delay: 8s", 8, 1, awareness_max=1, suspicion_most_multiplier=1
+        "link: NODE, delay: 8s", 8, 1, awareness_max=1, suspicion_max_multiplier=1
     )
     assert suspicion > 100
     assert suspicion > 3 * found

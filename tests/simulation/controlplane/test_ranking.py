@@ -11,14 +11,16 @@ from tests.simulation.controlplane.swarms import swarm, text
 def test_nodes_where_a_service_failed_five_times_go_last() -> None:
     world = swarm(text("services: {web: {replicas: 5}}\n"))
     service, here = world.store.services["web"], world.scheduler.replicas_by_node["web"]
-    allowed = world.scheduler.ranking.allowed(service.spec)
-    best = world.scheduler.ranking.best(allowed, allowed, service.spec, here)[0]
+    allowed = world.scheduler.ranking.eligible_nodes(service.spec)
+    best = world.scheduler.ranking.best_nodes(allowed, allowed, service.spec, here)[0]
     service.failure_times_ps[(best.index, 0)] = [world.env.now] * 4
     assert world.scheduler._find_faulty_nodes(service, 0) == {}
     service.failure_times_ps[(best.index, 0)].append(world.env.now)
     failing = world.scheduler._find_faulty_nodes(service, 0)
     assert failing == {best.name: 5}
-    assert best not in world.scheduler.ranking.best(allowed, allowed, service.spec, here, failing)
+    assert best not in world.scheduler.ranking.best_nodes(
+        allowed, allowed, service.spec, here, failing
+    )
     service.failure_times_ps[(best.index, 0)] = [world.env.now - 301 * 10**12] * 9
     assert world.scheduler._find_faulty_nodes(service, 0) == {}
 
