@@ -136,7 +136,7 @@ def test_the_outside_stands_at_the_spines() -> None:
     switches = [line["resource"] for line in way["request"] if line["stage"] == "switch"]
     assert (
         switches[0]
-        == f"switch/{'a' if way['entered_by'] in ('m-1', 'm-3', 'm-5', 'm-7') else 'b'}.down1-2"
+        == f"switch/{'a' if way['ingress_node'] in ('m-1', 'm-3', 'm-5', 'm-7') else 'b'}.down1-2"
     )
     assert [line["resource"] for line in way["reply"] if line["stage"] == "switch"][
         -1
