@@ -1,4 +1,4 @@
-# A request chain through the mesh and two VIPs, about 40 visits per request: what the engines' speed is measured on.
+# The request benchmark: a chain of three services behind the routing mesh and two VIPs.
 netsim: 1
 name: chain
 duration: 10s

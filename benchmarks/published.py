@@ -1,9 +1,9 @@
-"""Published measurements beside what the model says of the same set-ups.
+"""Compares netsim's predictions with published network measurements.
 
-    python benchmarks/published.py              the table of docs/validation.md; a minute or two
-    python benchmarks/published.py GRAFT        of the sources with this in their name
+Usage: `python -m benchmarks.published [SOURCE]`
 
-`tests/data/published.yaml` has the ratios and their scenarios. Each scenario runs once, with the profiles that the package ships.
+`tests/data/published.yaml` has the published figures and a scenario for each setup. SOURCE selects
+the sources whose name contains it, such as GRAFT. All sources take a minute or two.
 """
 
 from __future__ import annotations
@@ -19,94 +19,87 @@ import yaml
 import netsim
 from netsim.analysis.loading import loads
 
-DATA = Path(__file__).parents[1] / "tests" / "data" / "published.yaml"
-#: How far a prediction may be off, as a ratio.
-NEAR = 1.15
+PUBLISHED_DATA_PATH = Path(__file__).parents[1] / "tests" / "data" / "published.yaml"
+TOLERANCE_FACTOR = 1.15
 
 
 @dataclass(frozen=True)
-class Row:
-    """A published number and the model's: a ratio of two scenarios, or a value itself."""
+class PublishedComparison:
+    """A published figure and its prediction: a ratio between two setups, or a bit rate."""
 
     source: str
-    what: str
+    quantity: str
     published: float
-    model: float
-    fitted: bool
+    predicted: float
+    is_fitted: bool
 
     @property
-    def off(self) -> float:
-        """The model's over the published."""
-        return self.model / self.published
+    def error_factor(self) -> float:
+        """The prediction divided by the published figure."""
+        return self.predicted / self.published
 
     @property
-    def near(self) -> bool:
-        """Whether it is within 15 %."""
-        return 1 / NEAR <= self.off <= NEAR
+    def is_within_tolerance(self) -> bool:
+        """True if the figures differ by at most `TOLERANCE_FACTOR`."""
+        return 1 / TOLERANCE_FACTOR <= self.error_factor <= TOLERANCE_FACTOR
 
     @property
-    def reversed(self) -> bool:
-        """Whether the model says that the other one of the two is larger, and both by more than 2 %."""
-        return (
-            self.published < 1e6
-            and min(self.published, self.model) < 0.98
-            and max(self.published, self.model) > 1.02
-        )
+    def is_order_reversed(self) -> bool:
+        """True if the two ratios lie on opposite sides of 1, each by more than 2%."""
+        is_ratio = self.published < 1e6
+        low, high = sorted((self.published, self.predicted))
+        return is_ratio and low < 0.98 and high > 1.02
 
 
-def run(named: tuple[str, dict[str, Any]]) -> dict[str, float]:
-    """What a scenario's workloads have together, and the mean time of the first."""
-    name, words = named
-    result = netsim.run(
-        loads(yaml.safe_dump({"netsim": 1, "name": name, **words}, sort_keys=False))
-    ).to_dict()
-    loads_ = list(result["workloads"].values())
-    found = {
-        key: sum(load[key]["value"] or 0 for load in loads_)
-        for key in ("goodput_bps", "throughput_per_s")
+def simulate_setup(name: str, settings: dict[str, Any]) -> dict[str, float]:
+    """Return the total goodput and throughput, and the mean latency of the first workload."""
+    scenario = loads(yaml.safe_dump({"netsim": 1, "name": name, **settings}, sort_keys=False))
+    workloads = list(netsim.run(scenario, advice="none").to_dict()["workloads"].values())
+    totals = {
+        metric: sum(workload[metric]["value"] or 0 for workload in workloads)
+        for metric in ("goodput_bps", "throughput_per_s")
     }
-    return found | {"mean": loads_[0]["latency_s"]["mean"]["value"] or 0}
+    return totals | {"mean": workloads[0]["latency_s"]["mean"]["value"] or 0}
 
 
-def rows(of: str = "") -> list[Row]:
-    """The ratios whose source has ``of`` in its name."""
-    data = yaml.safe_load(DATA.read_text(encoding="utf-8"))
+def compare_with_published(source_filter: str = "") -> list[PublishedComparison]:
+    """Simulate the setups of all sources whose name contains `source_filter`."""
+    data = yaml.safe_load(PUBLISHED_DATA_PATH.read_text(encoding="utf-8"))
     ratios = [
-        (source, each) for source, found in data["ratios"].items() if of in source for each in found
+        (source, ratio)
+        for source, entries in data["ratios"].items()
+        if source_filter in source
+        for ratio in entries
     ]
-    names = sorted({name for _, each in ratios for name in (each["of"], each["to"]) if name})
+    names = sorted({name for _, ratio in ratios for name in (ratio["of"], ratio["to"]) if name})
     with ProcessPoolExecutor() as pool:
-        seen = dict(
-            zip(
-                names,
-                pool.map(run, [(name, data["scenarios"][name]) for name in names]),
-                strict=True,
-            )
-        )
+        results = pool.map(simulate_setup, names, [data["scenarios"][name] for name in names])
+        metrics = dict(zip(names, results, strict=True))
     return [
-        Row(
+        PublishedComparison(
             source,
-            each["what"],
-            each["published"],
-            seen[each["of"]][each["metric"]]
-            / (seen[each["to"]][each["metric"]] if each["to"] else 1),
-            each.get("fitted", False),
+            ratio["what"],
+            ratio["published"],
+            metrics[ratio["of"]][ratio["metric"]]
+            / (metrics[ratio["to"]][ratio["metric"]] if ratio["to"] else 1),
+            ratio.get("fitted", False),
         )
-        for source, each in ratios
+        for source, ratio in ratios
     ]
 
 
 def main() -> None:
-    found = rows(*sys.argv[1:2])
-    print("| source | quantity | published | model | off |\n|---|---|---:|---:|---:|")
-    source = None
-    for row in found:
-        first = "" if row.source == source else row.source + (" (fitted)" if row.fitted else "")
-        off = f"{row.off:.2f}" if row.near else f"**{row.off:.2f}**"
-        print(f"| {first} | {row.what} | {row.published:.3g} | {row.model:.3g} | {off} |")
-        source = row.source
-    near, reversed_ = sum(row.near for row in found), sum(row.reversed for row in found)
-    print(f"\n{near} of {len(found)} within 15 %, {reversed_} in another order.")
+    """Print the comparison as a Markdown table, with the misses in bold."""
+    rows = compare_with_published(*sys.argv[1:2])
+    print("| Source | Quantity | netsim | Published | Ratio |\n|---|---|---:|---:|---:|")
+    for row in rows:
+        source = row.source + (" (fitted)" if row.is_fitted else "")
+        ratio = ("{:.2f}" if row.is_within_tolerance else "**{:.2f}**").format(row.error_factor)
+        print(
+            f"| {source} | {row.quantity} | {row.predicted:.3g} | {row.published:.3g} | {ratio} |"
+        )
+    print(f"\nWithin 15%: {sum(row.is_within_tolerance for row in rows)} of {len(rows)}.")
+    print(f"Reversed order: {sum(row.is_order_reversed for row in rows)}.")
 
 
 if __name__ == "__main__":

@@ -1,1 +1,1 @@
-"""The tools package."""
+"""Maintenance scripts: documentation generators, baseline recorders and a fuzzer."""

@@ -1,23 +1,26 @@
-"""Measures what a real swarm's managers do about a fault, and writes it down: one JSON line a trial.
+r"""Measures how a real swarm reacts to network faults, and appends a line of JSON per trial.
 
-    python benchmarks/lab/faults.py rack --log '/run/lab/n{}/log' --socket '/run/lab/n{}/docker.sock' \
-        --cable 'ip -n switch link set p{} {}' --nodes 100 --managers 3 --trials 5 --out trials.jsonl
+Usage:
 
-Each node is a network namespace and a Docker engine in it; the first ones are the managers. A service ``web`` runs on
-them. The cases:
+    python -m benchmarks.lab.faults rack --nodes 100 --managers 3 --out trials.jsonl \\
+        --log '/run/lab/n{}/log' --socket '/run/lab/n{}/docker.sock' \\
+        --link-command 'ip -n switch link set p{} {}'
 
-gossip   the cable of a worker is pulled that no trial had before; when all others took it out of their gossip cluster
-rack     the cables of ``--victims`` workers are pulled at once
-leader   the leader's cable is pulled; it has tasks like any other node
-quorum   the cables of all managers but one (the leader among them or not) are pulled for 40 s and plugged in again
-blink    a worker's cable is pulled for ``--down-s``, shorter than the grace of its heartbeats
+Each node is a Docker daemon in a network namespace, and the first nodes are the managers. The swarm
+must run a service named `web`. The cases are:
 
-What managers say is asked every 50 ms of one that is not a victim; leaders and the members of the gossip cluster are read
-from the daemons' own logs afterwards. Times are seconds after the last cable was pulled (or plugged in, where the name says
-so); null where something was not seen within the time. Needs root and the Python package docker.
+- gossip: disconnect a worker and time its removal from the gossip cluster on each node.
+- rack: disconnect `--victims` workers at once.
+- leader: disconnect the leader, which also runs tasks.
+- quorum: disconnect all managers but one for 40 s.
+- blink: disconnect a worker for `--down-s`, less than the heartbeat grace period.
 
-More than about 30 nodes on one machine need a larger neighbour table (``net.ipv4.neigh.default.gc_thresh3``): all network
-namespaces share it.
+A connected manager is polled every 50 ms. Elections and gossip membership are read from the daemon
+logs. Times are seconds since the last link went down, or came up if the key ends in
+`after_plugging`. An event that was not observed in time is null.
+
+Requires root. With more than about 30 nodes, raise `net.ipv4.neigh.default.gc_thresh3`, because all
+namespaces share the neighbor table.
 """
 
 from __future__ import annotations
@@ -39,250 +42,302 @@ import docker
 import docker.errors
 import requests
 
-POLL_S = 0.05
-LEADER = r"became leader at term"
-LEFT, JOINED = r"/{}, left gossip cluster", r"/{}, joined gossip cluster"
-LINE = re.compile(r'time="([^"]+)" .*msg="(.*)"')
+POLL_INTERVAL_S = 0.05
+ELECTED_PATTERN = r"became leader at term"
+LEFT_PATTERN, JOINED_PATTERN = r"/{}, left gossip cluster", r"/{}, joined gossip cluster"
+LOG_LINE_PATTERN = re.compile(r'time="([^"]+)" .*msg="(.*)"')
 
 
-def moment(text: str) -> float:
-    """Seconds since the epoch of a time that dockerd wrote."""
+def parse_timestamp_s(text: str) -> float:
+    """Convert a timestamp in a dockerd log to Unix time."""
     whole, _, rest = text.removesuffix("Z").partition(".")
     return datetime.fromisoformat(whole).replace(tzinfo=UTC).timestamp() + float(
         "0." + (rest or "0")
     )
 
 
-class Lab:
-    """A swarm of network namespaces, asked through one manager at a time."""
+class SwarmUnderTest:
+    """An existing swarm whose nodes are numbered from 1, queried through one manager."""
 
     def __init__(self, options: argparse.Namespace) -> None:
         self.options = options
         self.nodes = range(1, options.nodes + 1)
         self.managers = range(1, options.managers + 1)
-        told = {n: self.client(n, 30).info()["Swarm"] for n in self.nodes}
-        self.numbers = {swarm["NodeID"]: n for n, swarm in told.items()}
-        self.addresses = {n: swarm["NodeAddr"] for n, swarm in told.items()}
-        self.had: set[int] = set()
-        self.ask(1)
+        swarm_info = {n: self.connect(n, 30).info()["Swarm"] for n in self.nodes}
+        self.node_number_by_id = {swarm["NodeID"]: n for n, swarm in swarm_info.items()}
+        self.addresses = {n: swarm["NodeAddr"] for n, swarm in swarm_info.items()}
+        self.previous_victims: set[int] = set()
+        self.select_manager(1)
 
-    def client(self, number: int, timeout_s: float) -> docker.DockerClient:
+    def connect(self, number: int, timeout_s: float) -> docker.DockerClient:
+        """Return an API client for a node."""
         socket = self.options.socket.format(number)
         return docker.DockerClient(base_url=f"unix://{socket}", timeout=timeout_s)
 
-    def ask(self, number: int) -> None:
-        """From now on the manager with this number is asked."""
-        self.asked = self.client(number, 3)
+    def select_manager(self, number: int) -> None:
+        """Send all further queries to this manager."""
+        self.manager_client = self.connect(number, 3)
 
-    def pull(self, numbers: Iterable[int], state: str) -> float:
-        """Sets cables down or up; when the last one was done."""
+    def set_link_state(self, numbers: Iterable[int], state: str) -> float:
+        """Set the links of the nodes `up` or `down`, and return the Unix time afterward."""
         for number in numbers:
-            subprocess.run(shlex.split(self.options.cable.format(number, state)), check=True)
+            subprocess.run(shlex.split(self.options.link_command.format(number, state)), check=True)
         return time.time()
 
-    def states(self) -> dict[int, str]:
-        """Of each node, by its number: ready, down, unknown ..."""
-        return {self.numbers[n.id]: n.attrs["Status"]["State"] for n in self.asked.nodes.list()}
+    def get_node_states(self) -> dict[int, str]:
+        """Return the state of each node, such as `ready`, `down` or `unknown`."""
+        return {
+            self.node_number_by_id[n.id]: n.attrs["Status"]["State"]
+            for n in self.manager_client.nodes.list()
+        }
 
-    def leader(self) -> int:
-        for node in self.asked.nodes.list():
+    def find_leader(self) -> int:
+        """Return the number of the leader. Raises LookupError if there is none."""
+        for node in self.manager_client.nodes.list():
             if node.attrs.get("ManagerStatus", {}).get("Leader"):
-                return self.numbers[node.id]
+                return self.node_number_by_id[node.id]
         raise LookupError("no leader")
 
-    def running(self) -> list[int]:
-        """On which nodes tasks run that shall run."""
-        tasks = self.asked.services.get("web").tasks(filters={"desired-state": "running"})
-        return [self.numbers[t["NodeID"]] for t in tasks if t["Status"]["State"] == "running"]
-
-    def replicas(self) -> int:
-        return int(self.asked.services.get("web").attrs["Spec"]["Mode"]["Replicated"]["Replicas"])
-
-    def settled(self) -> bool:
-        return len(self.running()) == self.replicas() and set(self.states().values()) == {"ready"}
-
-    def log_sizes(self) -> dict[int, int]:
-        return {n: self.log(n).stat().st_size for n in self.nodes}
-
-    def log(self, number: int) -> Path:
-        return Path(self.options.log.format(number))
-
-    def said(
-        self, numbers: Iterable[int], words: str, after: float, log_sizes: dict[int, int]
-    ) -> list[list[float]]:
-        """When each daemon logged such a message after a moment; what its log had before has a size."""
+    def list_task_nodes(self) -> list[int]:
+        """Return the node number of each running task of `web`."""
+        tasks = self.manager_client.services.get("web").tasks(filters={"desired-state": "running"})
         return [
-            sorted(at for at in self.said_by(n, words, log_sizes[n]) if at >= after)
+            self.node_number_by_id[t["NodeID"]] for t in tasks if t["Status"]["State"] == "running"
+        ]
+
+    def get_replica_count(self) -> int:
+        """Return the desired number of replicas of `web`."""
+        return int(
+            self.manager_client.services.get("web").attrs["Spec"]["Mode"]["Replicated"]["Replicas"]
+        )
+
+    def is_converged(self) -> bool:
+        """Return True if all nodes are ready and all replicas are running."""
+        return len(self.list_task_nodes()) == self.get_replica_count() and set(
+            self.get_node_states().values()
+        ) == {"ready"}
+
+    def get_log_sizes(self) -> dict[int, int]:
+        """Return the current size of each daemon log in bytes."""
+        return {n: self.get_log_path(n).stat().st_size for n in self.nodes}
+
+    def get_log_path(self, number: int) -> Path:
+        """Return the path of a node's daemon log."""
+        return Path(self.options.get_log_path.format(number))
+
+    def search_logs(
+        self, numbers: Iterable[int], pattern: str, after_s: float, log_sizes: dict[int, int]
+    ) -> list[list[float]]:
+        """Return, per node, the times from `after_s` on at which it logged a matching message."""
+        return [
+            sorted(
+                time_s for time_s in self.search_log(n, pattern, log_sizes[n]) if time_s >= after_s
+            )
             for n in numbers
         ]
 
-    def said_by(self, number: int, words: str, log_size: int) -> Iterator[float]:
-        with self.log(number).open(encoding="utf-8", errors="replace") as lines:
+    def search_log(self, number: int, pattern: str, log_size: int) -> Iterator[float]:
+        """Yield the times of matching messages in a log, starting at offset `log_size`."""
+        with self.get_log_path(number).open(encoding="utf-8", errors="replace") as lines:
             lines.seek(log_size)
-            for found in filter(None, map(LINE.match, lines)):
-                if re.search(words, found[2]):
-                    yield moment(found[1])
+            for match in filter(None, map(LOG_LINE_PATTERN.match, lines)):
+                if re.search(pattern, match[2]):
+                    yield parse_timestamp_s(match[1])
 
-    def elected(self, after: float, log_sizes: dict[int, int]) -> list[float]:
-        """When managers became leaders after a moment, by their logs."""
-        return sorted(chain.from_iterable(self.said(self.managers, LEADER, after, log_sizes)))
+    def list_election_times(self, after_s: float, log_sizes: dict[int, int]) -> list[float]:
+        """Return the times from `after_s` on at which a manager became the leader."""
+        return sorted(
+            chain.from_iterable(
+                self.search_logs(self.managers, ELECTED_PATTERN, after_s, log_sizes)
+            )
+        )
 
-    def workers(self) -> list[int]:
+    def list_workers(self) -> list[int]:
+        """Return the numbers of the worker nodes."""
         return [n for n in self.nodes if n not in self.managers]
 
 
-def until(what: Callable[[], bool], limit_s: float) -> float | None:
-    """When something first is so; None if not within the limit. What cannot be asked is not so."""
-    end = time.time() + limit_s
-    while time.time() < end:
+def wait_until(condition: Callable[[], bool], timeout_s: float) -> float | None:
+    """Poll until the condition is true. Return the Unix time, or None after a timeout."""
+    deadline_s = time.time() + timeout_s
+    while time.time() < deadline_s:
         try:
-            if what():
+            if condition():
                 return time.time()
         except (docker.errors.DockerException, requests.RequestException, LookupError):
-            pass  # a manager without a leader says so, or nothing in time; with a new one it may not know the node yet
-        time.sleep(POLL_S)
+            # Queries fail while there is no leader, or while a new leader does not know the node
+            # yet.
+            pass
+        time.sleep(POLL_INTERVAL_S)
     return None
 
 
-def since(start: float, moment: float | None) -> float | None:
-    return None if moment is None else round(moment - start, 3)
+def get_elapsed_s(start_s: float, time_s: float | None) -> float | None:
+    """Return the seconds from `start_s` to `time_s`, or None if `time_s` is None."""
+    return None if time_s is None else round(time_s - start_s, 3)
 
 
-def gossip(lab: Lab, luck: random.Random) -> dict[str, Any]:
-    victim = luck.choice([n for n in lab.workers() if n not in lab.had])
-    lab.had.add(victim)
+def measure_gossip_removal(lab: SwarmUnderTest, rng: random.Random) -> dict[str, Any]:
+    """Disconnect a worker and time when the other nodes remove it and add it again."""
+    victim = rng.choice([n for n in lab.list_workers() if n not in lab.previous_victims])
+    lab.previous_victims.add(victim)
     others, address = [n for n in lab.nodes if n != victim], re.escape(lab.addresses[victim])
-    sizes = lab.log_sizes()
-    start = lab.pull([victim], "down")
+    sizes = lab.get_log_sizes()
+    start_s = lab.set_link_state([victim], "down")
     time.sleep(lab.options.down_s)
-    plugged = lab.pull([victim], "up")
+    reconnected_s = lab.set_link_state([victim], "up")
     time.sleep(lab.options.down_s)
     left = [
         times[0] if times else None
-        for times in lab.said(others, LEFT.format(address), start, sizes)
+        for times in lab.search_logs(others, LEFT_PATTERN.format(address), start_s, sizes)
     ]
-    joined = lab.said(others, JOINED.format(address), plugged, sizes)
-    gone = sorted(since(start, at) for at in left if at is not None and at < plugged)
-    back = sorted(since(plugged, times[0]) for times in joined if times)
+    joined = lab.search_logs(others, JOINED_PATTERN.format(address), reconnected_s, sizes)
+    gone = sorted(
+        get_elapsed_s(start_s, time_s)
+        for time_s in left
+        if time_s is not None and time_s < reconnected_s
+    )
+    back = sorted(get_elapsed_s(reconnected_s, times[0]) for times in joined if times)
     return {"victim": victim, "rows_gone_s": gone, "rows_back_s": back[:1] + back[-1:]}
 
 
-def rack(lab: Lab, luck: random.Random) -> dict[str, Any]:
-    victims = sorted(luck.sample(lab.workers(), lab.options.victims))
-    had = sum(n in victims for n in lab.running())
-    start = lab.pull(victims, "down")
+def measure_rack_failure(lab: SwarmUnderTest, rng: random.Random) -> dict[str, Any]:
+    """Disconnect several workers and time their detection and the replacement of their tasks."""
+    victims = sorted(rng.sample(lab.list_workers(), lab.options.victims))
+    victim_task_count = sum(n in victims for n in lab.list_task_nodes())
+    start_s = lab.set_link_state(victims, "down")
     down: dict[int, float] = {}
 
-    def all_down() -> bool:
-        states = lab.states()
+    def are_all_down() -> bool:
+        states = lab.get_node_states()
         for n in victims:
             if states[n] == "down":
                 down.setdefault(n, time.time())
         return len(down) == len(victims)
 
-    until(all_down, 60)
-    restored = until(lambda: sum(n not in victims for n in lab.running()) == lab.replicas(), 90)
+    wait_until(are_all_down, 60)
+    restored = wait_until(
+        lambda: sum(n not in victims for n in lab.list_task_nodes()) == lab.get_replica_count(), 90
+    )
     time.sleep(2)
-    plugged = lab.pull(victims, "up")
-    back = until(lambda: set(lab.states().values()) == {"ready"}, 90)
+    reconnected_s = lab.set_link_state(victims, "up")
+    back = wait_until(lambda: set(lab.get_node_states().values()) == {"ready"}, 90)
     return {
         "victims": len(victims),
-        "victim_tasks": had,
-        "node_down_s": sorted(since(start, at) for at in down.values()),
-        "replicas_restored_s": since(start, restored),
-        "all_back_s_after_plugging": since(plugged, back),
+        "victim_tasks": victim_task_count,
+        "node_down_s": sorted(get_elapsed_s(start_s, time_s) for time_s in down.values()),
+        "replicas_restored_s": get_elapsed_s(start_s, restored),
+        "all_back_s_after_plugging": get_elapsed_s(reconnected_s, back),
     }
 
 
-def leader(lab: Lab, luck: random.Random) -> dict[str, Any]:
-    lost = lab.leader()
-    had = lab.running().count(lost)
-    lab.ask(luck.choice([n for n in lab.managers if n != lost]))
-    sizes = lab.log_sizes()
-    start = lab.pull([lost], "down")
-    down = until(lambda: lab.states()[lost] == "down", 120)
-    restored = until(lambda: sum(n != lost for n in lab.running()) == lab.replicas(), 120)
+def measure_leader_failure(lab: SwarmUnderTest, rng: random.Random) -> dict[str, Any]:
+    """Disconnect the leader and time the election, task replacement and its return."""
+    lost = lab.find_leader()
+    victim_task_count = lab.list_task_nodes().count(lost)
+    lab.select_manager(rng.choice([n for n in lab.managers if n != lost]))
+    sizes = lab.get_log_sizes()
+    start_s = lab.set_link_state([lost], "down")
+    down = wait_until(lambda: lab.get_node_states()[lost] == "down", 120)
+    restored = wait_until(
+        lambda: sum(n != lost for n in lab.list_task_nodes()) == lab.get_replica_count(), 120
+    )
     time.sleep(2)
-    plugged = lab.pull([lost], "up")
-    back = until(lambda: lab.states()[lost] == "ready", 90)
-    found = lab.elected(start, sizes)
+    reconnected_s = lab.set_link_state([lost], "up")
+    back = wait_until(lambda: lab.get_node_states()[lost] == "ready", 90)
+    election_times_s = lab.list_election_times(start_s, sizes)
     return {
-        "victim_tasks": had,
-        "leader_elected_s": since(start, found[0] if found else None),
-        "elections": len(found),
-        "node_down_s": since(start, down),
-        "replicas_restored_s": since(start, restored),
-        "node_back_s_after_plugging": since(plugged, back),
+        "victim_tasks": victim_task_count,
+        "leader_elected_s": get_elapsed_s(
+            start_s, election_times_s[0] if election_times_s else None
+        ),
+        "elections": len(election_times_s),
+        "node_down_s": get_elapsed_s(start_s, down),
+        "replicas_restored_s": get_elapsed_s(start_s, restored),
+        "node_back_s_after_plugging": get_elapsed_s(reconnected_s, back),
     }
 
 
-def quorum(lab: Lab, luck: random.Random) -> dict[str, Any]:
-    kept = luck.choice(list(lab.managers))
-    was = lab.leader()
-    victims = [n for n in lab.managers if n != kept]
-    sizes = lab.log_sizes()
-    lab.pull(victims, "down")
+def measure_quorum_loss(lab: SwarmUnderTest, rng: random.Random) -> dict[str, Any]:
+    """Break the quorum for 40 s and time the recovery."""
+    survivor = rng.choice(list(lab.managers))
+    old_leader = lab.find_leader()
+    victims = [n for n in lab.managers if n != survivor]
+    sizes = lab.get_log_sizes()
+    lab.set_link_state(victims, "down")
     time.sleep(40)
-    plugged = lab.pull(victims, "up")
-    lab.ask(kept)
-    led = until(lambda: bool(lab.leader()), 120)
-    settled = until(lab.settled, 180)
+    reconnected_s = lab.set_link_state(victims, "up")
+    lab.select_manager(survivor)
+    responsive_s = wait_until(lambda: bool(lab.find_leader()), 120)
+    settled = wait_until(lab.is_converged, 180)
     time.sleep(10)
-    found = lab.elected(plugged, sizes)
+    election_times_s = lab.list_election_times(reconnected_s, sizes)
     return {
-        "kept_leader": kept == was,
-        "leader_elected_s_after_plugging": since(plugged, found[0] if found else None),
-        "last_elected_s_after_plugging": since(plugged, found[-1] if found else None),
-        "answers_s_after_plugging": since(plugged, led),
-        "settled_s_after_plugging": since(plugged, settled),
+        "kept_leader": survivor == old_leader,
+        "leader_elected_s_after_plugging": get_elapsed_s(
+            reconnected_s, election_times_s[0] if election_times_s else None
+        ),
+        "last_elected_s_after_plugging": get_elapsed_s(
+            reconnected_s, election_times_s[-1] if election_times_s else None
+        ),
+        "answers_s_after_plugging": get_elapsed_s(reconnected_s, responsive_s),
+        "settled_s_after_plugging": get_elapsed_s(reconnected_s, settled),
     }
 
 
-def blink(lab: Lab, luck: random.Random) -> dict[str, Any]:
-    victim = luck.choice(lab.workers())
-    start = lab.pull([victim], "down")
-    down = until(lambda: lab.states()[victim] == "down", lab.options.down_s)
-    lab.pull([victim], "up")
-    later = until(lambda: lab.states()[victim] == "down", 25)
-    return {"down_s": lab.options.down_s, "node_down_s": since(start, down or later)}
+def measure_brief_outage(lab: SwarmUnderTest, rng: random.Random) -> dict[str, Any]:
+    """Disconnect a worker briefly and record whether the managers mark it as down."""
+    victim = rng.choice(lab.list_workers())
+    start_s = lab.set_link_state([victim], "down")
+    down = wait_until(lambda: lab.get_node_states()[victim] == "down", lab.options.down_s)
+    lab.set_link_state([victim], "up")
+    later = wait_until(lambda: lab.get_node_states()[victim] == "down", 25)
+    return {"down_s": lab.options.down_s, "node_down_s": get_elapsed_s(start_s, down or later)}
 
 
-CASES = {"gossip": gossip, "rack": rack, "leader": leader, "quorum": quorum, "blink": blink}
+TRIAL_BY_CASE = {
+    "gossip": measure_gossip_removal,
+    "rack": measure_rack_failure,
+    "leader": measure_leader_failure,
+    "quorum": measure_quorum_loss,
+    "blink": measure_brief_outage,
+}
 
 
 def main() -> None:
+    """Run the trials of one case."""
     parser = argparse.ArgumentParser(description=__doc__.split("\n")[0])
-    parser.add_argument("case", choices=CASES)
-    parser.add_argument("--log", required=True, help="the engine's log of node {}")
-    parser.add_argument("--socket", required=True, help="the engine's socket of node {}")
+    parser.add_argument("case", choices=TRIAL_BY_CASE)
+    parser.add_argument("--log", required=True, help="daemon log; {} is the node number")
+    parser.add_argument("--socket", required=True, help="Docker socket; {} is the node number")
     parser.add_argument(
-        "--cable", required=True, help="the command that sets the cable of node {} to {}: up, down"
+        "--link-command", required=True, help="command that sets the link of node {} to state {}"
     )
     parser.add_argument("--nodes", type=int, required=True)
     parser.add_argument("--managers", type=int, default=3)
     parser.add_argument("--victims", type=int, default=10)
     parser.add_argument("--down-s", type=float, default=8.0)
     parser.add_argument("--trials", type=int, default=5)
-    parser.add_argument(
-        "--rest-s", type=float, default=15.0, help="between the end of a trial and the next one"
-    )
+    parser.add_argument("--rest-s", type=float, default=15.0, help="pause between trials")
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--out", type=Path, required=True)
     options = parser.parse_args()
-    lab, luck = Lab(options), random.Random(options.seed)
+    lab, rng = SwarmUnderTest(options), random.Random(options.seed)
     with options.out.open("a", encoding="utf-8") as out:
         for number in range(options.trials):
-            until(lab.settled, 240)
+            wait_until(lab.is_converged, 240)
             time.sleep(options.rest_s)
             load = float(Path("/proc/loadavg").read_text().split()[0])
-            head = {
+            trial_info = {
                 "case": options.case,
                 "trial": number,
                 "nodes": options.nodes,
                 "managers": options.managers,
                 "loadavg": load,
             }
-            print(json.dumps(head | CASES[options.case](lab, luck)), file=out, flush=True)
+            print(
+                json.dumps(trial_info | TRIAL_BY_CASE[options.case](lab, rng)), file=out, flush=True
+            )
 
 
 if __name__ == "__main__":

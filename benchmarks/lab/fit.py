@@ -1,56 +1,69 @@
-"""Fits the host profile ``lab`` on three measured paths, and predicts the others.
+"""Fits the `lab` host profile to three measured network paths and predicts the other four.
 
-    python benchmarks/lab/fit.py            the table
-    python benchmarks/lab/fit.py --write    the profile, too (sim/netsim/data/profiles/lab.yaml)
+Usage: `python -m benchmarks.lab.fit [--write]`. `--write` refits the profile before printing.
 
-Fitted are loopback, host to host and the bridge on one node alone: the round trips of `tests/data/lab/paths.json`, and
-the throughput of `tests/data/lab/blocks.json`, of two lengths of writes the one that is faster on a path, medians of
-both, of units that are full. Found are what a sleeping core adds, the copy of a byte, and what a veth pair and the card's driver add to a unit and to its bytes. In
-this lab a card is a veth pair too: it takes units whole, and no interrupt is held back. What the end of a write costs the sender
-that TCP cuts in two (`held`) is what a write of 130,000 B takes longer on the bridge than its share of one of 131,072 B: both
-are three units, and only the first is cut in two. All other costs are those of
-the profile ``stock``. Throughput comes from the fast engine, one connection that is always full between two nodes on
-a hypervisor of two cores; the round trip from the stages of the trace on idle stations.
+The fit uses loopback, host to host and the bridge: round-trip times from `paths.json`, and the
+throughput at the faster write size from `blocks.json`. It determines the wake-up time, the copy
+cost per byte, and the costs of a veth pair and the NIC. All other costs come from the `stock`
+profile. Throughput is simulated, and round-trip times come from a trace of the idle path.
 """
 
 from __future__ import annotations
 
+import argparse
 import json
+import re
 import statistics
-import sys
 import tempfile
-from collections.abc import Callable
 from pathlib import Path
+from typing import NamedTuple
 
 import netsim
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.network.path.trace import trace
 
-ROOT = Path(__file__).parents[2]
-DATA = ROOT / "tests" / "data" / "lab"
-#: Where each kind of number was recorded, by its name there.
-FILES = {
-    "bulk_bps": DATA / "blocks.json",
-    "bulk_130000_bps": DATA / "blocks.json",
-    "rtt_us": DATA / "paths.json",
-}
-#: The length of the writes of each.
-WRITES = {"bulk_bps": 128 << 10, "bulk_130000_bps": 130_000}
-PROFILE = ROOT / "sim" / "netsim" / "data" / "profiles" / "lab.yaml"
+REPOSITORY_ROOT = Path(__file__).parents[2]
+LAB_DATA_DIR = REPOSITORY_ROOT / "tests" / "data" / "lab"
+PROFILE_PATH = REPOSITORY_ROOT / "sim" / "netsim" / "data" / "profiles" / "lab.yaml"
+#: The write size of each throughput metric in the recordings.
+WRITE_BYTES_BY_METRIC = {"bulk_bps": 128 << 10, "bulk_130000_bps": 130_000}
 PING_BYTES = 14
-FITTED = ("loopback", "host_to_host", "bridge_same_node")
-#: Ends of each path: containers, or a node itself.
-ENDS = {
-    "loopback": ("h1", "h1b"), "host_to_host": ("h1", "h2"), "bridge_same_node": ("a", "b"),
-    "host_to_container": ("n-1", "b"), "overlay_same_node": ("x", "y"), "overlay_across": ("x", "z"),
+BISECTION_STEPS = 14
+FITTED_PATHS = ("loopback", "host_to_host", "bridge_same_node")
+ENDPOINTS_BY_PATH = {
+    "loopback": ("h1", "h1b"),
+    "host_to_host": ("h1", "h2"),
+    "bridge_same_node": ("a", "b"),
+    "host_to_container": ("n-1", "b"),
+    "overlay_same_node": ("x", "y"),
+    "overlay_across": ("x", "z"),
     "nat_out": ("a", "h2"),
-}  # fmt: skip
-SWARM = """netsim: 1
+}
+#: The stages and the field in the profile that each fitted cost is written to.
+PROFILE_FIELD_BY_COST = {
+    "wake": (("core.wake",), "fixed"),
+    "copy": (("tcp.send", "tcp.recv"), "per_byte"),
+    "veth": (("veth",), "fixed"),
+    "veth_byte": (("veth",), "per_byte"),
+    "nic": (("nic.xmit", "nic.rx"), "fixed"),
+    "nic_byte": (("nic.xmit", "nic.rx"), "per_byte"),
+    "split_write": (("tcp.send",), "held"),
+}
+SCENARIO_TEMPLATE = """netsim: 1
 duration: 50ms
 warmup: 10ms
 runs: 1
-nodes: {n: {role: manager, count: 2, cores: 2, profile: %s, nic: {rate: 400Gbit, rx_queues: 1, offloads: [tso, gso, gro, rx-checksum, tx-checksum, udp-tunnel-tso]}}}
+nodes:
+  n:
+    role: manager
+    count: 2
+    cores: 2
+    profile: %s
+    nic:
+      rate: 400Gbit
+      rx_queues: 1
+      offloads: [tso, gso, gro, rx-checksum, tx-checksum, udp-tunnel-tso]
 hypervisors: {lab: {cores: 2, nodes: [n-*]}}
 fabric: {latency: 0s}
 networks: {ov: {driver: overlay, attachable: true}, br: {driver: bridge}}
@@ -64,168 +77,152 @@ containers:
   y: {node: n-1, networks: [ov]}
   z: {node: n-2, networks: [ov]}
 """
-NOTE = "measured, 2026-11-25 and 26, Linux 6.18 in network namespaces: fitted by benchmarks/lab/fit.py on "
-TEXT = """# A swarm whose nodes are network namespaces of one machine with two virtual cores: its cards are veth pairs, which
-# take units of 64 KiB whole and hold no interrupt back. Written by benchmarks/lab/fit.py; the rest is the stock profile.
-name: lab
-description: Nodes that are network namespaces of one machine of two cores
-base: stock
-stages:
-  irq.moderation: {{fixed: 0, unit: ns, source: "a veth pair has no interrupt", confidence: high}}
-  core.wake: {{fixed: {wake:.0f}, unit: ns, source: "{note}loopback's round trip", confidence: low}}
-  tcp.send: {{fixed: 850, per_byte: {copy:.4f}, held: {held:.0f}, unit: ns, source: "{note}loopback's throughput, the copy alike on both sides; held: the bridge with writes of two lengths", confidence: low}}
-  tcp.recv: {{fixed: 350, per_byte: {copy:.4f}, unit: ns, source: "{note}loopback's throughput, the copy alike on both sides", confidence: low}}
-  veth: {{fixed: {veth:.0f}, per_byte: {veth_byte:.4f}, unit: ns, source: "{note}the bridge's round trip and throughput", confidence: low}}
-  nic.xmit: {{fixed: {nic:.0f}, per_byte: {nic_byte:.4f}, unit: ns, source: "{note}host to host, alike on both sides", confidence: low}}
-  nic.rx: {{fixed: {nic:.0f}, per_byte: {nic_byte:.4f}, unit: ns, source: "{note}host to host, alike on both sides", confidence: low}}
-  vxlan.encap: {{fixed: 800, unit: ns, source: "experience: 400-2000; units stay whole here, and the overlay's throughput in docs/validation.md is held with it", confidence: low}}
-  vxlan.decap: {{fixed: 900, unit: ns, source: "experience: 400-2000; as vxlan.encap", confidence: low}}
-  tcp.ack: {{fixed: 0, unit: ns, source: "in the other costs, which were fitted with it", confidence: medium}}
-  # What packets alone cost more at these is in the costs above, which were fitted with them.
-  bridge: {{fixed: 120, unit: ns, source: "stock, in a row", confidence: low}}
-  conntrack.hit: {{fixed: 200, per_core: 0.104, chain: 80, unit: ns, source: "stock, in a row", confidence: medium}}
-  nat.dnat: {{fixed: 80, unit: ns, source: "stock, in a row", confidence: low}}
-  nat.snat: {{fixed: 80, unit: ns, source: "stock, in a row", confidence: low}}
-"""
 
 
-def values(what: str) -> dict[str, list[float]]:
-    """Every measured value by path."""
-    paths = json.loads(FILES[what].read_text(encoding="utf-8"))["paths"]
-    return {name: path[what] for name, path in paths.items()}
+class PathPerformance(NamedTuple):
+    """The throughput and round-trip time of one network path."""
+
+    throughput_bps: float
+    rtt_us: float
 
 
-def fastest() -> dict[str, list[float]]:
-    """By path, bit/s of the length of writes that is faster there."""
-    one, other = values("bulk_bps"), values("bulk_130000_bps")
-    return {name: max(one[name], other[name], key=statistics.median) for name in ENDS}
+def load_samples(metric: str) -> dict[str, list[float]]:
+    """Return all measured values of `rtt_us` or of a throughput metric, by path."""
+    file = LAB_DATA_DIR / ("paths.json" if metric == "rtt_us" else "blocks.json")
+    paths = json.loads(file.read_text(encoding="utf-8"))["paths"]
+    return {path: samples[metric] for path, samples in paths.items()}
 
 
-def medians(what: str) -> dict[str, float]:
-    """By path."""
-    return {name: statistics.median(found) for name, found in values(what).items()}
+def load_medians(metric: str) -> dict[str, float]:
+    """Return the median measured value of a metric, by path."""
+    return {path: statistics.median(samples) for path, samples in load_samples(metric).items()}
 
 
-def held_ns() -> float:
-    """What the end of a write costs that is cut in two."""
-    cut, whole = (medians(what)["bridge_same_node"] for what in ("bulk_130000_bps", "bulk_bps"))
-    return WRITES["bulk_130000_bps"] * 8e9 * (1 / cut - 1 / whole)
+def load_fastest_throughput_samples() -> dict[str, list[float]]:
+    """Return, by path, the throughput samples of the write size that is faster on that path."""
+    first, second = map(load_samples, WRITE_BYTES_BY_METRIC)
+    return {path: max(first[path], second[path], key=statistics.median) for path in first}
 
 
-def measured() -> dict[str, tuple[float, float]]:
-    """Medians by path: bit/s and the round trip (us)."""
-    speeds, trips = fastest(), values("rtt_us")
+def load_measured_performance() -> dict[str, PathPerformance]:
+    """Return the median throughput and round-trip time, by path."""
+    throughputs_bps, rtts_us = load_fastest_throughput_samples(), load_medians("rtt_us")
     return {
-        name: (statistics.median(speeds[name]), statistics.median(trips[name])) for name in ENDS
+        path: PathPerformance(statistics.median(throughputs_bps[path]), rtts_us[path])
+        for path in ENDPOINTS_BY_PATH
     }
 
 
-def bulk_bps(path: str, profile: str, write_bytes: int | None = None) -> float:
-    """One connection that is always full, by the fast engine; without a length of writes its units are full, too."""
-    source, target = ENDS[path]
-    write = "" if write_bytes is None else f", write_size: {write_bytes}B"
-    text = SWARM % profile + f"load: {{bulk: {{from: {source}, to: {target}, bulk: 2GB{write}}}}}\n"
-    result = netsim.run(loads(text)).to_dict()
-    return float(result["workloads"]["bulk"]["goodput_bps"]["value"])
+def compute_split_write_cost_ns() -> float:
+    """Return the extra time of a write whose tail TCP splits in two.
+
+    On the bridge, both write sizes produce three skbs, but only 130,000 bytes has a split tail.
+    """
+    split_bps = load_medians("bulk_130000_bps")["bridge_same_node"]
+    unsplit_bps = load_medians("bulk_bps")["bridge_same_node"]
+    return WRITE_BYTES_BY_METRIC["bulk_130000_bps"] * 8e9 * (1 / split_bps - 1 / unsplit_bps)
 
 
-def rtt_us(path: str, profile: str) -> float:
-    """A message of 14 bytes and one back, on idle stations."""
-    return (
-        float(trace(build_model(loads(SWARM % profile)), *ENDS[path], PING_BYTES)["total_ns"])
-        / 1000
-    )
+def predict_throughput_bps(path: str, profile: str, write_bytes: int | None = None) -> float:
+    """Simulate one saturated connection. Without `write_bytes`, all skbs are full."""
+    source, target = ENDPOINTS_BY_PATH[path]
+    write_size = "" if write_bytes is None else f", write_size: {write_bytes}B"
+    load = f"load: {{bulk: {{from: {source}, to: {target}, bulk: 2GB{write_size}}}}}\n"
+    result = netsim.run(loads(SCENARIO_TEMPLATE % profile + load), advice="none")
+    return float(result.to_dict()["workloads"]["bulk"]["goodput_bps"]["value"])
 
 
-def predict(profile: str) -> dict[str, tuple[float, float]]:
-    """By path: bit/s and the round trip (us)."""
-    return {name: (bulk_bps(name, profile), rtt_us(name, profile)) for name in ENDS}
+def predict_rtt_us(path: str, profile: str) -> float:
+    """Return the round-trip time of a 14-byte message on the idle path."""
+    model = build_model(loads(SCENARIO_TEMPLATE % profile))
+    return float(trace(model, *ENDPOINTS_BY_PATH[path], PING_BYTES)["total_ns"]) / 1000
 
 
-def with_writes(profile: str, what: str) -> dict[str, float]:
-    """By path: bit/s of a sender that writes so many bytes at a time."""
-    return {name: bulk_bps(name, profile, WRITES[what]) for name in ENDS}
-
-
-def solve(wanted: float, found: Callable[[float], float], high: float) -> float:
-    """Where a falling function has a value, by halving."""
-    low = 0.0
-    for _ in range(14):
-        middle = (low + high) / 2
-        low, high = (middle, high) if found(middle) > wanted else (low, middle)
-    return (low + high) / 2
-
-
-def fit() -> str:
-    """The profile's text."""
-    truth = measured()
-    costs = {
-        "wake": 0.0,
-        "copy": 0.0,
-        "veth": 0.0,
-        "veth_byte": 0.0,
-        "nic": 0.0,
-        "nic_byte": 0.0,
-        "held": held_ns(),
+def predict_performance(profile: str) -> dict[str, PathPerformance]:
+    """Return the predicted throughput and round-trip time, by path."""
+    return {
+        path: PathPerformance(predict_throughput_bps(path, profile), predict_rtt_us(path, profile))
+        for path in ENDPOINTS_BY_PATH
     }
-    with tempfile.TemporaryDirectory() as folder:
-        file = Path(folder) / "lab.yaml"
 
-        def given(**changed: float) -> str:
-            costs.update(changed)
-            file.write_text(TEXT.format(note=NOTE, **costs), encoding="utf-8")
-            return str(file)
 
-        def bulk(path: str, name: str, high: float) -> None:
-            given(
-                **{name: solve(truth[path][0], lambda x: bulk_bps(path, given(**{name: x})), high)}
-            )
+def predict_throughputs_bps(profile: str, metric: str) -> dict[str, float]:
+    """Return the predicted throughput at the write size of a metric, by path."""
+    write_bytes = WRITE_BYTES_BY_METRIC[metric]
+    return {path: predict_throughput_bps(path, profile, write_bytes) for path in ENDPOINTS_BY_PATH}
 
-        def trip(path: str, name: str, passes: int) -> None:
-            rest = rtt_us(path, given(**{name: 0.0}))
-            given(**{name: max(0.0, (truth[path][1] - rest) * 1000 / passes)})
 
-        # The round trip of 14 bytes hardly knows of costs by the byte, and throughput little of fixed ones: twice is
-        # enough for both.
-        for _ in range(2):
-            bulk("loopback", "copy", 1.0)
-            trip("loopback", "wake", 2)
-            trip("bridge_same_node", "veth", 4)
-            bulk("bridge_same_node", "veth_byte", 0.3)
-            trip("host_to_host", "nic", 4)
-            bulk("host_to_host", "nic_byte", 0.3)
-        return TEXT.format(note=NOTE, **costs)
+def format_profile(costs_ns: dict[str, float]) -> str:
+    """Return the text of the `lab` profile with the given fitted costs."""
+    text = PROFILE_PATH.read_text(encoding="utf-8")
+    for cost, value_ns in costs_ns.items():
+        stages, field = PROFILE_FIELD_BY_COST[cost]
+        number = f"{value_ns:.4f}" if field == "per_byte" else f"{value_ns:.0f}"
+        for stage in stages:
+            text = re.sub(rf"(\n  {stage}: .*?{field}: )[\d.]+", rf"\g<1>{number}", text)
+    return text
+
+
+def fit_profile(scratch_file: Path) -> str:
+    """Fit the costs one at a time, and return the text of the profile."""
+    measured = load_measured_performance()
+    costs_ns = dict.fromkeys(PROFILE_FIELD_BY_COST, 0.0)
+    costs_ns["split_write"] = compute_split_write_cost_ns()
+
+    def write_trial_profile(cost: str, value_ns: float) -> str:
+        scratch_file.write_text(format_profile(costs_ns | {cost: value_ns}), encoding="utf-8")
+        return str(scratch_file)
+
+    def fit_to_throughput(path: str, cost: str, max_ns: float) -> None:
+        low, high = 0.0, max_ns
+        for _ in range(BISECTION_STEPS):
+            middle = (low + high) / 2
+            predicted_bps = predict_throughput_bps(path, write_trial_profile(cost, middle))
+            is_too_fast = predicted_bps > measured[path].throughput_bps
+            low, high = (middle, high) if is_too_fast else (low, middle)
+        costs_ns[cost] = (low + high) / 2
+
+    def fit_to_rtt(path: str, cost: str, passes_per_round_trip: int) -> None:
+        missing_us = measured[path].rtt_us - predict_rtt_us(path, write_trial_profile(cost, 0.0))
+        costs_ns[cost] = max(0.0, missing_us * 1000 / passes_per_round_trip)
+
+    # Per-byte costs barely affect the round-trip time, and fixed costs barely affect throughput,
+    # so two iterations are enough.
+    for _ in range(2):
+        fit_to_throughput("loopback", "copy", 1.0)
+        fit_to_rtt("loopback", "wake", 2)
+        fit_to_rtt("bridge_same_node", "veth", 4)
+        fit_to_throughput("bridge_same_node", "veth_byte", 0.3)
+        fit_to_rtt("host_to_host", "nic", 4)
+        fit_to_throughput("host_to_host", "nic_byte", 0.3)
+    return format_profile(costs_ns)
+
+
+def print_table(
+    title: str, predicted: dict[str, float], measured: dict[str, float], scale: float
+) -> None:
+    """Print one metric of all paths as a Markdown table, with the values divided by `scale`."""
+    print(f"| {title} | netsim | Measured | Error |\n|---|---:|---:|---:|")
+    for path, value in predicted.items():
+        error = value / measured[path] - 1
+        print(f"| {path} | {value / scale:.1f} | {measured[path] / scale:.1f} | {error:+.0%} |")
+    print()
 
 
 def main() -> None:
-    if "--write" in sys.argv:
-        text = fit()
-        new = PROFILE.with_suffix(".new")
-        new.write_text(text, encoding="utf-8")
-        new.rename(PROFILE)
-    truth, found = measured(), predict("lab")
-    base, model = truth["bridge_same_node"], found["bridge_same_node"]
-    print(
-        "| path | Gbit/s measured, model | to the bridge | round trip us measured, model | to the bridge |"
-    )
-    print("|---|---:|---:|---:|---:|")
-    for name, (bps, rtt) in truth.items():
-        mine, trip = found[name]
-        speed = f"{mine / 1e9:.1f}", f"{mine / model[0]:.2f}"
-        print(
-            f"| {name.replace('_', ' ')}{' (fitted)' if name in FITTED else ''} | {bps / 1e9:.1f}, {speed[0]} "
-            f"| {bps / base[0]:.2f}, {speed[1]} | {rtt:.1f}, {trip:.1f} | {rtt / base[1]:.2f}, {trip / model[1]:.2f} |"
-        )
-    for what, write in WRITES.items():
-        truth_bps, found_bps = medians(what), with_writes("lab", what)
-        base_bps, model_bps = truth_bps["bridge_same_node"], found_bps["bridge_same_node"]
-        print(
-            f"\n| writes of {write:,} B | Gbit/s measured, model | to the bridge |\n|---|---:|---:|"
-        )
-        for name in ENDS:
-            bps, mine_bps = truth_bps[name], found_bps[name]
-            speeds = f"{bps / 1e9:.1f}, {mine_bps / 1e9:.1f} | {bps / base_bps:.2f}, {mine_bps / model_bps:.2f}"
-            print(f"| {name.replace('_', ' ')} | {speeds} |")
+    """Optionally refit the profile, then print its predictions next to the measurements."""
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--write", action="store_true", help="refit and overwrite the profile")
+    if parser.parse_args().write:
+        with tempfile.TemporaryDirectory() as directory:
+            PROFILE_PATH.write_text(fit_profile(Path(directory) / "lab.yaml"), encoding="utf-8")
+    both = predict_performance("lab"), load_measured_performance()
+    for title, field, scale in (("Gbit/s", "throughput_bps", 1e9), ("RTT (us)", "rtt_us", 1)):
+        predicted, measured = ({path: getattr(row[path], field) for path in row} for row in both)
+        print_table(title, predicted, measured, scale)
+    for metric, write_bytes in WRITE_BYTES_BY_METRIC.items():
+        title = f"Gbit/s with {write_bytes:,}-byte writes"
+        print_table(title, predict_throughputs_bps("lab", metric), load_medians(metric), 1e9)
 
 
 if __name__ == "__main__":

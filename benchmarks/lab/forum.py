@@ -1,4 +1,7 @@
-"""A small forum, of another shape than the shop: ``web`` asks ``people`` who is there, and then ``posts`` for a thread. Most threads are short and some very long."""
+"""A small forum, the second test application. It uses the server in `shop.py`.
+
+`web` calls `people` and then `posts`. Most discussion threads are short, and a few are very long.
+"""
 
 from __future__ import annotations
 
@@ -8,49 +11,52 @@ import json
 import os
 import random
 
-from shop import ARTICLES, WORDS, Role, serve
+from shop import ARTICLE_COUNT, WORDS, Service, serve
 
-_CHANCE = random.Random(11)
-POSTS_OF = [1 + int(_CHANCE.expovariate(1 / 12)) for _ in range(ARTICLES)]
+_RNG = random.Random(11)
+POST_COUNT_BY_THREAD = [1 + int(_RNG.expovariate(1 / 12)) for _ in range(ARTICLE_COUNT)]
 
 
-class People(Role):
-    """Who is there takes as long for every page."""
+class PeopleService(Service):
+    """Lists the users who are online. Every request takes the same CPU time."""
 
-    def cost_s(self, number: int) -> float:
+    def get_cpu_time_s(self, thread_id: int) -> float:
         return 2.2e-3
 
-    def answer(self, number: int, *found: bytes) -> bytes:
-        names = (hashlib.sha256(f"{number} {k}".encode()).hexdigest()[:8] for k in range(50))
+    def build_response(self, thread_id: int, *callee_responses: bytes) -> bytes:
+        names = (hashlib.sha256(f"{thread_id} {k}".encode()).hexdigest()[:8] for k in range(50))
         return json.dumps(sorted(names)).encode()
 
 
-class Posts(Role):
-    """All posts of a thread."""
+class PostsService(Service):
+    """Returns the posts of a thread. The CPU time grows with their number."""
 
-    def cost_s(self, number: int) -> float:
-        return 450e-6 * POSTS_OF[number]
+    def get_cpu_time_s(self, thread_id: int) -> float:
+        return 450e-6 * POST_COUNT_BY_THREAD[thread_id]
 
-    def answer(self, number: int, *found: bytes) -> bytes:
-        rng = random.Random(number)
+    def build_response(self, thread_id: int, *callee_responses: bytes) -> bytes:
+        rng = random.Random(thread_id)
         return json.dumps(
-            [" ".join(rng.choices(WORDS, k=30)) for _ in range(POSTS_OF[number])]
+            [" ".join(rng.choices(WORDS, k=30)) for _ in range(POST_COUNT_BY_THREAD[thread_id])]
         ).encode()
 
 
-class Web(Role):
-    """The page."""
+class ForumWebService(Service):
+    """Renders a thread as HTML."""
 
-    asks = ("people", "posts")
+    callees = ("people", "posts")
 
-    def cost_s(self, number: int) -> float:
-        return 1.5e-3 + 60e-6 * POSTS_OF[number]
+    def get_cpu_time_s(self, thread_id: int) -> float:
+        return 1.5e-3 + 60e-6 * POST_COUNT_BY_THREAD[thread_id]
 
-    def answer(self, number: int, *found: bytes) -> bytes:
-        people, posts = map(json.loads, found)
+    def build_response(self, thread_id: int, *callee_responses: bytes) -> bytes:
+        people, posts = map(json.loads, callee_responses)
         return "".join(f"<p>{html.escape(post)}" for post in [", ".join(people), *posts]).encode()
 
 
 if __name__ == "__main__":
     name = os.environ["ROLE"]
-    serve({"people": People, "posts": Posts, "web": Web}[name](), name == "web")
+    serve(
+        {"people": PeopleService, "posts": PostsService, "web": ForumWebService}[name](),
+        write_access_log=name == "web",
+    )

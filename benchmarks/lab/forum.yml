@@ -1,4 +1,4 @@
-# The forum of forum.py as a stack, like shop.yml.
+# The stack for forum.py. See shop.yml.
 version: "3.8"
 x-app: &app
   image: shop/app:1

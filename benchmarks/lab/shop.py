@@ -1,11 +1,13 @@
-"""A small shop of three services, which all run this file with Python alone: ``web`` makes pages, ``api`` finds what fits to an article, ``store`` keeps them.
+"""A small shop with three services, the first test application. It needs only the standard library.
 
-Each request opens a connection of its own, looks up the name of the next service, and takes one of its tasks. ``web`` writes an access log in the format
-LOG_FORMAT.
+`web` renders pages, `api` finds similar articles and `store` holds them. The ROLE environment
+variable selects the service. Every call resolves the next service by DNS, picks a random task and
+opens a new connection. `web` writes an access log in `LOG_FORMAT`.
 
-How fast a core works changes by half with what others do on the same machine. So that this is not what is measured, an answer is worked out again until it
-has had the processor time that belongs to its article, which goes by the length of its description. No setting tells what that is. Each task has some
-processes, which answer a request at a time: threads of Python would wait for each other.
+CPU speed on a shared machine varies by up to 50%. To keep that out of the measurements, a service
+repeats its work until the request has used a fixed CPU time, which depends on the article. That
+time appears in no setting that netsim could import. Tasks use processes instead of threads to avoid
+the GIL.
 """
 
 from __future__ import annotations
@@ -24,8 +26,8 @@ from http.client import HTTPConnection
 from http.server import BaseHTTPRequestHandler
 
 LOG_FORMAT = 'nginx=$msec $request_time $connection_requests "$request" $status $body_bytes_sent'
-ARTICLES, PATIENCE_S = 4000, 2.0
-PROCESSES = 64
+ARTICLE_COUNT, CALL_TIMEOUT_S = 4000, 2.0
+PROCESS_COUNT = 64
 WORDS = [
     "red",
     "blue",
@@ -44,139 +46,158 @@ WORDS = [
     "hard",
     "light",
 ]
-WORDS_OF = random.Random(3).choices(range(10, 41), k=ARTICLES)
+WORD_COUNT_BY_ARTICLE = random.Random(3).choices(range(10, 41), k=ARTICLE_COUNT)
 
 
-def articles() -> sqlite3.Connection:
-    """The shop's stock, the same in every task."""
+def create_article_database() -> sqlite3.Connection:
+    """Return an in-memory database with the same articles in every task."""
     rng = random.Random(7)
-    found = sqlite3.connect(":memory:")
-    found.execute("create table article (id integer primary key, shelf int, price int, text text)")
-    found.execute("create index shelves on article (shelf)")
+    database = sqlite3.connect(":memory:")
+    database.execute(
+        "create table article (id integer primary key, shelf int, price int, text text)"
+    )
+    database.execute("create index shelves on article (shelf)")
     rows = (
         (k, rng.randrange(400), rng.randrange(100, 9999), " ".join(rng.choices(WORDS, k=count)))
-        for k, count in enumerate(WORDS_OF)
+        for k, count in enumerate(WORD_COUNT_BY_ARTICLE)
     )
-    found.executemany("insert into article values (?, ?, ?, ?)", rows)
-    return found
+    database.executemany("insert into article values (?, ?, ?, ?)", rows)
+    return database
 
 
-def ask(service: str, path: str) -> bytes:
-    """The answer of one of its tasks. Raises ``OSError`` if there is none."""
+def call_service(service: str, path: str) -> bytes:
+    """Call a random task of a service and return the body. Raises OSError if the call fails."""
     task = random.choice(socket.gethostbyname_ex(f"tasks.{service}")[2])
-    connection = HTTPConnection(task, 8000, timeout=PATIENCE_S)
+    connection = HTTPConnection(task, 8000, timeout=CALL_TIMEOUT_S)
     try:
         connection.request("GET", path)
-        answer = connection.getresponse()
-        body = answer.read()
+        response = connection.getresponse()
+        body = response.read()
     finally:
         connection.close()
-    if answer.status != 200:
-        raise ConnectionError(f"{service} answers {answer.status}")
+    if response.status != 200:
+        raise ConnectionError(f"{service} returned HTTP {response.status}")
     return body
 
 
-class Role:
-    """One of the services. ``asks``: others, one after the other; ``per_word_s``: processor time for each word of the article."""
+class Service:
+    """The behavior of one service.
 
-    asks: tuple[str, ...] = ()
-    per_word_s = 0.0
+    Attributes:
+        callees: The services that it calls, in order.
+        cpu_per_word_s: The CPU time per word in the article's description.
+    """
 
-    def cost_s(self, number: int) -> float:
-        """Processor time of a request."""
-        return self.per_word_s * WORDS_OF[number]
+    callees: tuple[str, ...] = ()
+    cpu_per_word_s = 0.0
 
-    def answer(self, number: int, *found: bytes) -> bytes:
-        """The work. ``found``: what those say that were asked."""
+    def get_cpu_time_s(self, article_id: int) -> float:
+        """Return the CPU time that a request for this article must use."""
+        return self.cpu_per_word_s * WORD_COUNT_BY_ARTICLE[article_id]
+
+    def build_response(self, article_id: int, *callee_responses: bytes) -> bytes:
+        """Compute the response body from the responses of the callees."""
         raise NotImplementedError
 
 
-class Store(Role):
-    """All articles on the shelf of one."""
+class StoreService(Service):
+    """Returns all articles on the same shelf as the requested one."""
 
-    per_word_s = 60e-6
+    cpu_per_word_s = 60e-6
 
     def __init__(self) -> None:
-        self.articles = articles()
+        self.articles = create_article_database()
 
-    def answer(self, number: int, *found: bytes) -> bytes:
-        query = "select b.id, b.price, b.text from article a join article b on a.shelf = b.shelf where a.id = ?"
-        return json.dumps(self.articles.execute(query, (number,)).fetchall()).encode()
+    def build_response(self, article_id: int, *callee_responses: bytes) -> bytes:
+        query = (
+            "select b.id, b.price, b.text from article a "
+            "join article b on a.shelf = b.shelf where a.id = ?"
+        )
+        return json.dumps(self.articles.execute(query, (article_id,)).fetchall()).encode()
 
 
-class Api(Role):
-    """The ten that are most like it, by the words of their descriptions."""
+class ApiService(Service):
+    """Returns the ten articles with the most similar descriptions."""
 
-    asks, per_word_s = ("store",), 200e-6
+    callees, cpu_per_word_s = ("store",), 200e-6
 
-    def answer(self, number: int, *found: bytes) -> bytes:
-        rows = json.loads(found[0])
-        wanted = next(set(text.split()) for key, _, text in rows if key == number)
-        alike = [
+    def build_response(self, article_id: int, *callee_responses: bytes) -> bytes:
+        rows = json.loads(callee_responses[0])
+        wanted = next(set(text.split()) for key, _, text in rows if key == article_id)
+        ranked = [
             (sum(word in wanted for word in text.split()), key, price, text)
             for key, price, text in rows
         ]
-        return json.dumps(sorted(alike, reverse=True)[:10]).encode()
+        return json.dumps(sorted(ranked, reverse=True)[:10]).encode()
 
 
-class Web(Role):
-    """A page of them."""
+class ShopWebService(Service):
+    """Renders the similar articles as compressed HTML."""
 
-    asks, per_word_s = ("api",), 100e-6
+    callees, cpu_per_word_s = ("api",), 100e-6
 
-    def answer(self, number: int, *found: bytes) -> bytes:
+    def build_response(self, article_id: int, *callee_responses: bytes) -> bytes:
         items = (
             f"<li id='{key}'><b>{price / 100:.2f}</b> {html.escape(text)}"
-            for _, key, price, text in json.loads(found[0])
+            for _, key, price, text in json.loads(callee_responses[0])
         )
         return gzip.compress(("<ul>" + "\n".join(items) + "</ul>").encode())
 
 
-class Handler(BaseHTTPRequestHandler):
-    """Answers ``/NUMBER``."""
+class ArticleRequestHandler(BaseHTTPRequestHandler):
+    """Handles `GET /ARTICLE_ID`."""
 
-    role: Role
-    logs = False
+    service: Service
+    write_access_log = False
 
-    def answer(self, number: int) -> bytes:
-        """As often as it takes until the request has had its processor time."""
-        spent = time.process_time() + self.role.cost_s(number)
-        found = [ask(service, f"/{number}") for service in self.role.asks]
+    def build_response(self, article_id: int) -> bytes:
+        """Call the callees, then repeat the work until it has used its CPU time."""
+        cpu_deadline_s = time.process_time() + self.service.get_cpu_time_s(article_id)
+        callee_responses = [
+            call_service(service, f"/{article_id}") for service in self.service.callees
+        ]
         while True:
-            body = self.role.answer(number, *found)
-            if time.process_time() >= spent:
+            body = self.service.build_response(article_id, *callee_responses)
+            if time.process_time() >= cpu_deadline_s:
                 return body
 
     def do_GET(self) -> None:
-        begun = time.time()
+        """Send the response and write the access log."""
+        start_s = time.time()
         try:
-            status, body = 200, self.answer(int(self.path.rpartition("/")[2]))
+            status, body = 200, self.build_response(int(self.path.rpartition("/")[2]))
         except OSError as error:
             status, body = 502, str(error).encode()
         self.wfile.write(
             f"HTTP/1.0 {status} .\r\nContent-Length: {len(body)}\r\n\r\n".encode() + body
         )
-        if self.logs:
+        if self.write_access_log:
             now = time.time()
             sys.stdout.write(
-                f'{now:.3f} {now - begun:.3f} 1 "{self.requestline}" {status} {len(body)}\n'
+                f'{now:.3f} {now - start_s:.3f} 1 "{self.requestline}" {status} {len(body)}\n'
             )
             sys.stdout.flush()
 
 
-def serve(role: Role, logs: bool) -> None:
-    """Answer at port 8000, for ever."""
-    Handler.role, Handler.logs = role, logs
+def serve(service: Service, *, write_access_log: bool) -> None:
+    """Serve requests on port 8000 with `PROCESS_COUNT` processes until killed."""
+    ArticleRequestHandler.service, ArticleRequestHandler.write_access_log = (
+        service,
+        write_access_log,
+    )
     listener = socket.create_server(("", 8000), backlog=4096)
-    for _ in range(PROCESSES - 1):
+    for _ in range(PROCESS_COUNT - 1):
         if os.fork() == 0:
             break
     while True:
         connection, client = listener.accept()
         with connection, contextlib.suppress(OSError):
-            Handler(connection, client, None)  # type: ignore[arg-type]
+            ArticleRequestHandler(connection, client, None)  # type: ignore[arg-type]
 
 
 if __name__ == "__main__":
     name = os.environ["ROLE"]
-    serve({"store": Store, "api": Api, "web": Web}[name](), name == "web")
+    serve(
+        {"store": StoreService, "api": ApiService, "web": ShopWebService}[name](),
+        write_access_log=name == "web",
+    )

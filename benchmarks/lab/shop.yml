@@ -1,4 +1,4 @@
-# The shop of shop.py as a stack: without IPVS in the lab's kernel there are no virtual addresses, so names lead to tasks and ports are the nodes' own.
+# The stack for shop.py. It uses dnsrr and host-mode ports, so it runs on kernels without IPVS.
 version: "3.8"
 x-app: &app
   image: shop/app:1

@@ -1,7 +1,7 @@
-"""A request chain in AsyncFlow: as many stages, the same processor times and the same rate as netsim's chain.
+"""The three-tier benchmark in AsyncFlow, with the CPU times and request rate of `chain.yaml`.
 
-A stage is one server or one edge between two. Of the servers three work (web, api, db), the others stand for what a
-request passes on its way (cards, softirq, tunnels) and take 2 us; an edge takes 50 us on average.
+A stage is a server or an edge between two servers. Three servers do the work of web, api and db.
+The others take 2 us each and represent NICs, softirqs and tunnels. An edge takes 50 us on average.
 """
 
 from __future__ import annotations
@@ -15,31 +15,40 @@ from pathlib import Path
 import simpy
 from asyncflow.runtime.simulation_runner import SimulationRunner
 
-WORK_S = (0.002, 0.002, 0.001)
-PASSING_S = 0.000002
-SERVER = """
+SERVICE_CPU_TIMES_S = (0.002, 0.002, 0.001)
+FORWARDING_TIME_S = 0.000002
+SERVER_TEMPLATE = """
       - id: {name}
         server_resources: {{cpu_cores: 8, ram_mb: 8192}}
         endpoints:
           - endpoint_name: /{name}
             steps: [{{kind: initial_parsing, step_operation: {{cpu_time: {cpu}}}}}]"""
-EDGE = """
-    - {{id: {a}-{b}, source: {a}, target: {b}, latency: {{mean: 0.00005, distribution: exponential}}}}"""
+EDGE_TEMPLATE = """
+    - id: {a}-{b}
+      source: {a}
+      target: {b}
+      latency: {{mean: 0.00005, distribution: exponential}}"""
 
 
-def servers(stages: int) -> dict[str, float]:
-    """Name and seconds of each server in a chain of this many stages: one edge more than servers, and the users' edge."""
+def assign_cpu_times(stages: int) -> dict[str, float]:
+    """Return the CPU time in seconds of each server in a chain with this many stages.
+
+    The chain has one more edge than servers, plus the edge from the users.
+    """
     count = stages // 2 - 1
-    places = {round((k + 0.5) * count / len(WORK_S) - 0.5): cpu for k, cpu in enumerate(WORK_S)}
-    return {f"s{k}": places.get(k, PASSING_S) for k in range(count)}
+    cpu_by_position = {
+        round((k + 0.5) * count / len(SERVICE_CPU_TIMES_S) - 0.5): cpu
+        for k, cpu in enumerate(SERVICE_CPU_TIMES_S)
+    }
+    return {f"s{k}": cpu_by_position.get(k, FORWARDING_TIME_S) for k in range(count)}
 
 
-def text(rate_per_s: float, seconds: int, stages: int) -> str:
-    """The scenario."""
-    chain = servers(stages)
-    nodes = "".join(SERVER.format(name=name, cpu=cpu) for name, cpu in chain.items())
+def format_scenario(rate_per_s: float, duration_s: int, stages: int) -> str:
+    """Return the AsyncFlow scenario as YAML."""
+    chain = assign_cpu_times(stages)
+    nodes = "".join(SERVER_TEMPLATE.format(name=name, cpu=cpu) for name, cpu in chain.items())
     hops = ("users", "browser", *chain, "browser")
-    edges = "".join(EDGE.format(a=a, b=b) for a, b in zip(hops, hops[1:], strict=False))
+    edges = "".join(EDGE_TEMPLATE.format(a=a, b=b) for a, b in zip(hops, hops[1:], strict=False))
     return f"""
 rqs_input:
   id: users
@@ -52,25 +61,26 @@ topology_graph:
     servers:{nodes}
   edges:{edges}
 sim_settings:
-  total_simulation_time: {seconds}
+  total_simulation_time: {duration_s}
   sample_period_s: 0.05
-  enabled_sample_metrics: [ready_queue_len, event_loop_io_sleep, ram_in_use, edge_concurrent_connection]
+  enabled_sample_metrics:
+    [ready_queue_len, event_loop_io_sleep, ram_in_use, edge_concurrent_connection]
   enabled_event_metrics: [rqs_clock]
 """
 
 
-def main(rate_per_s: float, seconds: int, stages: int) -> None:
-    """Run the chain; print completed requests and seconds."""
+def main(rate_per_s: float, duration_s: int, stages: int) -> None:
+    """Simulate the chain and print the completed requests and the wall time as JSON."""
     with tempfile.TemporaryDirectory() as folder:
         path = Path(folder) / "chain.yml"
-        path.write_text(text(rate_per_s, seconds, stages))
+        path.write_text(format_scenario(rate_per_s, duration_s, stages))
         runner = SimulationRunner.from_yaml(env=simpy.Environment(), yaml_path=path)
-        began = time.perf_counter()
-        found = runner.run()
-        wall = time.perf_counter() - began
-    stats = {getattr(k, "value", k): v for k, v in found.get_latency_stats().items()}
-    done = int(stats["total_requests"])
-    print(json.dumps({"work": done, "visits": done * stages, "wall_s": wall}))
+        start_s = time.perf_counter()
+        results = runner.run()
+        wall_s = time.perf_counter() - start_s
+    stats = {getattr(k, "value", k): v for k, v in results.get_latency_stats().items()}
+    completed = int(stats["total_requests"])
+    print(json.dumps({"work": completed, "events": completed * stages, "wall_s": wall_s}))
 
 
 if __name__ == "__main__":

@@ -1,4 +1,5 @@
-// The packet star in ns-3: hosts on point-to-point links to one router, constant UDP streams to the neighbour.
+// The packet star in ns-3. Hosts are connected to one router by point-to-point links, and each
+// sends a constant UDP stream to the next host.
 #include <chrono>
 #include <cstdio>
 #include <cstdlib>
@@ -38,10 +39,10 @@ int main(int argc, char** argv) {
 
   ApplicationContainer sinks, sources;
   for (uint32_t i = 0; i < hosts; ++i) {
-    const uint32_t neighbour = (i + 1) % hosts;
+    const uint32_t neighbor = (i + 1) % hosts;
     sinks.Add(PacketSinkHelper("ns3::UdpSocketFactory", InetSocketAddress(Ipv4Address::GetAny(), kPort))
                   .Install(leaves.Get(i)));
-    OnOffHelper stream("ns3::UdpSocketFactory", InetSocketAddress(address[neighbour], kPort));
+    OnOffHelper stream("ns3::UdpSocketFactory", InetSocketAddress(address[neighbor], kPort));
     stream.SetConstantRate(DataRate("1Gbps"), kPayload);
     sources.Add(stream.Install(leaves.Get(i)));
   }

@@ -1,7 +1,8 @@
 // Transfers over a star of hosts in SimGrid, with plain max-min sharing:
 //   simgrid_star FILE --cfg=network/crosstraffic:0 --cfg=network/model:CM02 --log=root.thres:error
 // FILE: "hosts transfers", then a line "start_s from to bytes" for each transfer in order of starts.
-// Prints {"work": transfers, "wall_s": seconds}; with a second FILE argument, writes the time at which each one ended.
+// Prints {"work": transfers, "wall_s": seconds}. A second file argument receives the end time of
+// each transfer.
 #include <chrono>
 #include <fstream>
 #include <iostream>
@@ -30,9 +31,9 @@ int main(int argc, char** argv) {
   std::vector<s4u::Host*> hosts;
   for (int i = 0; i < host_count; i++) {
     auto* host = zone->create_host("host" + std::to_string(i), 1e9);
-    auto* cable = zone->create_split_duplex_link("cable" + std::to_string(i), 1.25e9)->set_latency(0);
-    cable->seal();
-    zone->add_route(host->get_netpoint(), nullptr, nullptr, nullptr, {{cable, s4u::LinkInRoute::Direction::UP}}, true);
+    auto* link = zone->create_split_duplex_link("link" + std::to_string(i), 1.25e9)->set_latency(0);
+    link->seal();
+    zone->add_route(host->get_netpoint(), nullptr, nullptr, nullptr, {{link, s4u::LinkInRoute::Direction::UP}}, true);
     hosts.push_back(host);
   }
   zone->seal();

@@ -1,4 +1,4 @@
-"""The packet star in plain SimPy, as its documentation teaches: one process per packet, a resource per transmitter."""
+"""The packet star in idiomatic SimPy: a process per packet and a resource per transmitter."""
 
 from __future__ import annotations
 
@@ -10,40 +10,40 @@ from typing import Any
 
 import simpy
 
-BYTES, HEADERS, GAP_S, RATE_BPS, LATENCY_S = 1448, 42, 11.584e-6, 10e9, 5e-6
-SERVICE_S = (BYTES + HEADERS) * 8 / RATE_BPS
+PAYLOAD_BYTES, HEADER_BYTES, GAP_S, RATE_BPS, LATENCY_S = 1448, 42, 11.584e-6, 10e9, 5e-6
+TRANSMISSION_TIME_S = (PAYLOAD_BYTES + HEADER_BYTES) * 8 / RATE_BPS
 
 
-def packet(
-    env: simpy.Environment, way: list[simpy.Resource], served: list[int]
+def send_packet(
+    env: simpy.Environment, path: list[simpy.Resource], hop_count: list[int]
 ) -> Generator[Any, Any, None]:
-    """Through every transmitter of its way."""
-    for transmitter in way:
-        with transmitter.request() as turn:
-            yield turn
-            yield env.timeout(SERVICE_S)
-        served[0] += 1
+    """Send one packet through the transmitters on its path."""
+    for transmitter in path:
+        with transmitter.request() as request:
+            yield request
+            yield env.timeout(TRANSMISSION_TIME_S)
+        hop_count[0] += 1
         yield env.timeout(LATENCY_S)
 
 
-def stream(
-    env: simpy.Environment, way: list[simpy.Resource], until_s: float, served: list[int]
+def generate_packets(
+    env: simpy.Environment, path: list[simpy.Resource], until_s: float, hop_count: list[int]
 ) -> Generator[Any, Any, None]:
-    """A packet every gap."""
+    """Start a packet every `GAP_S` seconds."""
     while env.now < until_s:
-        env.process(packet(env, way, served))
+        env.process(send_packet(env, path, hop_count))
         yield env.timeout(GAP_S)
 
 
 def main(hosts: int, until_s: float) -> None:
-    """Run the star; print packet-hops and seconds."""
-    env, served = simpy.Environment(), [0]
-    cards, ports = ([simpy.Resource(env) for _ in range(hosts)] for _ in range(2))
+    """Simulate the star and print the packet hops and the wall time as JSON."""
+    env, hop_count = simpy.Environment(), [0]
+    nics, ports = ([simpy.Resource(env) for _ in range(hosts)] for _ in range(2))
     for i in range(hosts):
-        env.process(stream(env, [cards[i], ports[(i + 1) % hosts]], until_s, served))
-    began = time.perf_counter()
+        env.process(generate_packets(env, [nics[i], ports[(i + 1) % hosts]], until_s, hop_count))
+    start_s = time.perf_counter()
     env.run(until_s * 2)
-    print(json.dumps({"work": served[0], "wall_s": time.perf_counter() - began}))
+    print(json.dumps({"work": hop_count[0], "wall_s": time.perf_counter() - start_s}))
 
 
 if __name__ == "__main__":

@@ -1,40 +1,40 @@
-"""The flow engine beside SimGrid on the same transfers: they end at the same times, and are solved faster.
+"""Compares the flow engine with SimGrid on the same bulk transfers.
 
-The ratio grows with the size: SimGrid's work for a change grows with the transfers that are under way. The full size,
-1,000 hosts and 50,000 transfers, takes SimGrid minutes: ``python benchmarks/run.py --only "transfers by max-min, 1,"``.
+The speedup grows with the number of concurrent transfers. The largest benchmark takes SimGrid
+minutes: `python -m benchmarks.compare_simulators --only "transfers, 1,000"`.
 """
 
 from __future__ import annotations
 
-import importlib
-import json
-import subprocess
 from pathlib import Path
 
 import numpy as np
 import pytest
 
-BENCHMARKS = Path(__file__).parents[2] / "benchmarks"
-HOSTS, TRANSFERS = 300, 15000
-#: The ratio was 22 to 50 when this was written; a machine that others use may take half of it.
-FASTER = 10
+from benchmarks.compare_simulators import (
+    build_netsim_command,
+    build_peer_command,
+    compare_end_times,
+    get_end_times_path,
+    run_timing_command,
+)
+
+HOST_COUNT, TRANSFER_COUNT = 300, 15000
+#: The measured speedup is 22 to 50. A busy machine can halve it.
+MIN_SPEEDUP = 10
 
 
 @pytest.mark.slow
-def test_the_same_ends_as_simgrid_and_faster(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.syspath_prepend(str(BENCHMARKS))
-    run = importlib.import_module("run")  # noqa: TID251
-    command = run.peer(str(tmp_path), "simgrid", f"{HOSTS} {TRANSFERS}", {})
+def test_flow_engine_matches_simgrid_end_times_and_is_faster(tmp_path: Path) -> None:
+    command = build_peer_command(tmp_path, "simgrid", f"{HOST_COUNT} {TRANSFER_COUNT}", {})
     if command is None:
-        pytest.skip("SimGrid (Debian's libsimgrid-dev) or a C++ compiler is not installed here")
-    walls = []
-    for what in (command, run.ours(str(tmp_path), f"fluid:{HOSTS}:{TRANSFERS} flow")):
-        done = subprocess.run(what, capture_output=True, text=True, check=True)
-        walls.append(json.loads(done.stdout)["wall_s"])
-    theirs = np.loadtxt(run.ends(str(tmp_path), f"SimGrid-{HOSTS}"))
-    assert len(theirs) == TRANSFERS
-    assert np.all(theirs > 0)
-    assert run.apart(str(tmp_path))[str(HOSTS)] < 1e-6
-    assert walls[0] > FASTER * walls[1], walls
+        pytest.skip("needs SimGrid (Debian's libsimgrid-dev) and a C++ compiler")
+    simgrid = run_timing_command(command)
+    flow = run_timing_command(
+        build_netsim_command(tmp_path, f"fluid:{HOST_COUNT}:{TRANSFER_COUNT}")
+    )
+    simgrid_ends_s = np.loadtxt(get_end_times_path(tmp_path, "simgrid", HOST_COUNT))
+    assert len(simgrid_ends_s) == TRANSFER_COUNT
+    assert np.all(simgrid_ends_s > 0)
+    assert compare_end_times(tmp_path)[HOST_COUNT] < 1e-6
+    assert simgrid["wall_s"] > MIN_SPEEDUP * flow["wall_s"]

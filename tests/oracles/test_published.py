@@ -1,30 +1,23 @@
-"""Published ratios of other people's machines: docs/validation.md has the table."""
+"""Compares predictions with published network measurements (see docs/validation.md)."""
 
 from __future__ import annotations
 
-import sys
-from typing import Any
-
 import pytest
 
-from tests.helpers import ROOT
+from benchmarks.published import PublishedComparison, compare_with_published
 
 pytestmark = pytest.mark.slow
 
 
 @pytest.fixture(scope="module")
-def rows() -> Any:
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(sys, "path", [str(ROOT / "benchmarks"), *sys.path])
-        import published
-
-        return published.rows()
+def comparisons() -> list[PublishedComparison]:
+    return compare_with_published()
 
 
-def test_most_published_ratios_hold(rows: Any) -> None:
-    assert len(rows) == 40
-    assert sum(row.near for row in rows) >= 28
+def test_28_of_40_predictions_are_within_tolerance(comparisons: list[PublishedComparison]) -> None:
+    assert len(comparisons) == 40
+    assert sum(row.is_within_tolerance for row in comparisons) >= 28
 
 
-def test_no_order_is_reversed(rows: Any) -> None:
-    assert [(row.what, row.model) for row in rows if row.reversed] == []
+def test_no_prediction_reverses_the_published_order(comparisons: list[PublishedComparison]) -> None:
+    assert [row for row in comparisons if row.is_order_reversed] == []

@@ -1,5 +1,6 @@
-"""Hostile input, made from real input: ``python -m tools.fuzz FILE... --seconds 60 --out FOLDER``.
+"""A fuzzer that mutates real input files: `python -m tools.fuzz FILE... --seconds 60 --out DIR`.
 
-A file goes through these modules: `words` knows what the schema allows, `mutations` changes the file, `judging` gives it to netsim in a
-process of its own and looks at what comes back, and `shrinking` takes away what a fault does not need.
+Read the modules in this order: `schema_values` generates values that the scenario schema allows,
+`mutations` changes a file, `harness` runs netsim on it in a child process and classifies the
+outcome, and `shrinking` minimizes an input that causes a failure.
 """

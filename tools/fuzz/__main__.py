@@ -1,4 +1,4 @@
-"""The command: mutates files for as long as it is given, prints each new fault with the smallest file that shows it, and keeps that."""
+"""The fuzzer's command line. It prints and saves a minimal input for each distinct failure."""
 
 from __future__ import annotations
 
@@ -16,122 +16,120 @@ from netsim.results.io import write_texts
 from netsim.scenario.yaml_tree import parse_yaml
 from netsim.simulation.runner.precompile import precompile_engine
 from netsim.testing.minimal_scenario import MINIMAL_SCENARIO
-from tools.fuzz.judging import KINDS, Verdict, judge
-from tools.fuzz.mutations import mutated
-from tools.fuzz.shrinking import shrunk
-from tools.fuzz.words import scenario_schema
+from tools.fuzz.harness import FUZZ_TARGETS, FuzzOutcome, run_isolated
+from tools.fuzz.mutations import mutate_tree
+from tools.fuzz.schema_values import load_scenario_schema
+from tools.fuzz.shrinking import shrink_input
 
-#: Of a file that shows a fault (characters).
-MAX_SHOWN = 2000
+MAX_PRINTED_CHARACTERS = 2000
 
 
 def main(
-    files: Annotated[
-        list[Path],
-        typer.Argument(help="Scenarios, stack files and result.json, as many as there are."),
-    ],
-    seconds: Annotated[float, typer.Option(help="How long to go on (s).")] = 60.0,
-    most: Annotated[
-        int,
-        typer.Option(
-            help="How many inputs at most; with enough time the same ones on every machine."
-        ),
-    ] = 1 << 31,
-    seed: Annotated[int, typer.Option(help="Another seed, other files.")] = 1,
+    files: Annotated[list[Path], typer.Argument(help="Scenarios, stack files and result files.")],
+    seconds: Annotated[float, typer.Option(help="Time limit in seconds.")] = 60.0,
+    max_inputs: Annotated[int, typer.Option(help="Stop after this many inputs.")] = 1 << 31,
+    seed: Annotated[int, typer.Option(help="Random seed. It determines the inputs.")] = 1,
     run_each: Annotated[
         int,
         typer.Option(
-            help="One in so many is simulated or drawn; the others are only read and checked, which takes a twentieth of the time."
+            help="Simulate or render only every Nth input. Loading alone is about 20x faster."
         ),
     ] = 1,
-    out: Annotated[Path, typer.Option(help="Where files that show a fault are kept.")] = Path(
-        "out/fuzz"
-    ),
+    out: Annotated[Path, typer.Option(help="Directory for failing inputs.")] = Path("out/fuzz"),
 ) -> None:
-    """Look for inputs that netsim answers with a traceback, a hang or an impossible number. Exit code 1 if there are some."""
-    kinds: dict[str, list[tuple[Path, Any]]] = {}
+    """Search for inputs that cause a crash, a hang or an invalid result. Exits 1 if any do."""
+    seeds_by_kind: dict[str, list[tuple[Path, Any]]] = {}
     for file in files:
         tree = parse_yaml(file.read_text("utf-8"), str(file), []).to_python()
-        kinds.setdefault(kind_of(tree), []).append((file, tree))
+        seeds_by_kind.setdefault(detect_file_kind(tree), []).append((file, tree))
     precompile_engine(everything=True)
-    KINDS["scenario"](
-        MINIMAL_SCENARIO, Path.cwd()
-    )  # processes begin with what this and the next have imported
-    for kind in kinds.keys() - {"scenario"}:
-        file, tree = kinds[kind][0]
-        KINDS[kind](_text(tree), file.parent)
-    faults = search(kinds, range(1, most + 1), seconds, seed, out, run_each)
-    raise typer.Exit(1 if faults else 0)
+    # Run each target once, so that the forked processes inherit everything that it loads.
+    FUZZ_TARGETS["scenario"](MINIMAL_SCENARIO, Path.cwd())
+    for kind in seeds_by_kind.keys() - {"scenario"}:
+        file, tree = seeds_by_kind[kind][0]
+        FUZZ_TARGETS[kind](_serialize_tree(tree), file.parent)
+    failures = search_for_failures(
+        seeds_by_kind, range(1, max_inputs + 1), seconds, seed, out, run_each
+    )
+    raise typer.Exit(1 if failures else 0)
 
 
-def kind_of(tree: Any) -> str:
-    """What a file is, by its words."""
+def detect_file_kind(tree: Any) -> str:
+    """Classify a parsed file as `result`, `scenario` or `stack`."""
     if not isinstance(tree, dict) or "manifest" in tree:
         return "result"
     return "scenario" if "netsim" in tree else "stack"
 
 
-def search(
-    kinds: dict[str, list[tuple[Path, Any]]],
-    numbers: Iterable[int],
+def search_for_failures(
+    seeds_by_kind: dict[str, list[tuple[Path, Any]]],
+    input_numbers: Iterable[int],
     seconds: float,
     seed: int,
     out: Path,
     run_each: int = 1,
-) -> dict[str, Verdict]:
-    """The faults that were found, by what they are."""
-    began = time.monotonic()
+) -> dict[str, FuzzOutcome]:
+    """Run mutated inputs until the time limit, and return the failures by signature."""
+    start_s = time.monotonic()
     counts: Counter[str] = Counter()
-    faults: dict[str, Verdict] = {}
-    for number in numbers:
-        if time.monotonic() > began + seconds:
+    failures: dict[str, FuzzOutcome] = {}
+    for number in input_numbers:
+        if time.monotonic() > start_s + seconds:
             break
         random = Random(f"{seed} {number}")
-        kind = random.choice(sorted(kinds))
-        file, tree = random.choice(kinds[kind])
-        mutant = _tried(kind, tree, [other for _, other in kinds[kind]], random)
+        kind = random.choice(sorted(seeds_by_kind))
+        file, tree = random.choice(seeds_by_kind[kind])
+        mutant = _generate_input(kind, tree, [other for _, other in seeds_by_kind[kind]], random)
         kind = kind if number % run_each == 0 else f"{kind} read"
-        verdict = judge(kind, _text(mutant), file.parent)
-        counts[f"{kind} {verdict.end}"] += 1
-        if verdict.end == "fault" and verdict.what not in faults:
-            faults[verdict.what] = verdict
-            typer.echo(f"{verdict.what}\n{verdict.detail}")
-            least = shrunk(
+        outcome = run_isolated(kind, _serialize_tree(mutant), file.parent)
+        counts[f"{kind} {outcome.status}"] += 1
+        if outcome.status == "failure" and outcome.signature not in failures:
+            failures[outcome.signature] = outcome
+            typer.echo(f"{outcome.signature}\n{outcome.detail}")
+            minimal = shrink_input(
                 mutant,
-                lambda one: judge(kind, _text(one), file.parent).what == verdict.what,  # noqa: B023
+                lambda candidate: (
+                    run_isolated(kind, _serialize_tree(candidate), file.parent).signature
+                    == outcome.signature
+                ),  # noqa: B023
             )
-            [kept] = write_texts(
-                out, {f"{kind.replace(' ', '-')}-{seed}-{number}.yaml": _text(least)}
+            [saved_path] = write_texts(
+                out, {f"{kind.replace(' ', '-')}-{seed}-{number}.yaml": _serialize_tree(minimal)}
             )
-            typer.echo(f"from {file}, kept as {kept}:\n{_text(least)[:MAX_SHOWN]}\n")
-    told = ", ".join(f"{count} {what}" for what, count in sorted(counts.items()))
+            typer.echo(
+                f"Mutated from {file} and saved as {saved_path}:\n{_serialize_tree(minimal)[:MAX_PRINTED_CHARACTERS]}\n"
+            )
+    summary = ", ".join(f"{count} {label}" for label, count in sorted(counts.items()))
     typer.echo(
-        f"{counts.total()} files in {time.monotonic() - began:.0f} s: {told}; {len(faults)} different faults"
+        f"{counts.total()} inputs in {time.monotonic() - start_s:.0f} s: {summary}. "
+        f"Distinct failures: {len(failures)}"
     )
-    return faults
+    return failures
 
 
-def _tried(kind: str, tree: Any, others: list[Any], random: Random) -> Any:
-    mutant = mutated(tree, others, scenario_schema() if kind == "scenario" else None, random)
+def _generate_input(kind: str, tree: Any, others: list[Any], random: Random) -> Any:
+    mutant = mutate_tree(
+        tree, others, load_scenario_schema() if kind == "scenario" else None, random
+    )
     if kind == "scenario" and isinstance(mutant, dict):
-        _shorten(mutant, random)
+        _shorten_scenario(mutant, random)
     return mutant
 
 
-def _shorten(scenario: dict[str, Any], random: Random) -> None:
-    """A run of a second or two, in which everything that is to happen does."""
+def _shorten_scenario(scenario: dict[str, Any], random: Random) -> None:
+    """Limit the scenario to one or two seconds, and move all events into that time."""
     scenario |= {"duration": random.choice(("1s", "2s")), "warmup": "100ms", "runs": 1}
-    for word in ("precision", "max_time", "max_runs", "thresholds"):
-        scenario.pop(word, None)
-    for part in ("faults", "operations"):
-        events = scenario.get(part)
+    for key in ("precision", "max_time", "max_runs", "thresholds"):
+        scenario.pop(key, None)
+    for section in ("faults", "operations"):
+        events = scenario.get(section)
         for event in events if isinstance(events, list) else ():
             if isinstance(event, dict):
                 event |= {"at": random.choice(("0s", "100ms", "300ms", "500ms"))}
                 event |= {"for": random.choice(("1ms", "200ms", "5s"))} if "for" in event else {}
 
 
-def _text(tree: Any) -> str:
+def _serialize_tree(tree: Any) -> str:
     return json.dumps(tree, indent=1, ensure_ascii=False)
 
 

@@ -1,4 +1,4 @@
-"""Small changes of a file: a word more or less, another value, a part of another file."""
+"""Random changes to a parsed file: added or removed keys, new values and merged sections."""
 
 from __future__ import annotations
 
@@ -7,11 +7,17 @@ from collections.abc import Iterator, Sequence
 from random import Random
 from typing import Any
 
-from tools.fuzz.words import EXTREMES, Schema, below, value
+from tools.fuzz.schema_values import (
+    EXTREME_VALUES,
+    Schema,
+    generate_value,
+    get_child_schema,
+    list_alternatives,
+)
 
-Path = tuple[str | int, ...]
-#: Parts of a scenario that make sense in another one.
-PARTS = (
+KeyPath = tuple[str | int, ...]
+#: The top-level sections that can be copied from one scenario into another.
+MERGEABLE_SECTIONS = (
     "load",
     "faults",
     "operations",
@@ -24,10 +30,10 @@ PARTS = (
 )
 
 
-def places(
-    tree: Any, schema: Schema | None, path: Path = ()
-) -> Iterator[tuple[Path, Any, Schema | None]]:
-    """Every place of a tree, what stands there, and what may."""
+def walk_tree(
+    tree: Any, schema: Schema | None, path: KeyPath = ()
+) -> Iterator[tuple[KeyPath, Any, Schema | None]]:
+    """Yield the key path, value and schema of every node in a tree."""
     yield path, tree, schema
     items = (
         tree.items()
@@ -36,108 +42,133 @@ def places(
         if isinstance(tree, list)
         else ()
     )
-    for key, one in items:
-        yield from places(one, None if schema is None else below(schema, key), (*path, key))
+    for key, item in items:
+        yield from walk_tree(
+            item, None if schema is None else get_child_schema(schema, key), (*path, key)
+        )
 
 
-def at(tree: Any, path: Path) -> Any:
-    """What stands at a place."""
+def get_at_path(tree: Any, path: KeyPath) -> Any:
+    """Return the value at a key path."""
     for key in path:
         tree = tree[key]
     return tree
 
 
-def without(tree: Any, path: Path) -> Any:
-    """A copy in which one place is gone."""
+def copy_without_path(tree: Any, path: KeyPath) -> Any:
+    """Return a copy of the tree without the node at a key path."""
     pruned = copy.deepcopy(tree)
-    del at(pruned, path[:-1])[path[-1]]
+    del get_at_path(pruned, path[:-1])[path[-1]]
     return pruned
 
 
-def names_in(tree: Any) -> list[str]:
-    """Names that a scenario gives."""
-    rooms = ("services", "containers", "nodes", "networks", "load", "hypervisors")
-    names = [name for room in rooms if isinstance(tree.get(room), dict) for name in tree[room]]
+def list_defined_names(tree: Any) -> list[str]:
+    """Return the names of the services, nodes and other objects that a scenario defines."""
+    sections = ("services", "containers", "nodes", "networks", "load", "hypervisors")
+    names = [
+        name
+        for section in sections
+        if isinstance(tree.get(section), dict)
+        for name in tree[section]
+    ]
     return [str(name) for name in names] or ["web"]
 
 
-def mutated(tree: Any, others: Sequence[Any], schema: Schema | None, random: Random) -> Any:
-    """A changed copy of a file. ``others``: files of the same kind."""
+def mutate_tree(tree: Any, others: Sequence[Any], schema: Schema | None, random: Random) -> Any:
+    """Return a copy of the tree with up to three mutations. `others` supplies sections."""
     mutant = copy.deepcopy(tree)
     for _ in range(random.choice((1, 1, 1, 2, 2, 3))):
         change = random.choice(
             (
-                _another_word,
-                _another_word,
-                _another_value,
-                _another_value,
-                _crossed,
-                _fewer,
-                _extreme,
+                _set_random_key,
+                _set_random_key,
+                _replace_scalar,
+                _replace_scalar,
+                _merge_section,
+                _delete_random_node,
+                _set_extreme_value,
             )
         )
         change(mutant, others, schema, random)
     return mutant
 
 
-def _another_word(tree: Any, others: Sequence[Any], schema: Schema | None, random: Random) -> None:
-    """A word that the schema knows."""
-    known = [(one, here) for _, one, here in places(tree, schema) if isinstance(one, dict) and here]
-    if not known:
-        return
-    mapping, here = random.choice(known)
-    words = [word for way in _mappings(here) for word in way.get("properties", ())]
-    if words:
-        word = random.choice(words)
-        mapping[word] = value(below(here, word) or {}, names_in(tree), random)
-
-
-def _mappings(schema: Schema) -> Iterator[Schema]:
-    from tools.fuzz.words import ways
-
-    return (one for one in ways(schema) if one.get("type") == "object")
-
-
-def _another_value(tree: Any, others: Sequence[Any], schema: Schema | None, random: Random) -> None:
-    """Another value that may stand there, or what stands somewhere else."""
-    ends = [
-        (path, here)
-        for path, one, here in places(tree, schema)
-        if path and not isinstance(one, dict | list)
+def _set_random_key(
+    tree: Any, others: Sequence[Any], schema: Schema | None, random: Random
+) -> None:
+    """Set a random key that the schema allows in a random mapping."""
+    mappings = [
+        (item, node_schema)
+        for _, item, node_schema in walk_tree(tree, schema)
+        if isinstance(item, dict) and node_schema
     ]
-    if not ends:
+    if not mappings:
         return
-    path, here = random.choice(ends)
-    new = at(tree, random.choice(ends)[0]) if here is None else value(here, names_in(tree), random)
-    at(tree, path[:-1])[path[-1]] = new
+    mapping, node_schema = random.choice(mappings)
+    keys = [
+        key for option in _list_object_schemas(node_schema) for key in option.get("properties", ())
+    ]
+    if keys:
+        key = random.choice(keys)
+        mapping[key] = generate_value(
+            get_child_schema(node_schema, key) or {}, list_defined_names(tree), random
+        )
 
 
-def _crossed(tree: Any, others: Sequence[Any], schema: Schema | None, random: Random) -> None:
-    """A part of another file beside what is there."""
+def _list_object_schemas(schema: Schema) -> Iterator[Schema]:
+    return (item for item in list_alternatives(schema) if item.get("type") == "object")
+
+
+def _replace_scalar(
+    tree: Any, others: Sequence[Any], schema: Schema | None, random: Random
+) -> None:
+    """Replace a scalar by one that the schema allows, or by another one in the file."""
+    leaves = [
+        (path, node_schema)
+        for path, item, node_schema in walk_tree(tree, schema)
+        if path and not isinstance(item, dict | list)
+    ]
+    if not leaves:
+        return
+    path, node_schema = random.choice(leaves)
+    new = (
+        get_at_path(tree, random.choice(leaves)[0])
+        if node_schema is None
+        else generate_value(node_schema, list_defined_names(tree), random)
+    )
+    get_at_path(tree, path[:-1])[path[-1]] = new
+
+
+def _merge_section(tree: Any, others: Sequence[Any], schema: Schema | None, random: Random) -> None:
+    """Merge a section of another file into the tree."""
     other = random.choice(list(others))
     if not isinstance(tree, dict) or not isinstance(other, dict):
         return
-    part = random.choice([one for one in PARTS if one in other] or [random.choice(list(other))])
-    new, old = copy.deepcopy(other[part]), tree.get(part)
+    section = random.choice(
+        [item for item in MERGEABLE_SECTIONS if item in other] or [random.choice(list(other))]
+    )
+    new, old = copy.deepcopy(other[section]), tree.get(section)
     if isinstance(new, dict) and isinstance(old, dict):
-        tree[part] = {**old, **new}
+        tree[section] = {**old, **new}
     elif isinstance(new, list) and isinstance(old, list):
-        tree[part] = old + new
+        tree[section] = old + new
     else:
-        tree[part] = new
+        tree[section] = new
 
 
-def _fewer(tree: Any, others: Sequence[Any], schema: Schema | None, random: Random) -> None:
-    """Something is missing."""
-    paths = [path for path, _, _ in places(tree, None) if path]
+def _delete_random_node(
+    tree: Any, others: Sequence[Any], schema: Schema | None, random: Random
+) -> None:
+    paths = [path for path, _, _ in walk_tree(tree, None) if path]
     if paths:
         path = random.choice(paths)
-        del at(tree, path[:-1])[path[-1]]
+        del get_at_path(tree, path[:-1])[path[-1]]
 
 
-def _extreme(tree: Any, others: Sequence[Any], schema: Schema | None, random: Random) -> None:
-    """What no place asks for."""
-    paths = [path for path, _, _ in places(tree, None) if path]
+def _set_extreme_value(
+    tree: Any, others: Sequence[Any], schema: Schema | None, random: Random
+) -> None:
+    paths = [path for path, _, _ in walk_tree(tree, None) if path]
     if paths:
         path = random.choice(paths)
-        at(tree, path[:-1])[path[-1]] = random.choice(EXTREMES)
+        get_at_path(tree, path[:-1])[path[-1]] = random.choice(EXTREME_VALUES)

@@ -2,37 +2,25 @@
 
 from __future__ import annotations
 
-import importlib
-from typing import Any
-
 import pytest
 
+from benchmarks.lab.compare_predictions import TOLERANCE_BY_METRIC, check_predictions
 from tests.helpers import ROOT
 
-RECORDED = ROOT / "tests" / "data" / "lab" / "forecasts"
+RECORDINGS_DIR = ROOT / "tests" / "data" / "lab" / "forecasts"
 #: Predictions that miss their target. docs/validation.md explains why.
 KNOWN_MISSES: dict[str, set[str]] = {
     "shop": set(),
-    "forum": {
-        "p50 at 2 times the load, s",
-        "p50 at 3 times the load, s",
-        "p50 at 5 times the load, s",
-    },
+    "forum": {"p50 at 2x load (s)", "p50 at 3x load (s)", "p50 at 5x load (s)"},
 }
 
 
-@pytest.fixture
-def foretold(monkeypatch: pytest.MonkeyPatch) -> Any:
-    monkeypatch.syspath_prepend(str(ROOT / "benchmarks" / "lab"))
-    return importlib.import_module("foretold")  # noqa: TID251
-
-
 @pytest.mark.slow
-@pytest.mark.parametrize("name", KNOWN_MISSES)
-def test_predictions_match_measurements_except_known_misses(name: str, foretold: Any) -> None:
-    off = {
-        row.what: row.error
-        for row in foretold.rows(RECORDED / name)
-        if abs(row.error) > foretold.WITHIN[row.kind]
+@pytest.mark.parametrize("application", KNOWN_MISSES)
+def test_predictions_match_measurements_except_known_misses(application: str) -> None:
+    misses = {
+        check.label: check.relative_error
+        for check in check_predictions(RECORDINGS_DIR / application)
+        if abs(check.relative_error) > TOLERANCE_BY_METRIC[check.metric]
     }
-    assert set(off) == KNOWN_MISSES[name], off
+    assert set(misses) == KNOWN_MISSES[application], misses

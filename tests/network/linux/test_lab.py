@@ -1,117 +1,103 @@
-"""The paths of a real swarm on one machine: fitted on three, held against all seven (docs/validation.md)."""
+"""Compares the `lab` profile with seven measured network paths. It is fitted to three of them."""
 
 from __future__ import annotations
 
-import importlib.util
 import itertools
 import json
 import statistics
-from types import ModuleType
 
 import pytest
 
-from tests.helpers import ROOT
+from benchmarks.lab import fit
 
-Numbers = dict[str, tuple[float, float]]
-
-
-def script() -> ModuleType:
-    spec = importlib.util.spec_from_file_location("lab_fit", ROOT / "benchmarks" / "lab" / "fit.py")
-    assert spec is not None
-    assert spec.loader is not None
-    module = importlib.util.module_from_spec(spec)
-    spec.loader.exec_module(module)
-    return module
-
-
-FIT = script()
+PerformanceByPath = dict[str, fit.PathPerformance]
+BRIDGE = "bridge_same_node"
+MEASURED = fit.load_measured_performance()
 
 
 @pytest.fixture(scope="module")
-def model() -> Numbers:
-    found: Numbers = FIT.predict("lab")
-    return found
+def predicted() -> PerformanceByPath:
+    return fit.predict_performance("lab")
 
 
-def apart(found: dict[str, list[float]]) -> list[tuple[str, str]]:
-    """Pairs of paths whose rounds do not overlap, the smaller one first."""
-    return [(a, b) for a, b in itertools.permutations(found, 2) if max(found[a]) < min(found[b])]
+@pytest.fixture(scope="module")
+def predicted_bps_by_metric() -> dict[str, dict[str, float]]:
+    return {key: fit.predict_throughputs_bps("lab", key) for key in fit.WRITE_BYTES_BY_METRIC}
 
 
-@pytest.mark.parametrize("path", FIT.FITTED)
-def test_what_it_is_fitted_on(path: str, model: Numbers) -> None:
-    bps, rtt = FIT.measured()[path]
-    assert model[path][0] == pytest.approx(bps, rel=0.1)
-    assert model[path][1] == pytest.approx(rtt, rel=0.01)
+def list_distinguishable_pairs(samples: dict[str, list[float]]) -> list[tuple[str, str]]:
+    """Return the pairs of paths whose samples do not overlap, the smaller one first."""
+    pairs = itertools.permutations(samples, 2)
+    return [(a, b) for a, b in pairs if max(samples[a]) < min(samples[b])]
 
 
-@pytest.mark.parametrize("path", list(FIT.ENDS))
-def test_round_trips_to_the_bridge(path: str, model: Numbers) -> None:
-    truth = FIT.measured()
-    ratio = truth[path][1] / truth["bridge_same_node"][1]
-    assert model[path][1] / model["bridge_same_node"][1] == pytest.approx(ratio, rel=0.25)
+@pytest.mark.parametrize("path", fit.FITTED_PATHS)
+def test_fitted_path_matches_its_measurements(path: str, predicted: PerformanceByPath) -> None:
+    assert predicted[path].throughput_bps == pytest.approx(MEASURED[path].throughput_bps, rel=0.1)
+    assert predicted[path].rtt_us == pytest.approx(MEASURED[path].rtt_us, rel=0.01)
 
 
-@pytest.mark.parametrize("path", list(FIT.ENDS))
-def test_throughput_to_the_bridge(path: str, model: Numbers) -> None:
-    truth = FIT.measured()
-    ratio = truth[path][0] / truth["bridge_same_node"][0]
-    assert model[path][0] / model["bridge_same_node"][0] == pytest.approx(ratio, rel=0.25)
+@pytest.mark.parametrize("path", fit.ENDPOINTS_BY_PATH)
+def test_rtt_relative_to_the_bridge_matches(path: str, predicted: PerformanceByPath) -> None:
+    expected = MEASURED[path].rtt_us / MEASURED[BRIDGE].rtt_us
+    assert predicted[path].rtt_us / predicted[BRIDGE].rtt_us == pytest.approx(expected, rel=0.25)
 
 
-def test_order_of_round_trips_that_the_measurement_tells_apart(model: Numbers) -> None:
-    pairs = apart(FIT.values("rtt_us"))
+@pytest.mark.parametrize("path", fit.ENDPOINTS_BY_PATH)
+def test_throughput_relative_to_the_bridge_matches(path: str, predicted: PerformanceByPath) -> None:
+    ratio = predicted[path].throughput_bps / predicted[BRIDGE].throughput_bps
+    expected = MEASURED[path].throughput_bps / MEASURED[BRIDGE].throughput_bps
+    assert ratio == pytest.approx(expected, rel=0.25)
+
+
+def test_distinguishable_rtts_are_in_the_measured_order(predicted: PerformanceByPath) -> None:
+    pairs = list_distinguishable_pairs(fit.load_samples("rtt_us"))
     assert len(pairs) >= 9
-    assert [(a, b) for a, b in pairs if model[a][1] >= model[b][1]] == []
+    assert [(a, b) for a, b in pairs if predicted[a].rtt_us >= predicted[b].rtt_us] == []
 
 
 @pytest.mark.xfail(
-    strict=True, reason="host to container was the fastest round trip, by less than its spread"
+    strict=True, reason="host to container had the lowest RTT, but within the measurement noise"
 )
-def test_order_of_all_median_round_trips(model: Numbers) -> None:
-    truth = FIT.measured()
-    assert sorted(truth, key=lambda name: truth[name][1]) == sorted(
-        model, key=lambda name: model[name][1]
-    )
+def test_all_median_rtts_are_in_the_measured_order(predicted: PerformanceByPath) -> None:
+    expected = sorted(MEASURED, key=lambda path: MEASURED[path].rtt_us)
+    assert sorted(predicted, key=lambda path: predicted[path].rtt_us) == expected
 
 
-def test_order_of_throughput_that_the_measurement_tells_apart(model: Numbers) -> None:
-    pairs = apart(FIT.fastest())
-    assert ("overlay_across", "bridge_same_node") in pairs
-    assert [(a, b) for a, b in pairs if model[a][0] >= model[b][0]] == []
-
-
-@pytest.fixture(scope="module", params=list(FIT.WRITES))
-def writes(request: pytest.FixtureRequest) -> tuple[str, dict[str, float]]:
-    """What the model says of writes of one length."""
-    return request.param, FIT.with_writes("lab", request.param)
-
-
-@pytest.mark.parametrize("path", list(FIT.ENDS))
-def test_throughput_to_the_bridge_by_the_length_of_writes(
-    path: str, writes: tuple[str, dict[str, float]]
+def test_distinguishable_throughputs_are_in_the_measured_order(
+    predicted: PerformanceByPath,
 ) -> None:
-    what, found = writes
-    truth = FIT.medians(what)
-    ratio = truth[path] / truth["bridge_same_node"]
-    assert found[path] / found["bridge_same_node"] == pytest.approx(ratio, rel=0.25)
+    pairs = list_distinguishable_pairs(fit.load_fastest_throughput_samples())
+    predicted_bps = {path: row.throughput_bps for path, row in predicted.items()}
+    assert ("overlay_across", BRIDGE) in pairs
+    assert [(a, b) for a, b in pairs if predicted_bps[a] >= predicted_bps[b]] == []
 
 
-def test_the_overlay_and_the_bridge_change_places(writes: tuple[str, dict[str, float]]) -> None:
-    what, found = writes
-    truth = FIT.medians(what)
-    faster = truth["overlay_same_node"] > truth["bridge_same_node"]
-    assert faster == (what == "bulk_130000_bps")
-    assert faster == (found["overlay_same_node"] > found["bridge_same_node"])
+@pytest.mark.parametrize("metric", fit.WRITE_BYTES_BY_METRIC)
+@pytest.mark.parametrize("path", fit.ENDPOINTS_BY_PATH)
+def test_relative_throughput_matches_for_each_write_size(
+    path: str, metric: str, predicted_bps_by_metric: dict[str, dict[str, float]]
+) -> None:
+    predicted_bps, measured_bps = predicted_bps_by_metric[metric], fit.load_medians(metric)
+    expected = measured_bps[path] / measured_bps[BRIDGE]
+    assert predicted_bps[path] / predicted_bps[BRIDGE] == pytest.approx(expected, rel=0.25)
+
+
+@pytest.mark.parametrize("metric", fit.WRITE_BYTES_BY_METRIC)
+def test_overlay_is_faster_than_the_bridge_only_with_130000_byte_writes(
+    metric: str, predicted_bps_by_metric: dict[str, dict[str, float]]
+) -> None:
+    for throughput_bps in (fit.load_medians(metric), predicted_bps_by_metric[metric]):
+        is_overlay_faster = throughput_bps["overlay_same_node"] > throughput_bps[BRIDGE]
+        assert is_overlay_faster == (metric == "bulk_130000_bps")
 
 
 @pytest.mark.parametrize("path", ["overlay_same_node", "overlay_across"])
-def test_overlays_in_the_first_run(path: str, writes: tuple[str, dict[str, float]]) -> None:
-    """The five rounds with iperf3's own writes that nothing was fitted on but round trips."""
-    what, found = writes
-    if what != "bulk_bps":
-        pytest.skip("that run had one length")
-    first = json.loads((FIT.DATA / "paths.json").read_text(encoding="utf-8"))["paths"]
-    truth = {name: statistics.median(first[name][what]) for name in first}
-    ratio = truth[path] / truth["bridge_same_node"]
-    assert found[path] / found["bridge_same_node"] == pytest.approx(ratio, rel=0.25)
+def test_overlay_throughput_matches_a_series_not_used_for_fitting(
+    path: str, predicted_bps_by_metric: dict[str, dict[str, float]]
+) -> None:
+    series = json.loads((fit.LAB_DATA_DIR / "paths.json").read_text(encoding="utf-8"))["paths"]
+    measured_bps = {name: statistics.median(series[name]["bulk_bps"]) for name in series}
+    predicted_bps = predicted_bps_by_metric["bulk_bps"]
+    expected = measured_bps[path] / measured_bps[BRIDGE]
+    assert predicted_bps[path] / predicted_bps[BRIDGE] == pytest.approx(expected, rel=0.25)

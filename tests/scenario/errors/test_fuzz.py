@@ -15,75 +15,77 @@ import pytest
 
 import netsim
 from tests.results.fake_results import make_result
-from tools.fuzz import judging
-from tools.fuzz.judging import Verdict, impossible, judge
-from tools.fuzz.shrinking import shrunk
+from tools.fuzz import harness
+from tools.fuzz.harness import FuzzOutcome, find_invariant_violations, run_isolated
+from tools.fuzz.shrinking import shrink_input
 
 ROOT = Path(__file__).parents[3]
 
 
-def run_planted_failure(text: str, folder: Path) -> Verdict:
-    found = json.loads(text)
-    if found.get("dies"):
+def run_planted_failure(text: str, folder: Path) -> FuzzOutcome:
+    document = json.loads(text)
+    if document.get("dies"):
         os._exit(7)
-    return Verdict("answered", str(10 / found["by"]))
+    return FuzzOutcome("accepted", str(10 / document["by"]))
 
 
-def test_exception_and_process_exit_are_named_faults(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(judging, "KINDS", {"planted": run_planted_failure})
-    assert judge("planted", '{"by": 5}', ROOT) == Verdict("answered", "2.0")
-    assert judge("planted", '{"by": 0}', ROOT).what.startswith("ZeroDivisionError in ")
-    assert judge("planted", '{"dies": true}', ROOT) == Verdict("fault", "died with 7")
+def test_exception_and_process_exit_are_failures(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(harness, "FUZZ_TARGETS", {"planted": run_planted_failure})
+    assert run_isolated("planted", '{"by": 5}', ROOT) == FuzzOutcome("accepted", "2.0")
+    assert run_isolated("planted", '{"by": 0}', ROOT).signature.startswith("ZeroDivisionError in ")
+    assert run_isolated("planted", '{"dies": true}', ROOT) == FuzzOutcome(
+        "failure", "exited with code 7"
+    )
 
 
-def test_endless_loop_is_a_fault(monkeypatch: pytest.MonkeyPatch) -> None:
-    def endless(text: str, folder: Path) -> Verdict:
+def test_endless_loop_is_a_hang(monkeypatch: pytest.MonkeyPatch) -> None:
+    def endless(text: str, folder: Path) -> FuzzOutcome:
         while True:
             pass
 
-    monkeypatch.setattr(judging, "KINDS", {"endless": endless})
-    monkeypatch.setattr(judging, "MAX_S", 1)
-    assert judge("endless", "", ROOT).detail == "no end after 1 s of processor time"
+    monkeypatch.setattr(harness, "FUZZ_TARGETS", {"endless": endless})
+    monkeypatch.setattr(harness, "MAX_CPU_S", 1)
+    assert run_isolated("endless", "", ROOT).signature == "hang"
 
 
-def test_blocked_process_is_a_fault(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(judging, "KINDS", {"asleep": lambda text, folder: time.sleep(60)})
-    monkeypatch.setattr(judging, "MAX_WAITING_S", 0.3)
-    assert judge("asleep", "", ROOT) == Verdict("fault", "hang", "no end after 0.3 s")
+def test_blocked_process_is_a_hang(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(harness, "FUZZ_TARGETS", {"asleep": lambda text, folder: time.sleep(60)})
+    monkeypatch.setattr(harness, "MAX_WALL_S", 0.3)
+    assert run_isolated("asleep", "", ROOT).signature == "hang"
 
 
 @pytest.mark.parametrize(
     ("path", "value", "reason"),
     [
         (("workloads", "users", "sent"), 1, "more requests ended"),
-        (("workloads", "users", "failed"), 3, "causes of errors"),
+        (("workloads", "users", "failed"), 3, "error counts"),
         (("workloads", "users", "latency_s", "p50", "value"), 1e9, "quantiles are out of order"),
         (
             ("workloads", "users", "latency_s", "mean", "value"),
             float("nan"),
-            "a number that is none",
+            "non-finite number",
         ),
-        (("workloads", "users", "error_rate", "value"), 1.5, "a share of errors"),
+        (("workloads", "users", "error_rate", "value"), 1.5, "error rate"),
     ],
 )
 def test_impossible_result_is_detected(path: tuple[str, ...], value: Any, reason: str) -> None:
     result = make_result().to_dict()
-    assert not list(impossible(result))
+    assert not list(find_invariant_violations(result))
     broken = copy.deepcopy(result)
-    place = broken
+    parent = broken
     for key in path[:-1]:
-        place = place[key]
-    place[path[-1]] = value
-    assert any(one.startswith(reason) for one in impossible(broken))
+        parent = parent[key]
+    parent[path[-1]] = value
+    assert any(item.startswith(reason) for item in find_invariant_violations(broken))
 
 
 def test_shrinking_removes_irrelevant_input() -> None:
     tree = {"a": [1, {"x": 0, "y": [2, 3]}], "b": {"c": 4}, "d": 5}
-    assert shrunk(tree, lambda one: "x" in json.dumps(one)) == {"a": [{"x": 0}]}
+    assert shrink_input(tree, lambda item: "x" in json.dumps(item)) == {"a": [{"x": 0}]}
 
 
 @pytest.mark.slow
-def test_first_150_mutations_find_no_fault(tmp_path: Path) -> None:
+def test_first_150_mutations_find_no_failure(tmp_path: Path) -> None:
     (tmp_path / "result.json").write_text(make_result().to_json())
     stacks = sorted((ROOT / "tests/data/stack/files").glob("*.yml"))
     files = [
@@ -96,7 +98,7 @@ def test_first_150_mutations_find_no_fault(tmp_path: Path) -> None:
         "-m",
         "tools.fuzz",
         *map(str, files),
-        "--most",
+        "--max-inputs",
         "150",
         "--seconds",
         "3600",
@@ -109,16 +111,16 @@ def test_first_150_mutations_find_no_fault(tmp_path: Path) -> None:
 
 def test_result_without_samples_is_rendered() -> None:
     text = netsim.run(ROOT / "scenarios/failover-only.yaml", runs=2).to_json()
-    found = json.loads(text)
-    for row in found["failovers"]:
+    document = json.loads(text)
+    for row in document["failovers"]:
         for number in row.values():
             if isinstance(number, dict):
                 number.pop("samples", None)
-    assert judge("result", json.dumps(found), ROOT).end == "answered"
+    assert run_isolated("result", json.dumps(document), ROOT).status == "accepted"
 
 
 def test_result_with_incomplete_job_is_rejected() -> None:
-    found = netsim.run(ROOT / "scenarios/batch-job.yaml", runs=1).to_dict()
-    assert judge("result", json.dumps(found), ROOT).end == "answered"
-    del found["services"]["job"]["failed"]
-    assert judge("result", json.dumps(found), ROOT).end == "refused"
+    document = netsim.run(ROOT / "scenarios/batch-job.yaml", runs=1).to_dict()
+    assert run_isolated("result", json.dumps(document), ROOT).status == "accepted"
+    del document["services"]["job"]["failed"]
+    assert run_isolated("result", json.dumps(document), ROOT).status == "rejected"
