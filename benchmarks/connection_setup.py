@@ -141,9 +141,7 @@ def main() -> None:
     dictionary_rate = measure_dictionary_rate(options.open, min(options.count, 1_000_000))
     peak_mib = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 2**10
     print(f"{options.open:,} open connections: {rate / 1e6:.2f}M new per second, {failed} failed")
-    print(
-        f"{rate / dictionary_rate:.2f}x the rate of a Python dictionary ({dictionary_rate / 1e6:.2f}M per second)"
-    )
+    print(f"{rate / dictionary_rate:.2f}x the rate of a Python dictionary")
     print(f"Tables: {size_bytes / 2**20:.0f} MiB, peak memory of the process: {peak_mib:.0f} MiB")
 
 

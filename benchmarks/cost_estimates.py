@@ -1,4 +1,4 @@
-"""Compares netsim's estimates of its own CPU time and memory with measured processes.
+"""Compares the estimated CPU time and memory of a simulation with measured processes.
 
 Usage: `python -m benchmarks.cost_estimates [--only PREFIX] [--json FILE]`
 

@@ -2,7 +2,7 @@ r"""Measures the CPU time of container starts and how much they delay other work
 
 Usage:
 
-    python -m benchmarks.lab.container_starts --socket /run/lab/docker.sock \\
+    python -m benchmarks.lab.container_starts --socket /run/lab/docker.sock \
         --group /netsim-lab --image busybox --containers 1 5 20
 
 Probe processes run short jobs at random times in a separate cgroup, like the tasks of a service.

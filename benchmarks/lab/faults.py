@@ -2,8 +2,8 @@ r"""Measures how a real swarm reacts to network faults, and appends a line of JS
 
 Usage:
 
-    python -m benchmarks.lab.faults rack --nodes 100 --managers 3 --out trials.jsonl \\
-        --log '/run/lab/n{}/log' --socket '/run/lab/n{}/docker.sock' \\
+    python -m benchmarks.lab.faults rack --nodes 100 --managers 3 --out trials.jsonl \
+        --log '/run/lab/n{}/log' --socket '/run/lab/n{}/docker.sock' \
         --link-command 'ip -n switch link set p{} {}'
 
 Each node is a Docker daemon in a network namespace, and the first nodes are the managers. The swarm

@@ -21,9 +21,11 @@ class PeopleService(Service):
     """Lists the users who are online. Every request takes the same CPU time."""
 
     def get_cpu_time_s(self, thread_id: int) -> float:
+        """Return a constant CPU time."""
         return 2.2e-3
 
     def build_response(self, thread_id: int, *callee_responses: bytes) -> bytes:
+        """Return 50 generated user names as JSON."""
         names = (hashlib.sha256(f"{thread_id} {k}".encode()).hexdigest()[:8] for k in range(50))
         return json.dumps(sorted(names)).encode()
 
@@ -32,9 +34,11 @@ class PostsService(Service):
     """Returns the posts of a thread. The CPU time grows with their number."""
 
     def get_cpu_time_s(self, thread_id: int) -> float:
+        """Return a CPU time that is proportional to the number of posts."""
         return 450e-6 * POST_COUNT_BY_THREAD[thread_id]
 
     def build_response(self, thread_id: int, *callee_responses: bytes) -> bytes:
+        """Return the generated posts as JSON."""
         rng = random.Random(thread_id)
         return json.dumps(
             [" ".join(rng.choices(WORDS, k=30)) for _ in range(POST_COUNT_BY_THREAD[thread_id])]
@@ -47,9 +51,11 @@ class ForumWebService(Service):
     callees = ("people", "posts")
 
     def get_cpu_time_s(self, thread_id: int) -> float:
+        """Return a fixed CPU time plus a share for each post."""
         return 1.5e-3 + 60e-6 * POST_COUNT_BY_THREAD[thread_id]
 
     def build_response(self, thread_id: int, *callee_responses: bytes) -> bytes:
+        """Return the users and posts as HTML paragraphs."""
         people, posts = map(json.loads, callee_responses)
         return "".join(f"<p>{html.escape(post)}" for post in [", ".join(people), *posts]).encode()
 

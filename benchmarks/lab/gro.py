@@ -62,7 +62,8 @@ def create_veth_pair() -> Iterator[tuple[str, str]]:
             for namespace in (sender_namespace, receiver_namespace):
                 run_command("ip", "netns", "add", namespace)
             run_command(
-                *f"ip link add va netns {sender_namespace} type veth peer name vb netns {receiver_namespace}".split()
+                *f"ip link add va netns {sender_namespace} type veth".split(),
+                *f"peer name vb netns {receiver_namespace}".split(),
             )
             for namespace, device, address in (
                 (sender_namespace, "va", ADDRESSES[0]),

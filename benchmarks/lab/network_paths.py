@@ -2,7 +2,7 @@ r"""Measures throughput and round-trip time on seven network paths of a real swa
 
 Usage:
 
-    python -m benchmarks.lab.network_paths --out tests/data/lab/paths.json \\
+    python -m benchmarks.lab.network_paths --out tests/data/lab/paths.json \
         --node h1=/run/n1/docker.sock --node h2=/run/n2/docker.sock
 
 Each `--node` is a network namespace and the socket of the Docker daemon in it. The first node must

@@ -2,7 +2,7 @@ r"""Measures the cost of a node's first and second task on an overlay network wi
 
 Usage:
 
-    python -m benchmarks.lab.overlay_attach --manager h1.sock --worker h2.sock \\
+    python -m benchmarks.lab.overlay_attach --manager h1.sock --worker h2.sock \
         --group /lab/h2 --image busybox --services 0 50 300
 
 The existing services run on the manager, and the measured tasks on the worker. Each output line has

@@ -146,7 +146,8 @@ def configure_proxy(name: str, folder: Path, module_dir: str) -> list[str]:
         "squid": (
             SQUID_CONFIG,
             [
-                f"cache_peer {item} parent {BACKEND_PORT} 0 no-query no-digest originserver round-robin\n"
+                f"cache_peer {item} parent {BACKEND_PORT} 0 "
+                "no-query no-digest originserver round-robin\n"
                 for item in BACKEND_ADDRESSES
             ],
         ),

@@ -2,7 +2,7 @@ r"""Measures the CPU time that each node spends when a service is scaled up.
 
 Usage:
 
-    python -m benchmarks.lab.replica_growth --manager h1.sock --image busybox --network \\
+    python -m benchmarks.lab.replica_growth --manager h1.sock --image busybox --network \
         --groups /lab/h1 /lab/h2 /lab/h3 --replicas 10 30 100 200 300
 
 Each step lasts until all replicas are running and the nodes are idle again. With `--network`, the

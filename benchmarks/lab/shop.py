@@ -109,6 +109,7 @@ class StoreService(Service):
         self.articles = create_article_database()
 
     def build_response(self, article_id: int, *callee_responses: bytes) -> bytes:
+        """Return the ID, price and description of each article as JSON."""
         query = (
             "select b.id, b.price, b.text from article a "
             "join article b on a.shelf = b.shelf where a.id = ?"
@@ -122,6 +123,7 @@ class ApiService(Service):
     callees, cpu_per_word_s = ("store",), 200e-6
 
     def build_response(self, article_id: int, *callee_responses: bytes) -> bytes:
+        """Rank the store's articles by the number of shared words."""
         rows = json.loads(callee_responses[0])
         wanted = next(set(text.split()) for key, _, text in rows if key == article_id)
         ranked = [
@@ -137,6 +139,7 @@ class ShopWebService(Service):
     callees, cpu_per_word_s = ("api",), 100e-6
 
     def build_response(self, article_id: int, *callee_responses: bytes) -> bytes:
+        """Return the articles as a gzipped HTML list."""
         items = (
             f"<li id='{key}'><b>{price / 100:.2f}</b> {html.escape(text)}"
             for _, key, price, text in json.loads(callee_responses[0])

@@ -86,7 +86,8 @@ def create_network() -> Iterator[dict[str, str]]:
             (s, "b0", h, "bs"),
         ):
             run_command(
-                *f"ip link add {device} netns {a} type veth peer name {peer_device} netns {b}".split()
+                *f"ip link add {device} netns {a} type veth".split(),
+                *f"peer name {peer_device} netns {b}".split(),
             )
         run_command("ip", "-n", h, "link", "add", "bridge0", "type", "bridge")
         for port in ("bc", "bs"):

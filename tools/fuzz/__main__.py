@@ -86,25 +86,24 @@ def search_for_failures(
         if outcome.status == "failure" and outcome.signature not in failures:
             failures[outcome.signature] = outcome
             typer.echo(f"{outcome.signature}\n{outcome.detail}")
-            minimal = shrink_input(
-                mutant,
-                lambda candidate: (
-                    run_isolated(kind, _serialize_tree(candidate), file.parent).signature
-                    == outcome.signature
-                ),  # noqa: B023
-            )
-            [saved_path] = write_texts(
-                out, {f"{kind.replace(' ', '-')}-{seed}-{number}.yaml": _serialize_tree(minimal)}
-            )
-            typer.echo(
-                f"Mutated from {file} and saved as {saved_path}:\n{_serialize_tree(minimal)[:MAX_PRINTED_CHARACTERS]}\n"
-            )
+            text = _minimize_input(kind, mutant, file.parent, outcome.signature)
+            name = f"{kind.replace(' ', '-')}-{seed}-{number}.yaml"
+            [saved_path] = write_texts(out, {name: text})
+            typer.echo(f"Mutated from {file} and saved as {saved_path}:")
+            typer.echo(text[:MAX_PRINTED_CHARACTERS] + "\n")
     summary = ", ".join(f"{count} {label}" for label, count in sorted(counts.items()))
     typer.echo(
         f"{counts.total()} inputs in {time.monotonic() - start_s:.0f} s: {summary}. "
         f"Distinct failures: {len(failures)}"
     )
     return failures
+
+
+def _minimize_input(kind: str, tree: Any, folder: Path, signature: str) -> str:
+    def still_fails(candidate: Any) -> bool:
+        return run_isolated(kind, _serialize_tree(candidate), folder).signature == signature
+
+    return _serialize_tree(shrink_input(tree, still_fails))
 
 
 def _generate_input(kind: str, tree: Any, others: list[Any], random: Random) -> Any:

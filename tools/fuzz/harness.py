@@ -269,4 +269,5 @@ def _describe_first_difference(first: str, other: str) -> str:
         (k for k, (a, b) in enumerate(zip(first, other, strict=False)) if a != b),
         min(len(first), len(other)),
     )
-    return f"...{first[max(0, index - 120) : index + 40]}... and ...{other[max(0, index - 20) : index + 40]}..."
+    window = slice(max(0, index - 120), index + 40)
+    return f"...{first[window]}... and ...{other[window]}..."

@@ -1,6 +1,6 @@
 # Unit costs for estimating the run time and memory of a simulation (simulation/runner/cost_model.py).
 # ITEM_s and ITEM_bytes are the cost of one ITEM, as counted in simulation/runner/workload_size.py.
-# "fitted" values come from whole processes of benchmarks/forecasts.py on one core of a virtual
+# "fitted" values come from whole processes of benchmarks/cost_estimates.py on one core of a virtual
 # machine. A faster or slower machine scales all times alike.
 startup_s: {value: 1.5, unit: s, source: "fitted: a nearly empty run with the engine already compiled", confidence: medium}
 task_s: {value: 6.5e-5, unit: s, source: "fitted: placing a task and assigning its addresses", confidence: medium}
@@ -33,7 +33,7 @@ route_bytes: {value: 1800, unit: B, source: "fitted: both directions between two
 repeated_event_bytes: {value: 40, unit: B, source: "fitted: data planes of earlier passes that are not yet freed (scenarios/autoscaling.yaml)", confidence: low}
 
 # Parameters of the counting itself.
-max_cached_resources: {value: 1000, unit: count, source: "measured: a model up to this size fits in the CPU cache (benchmarks/visits.py)", confidence: low}
-min_uncached_resources: {value: 40000, unit: count, source: "measured: from this size on nearly every event misses the cache (benchmarks/visits.py)", confidence: low}
+max_cached_resources: {value: 1000, unit: count, source: "measured: a model up to this size fits in the CPU cache (benchmarks/event_cost.py)", confidence: low}
+min_uncached_resources: {value: 40000, unit: count, source: "measured: from this size on nearly every event misses the cache (benchmarks/event_cost.py)", confidence: low}
 task_update_s: {value: 5, unit: s, source: "assumed: simulated time to replace one task in a rolling update", confidence: low}
 skbs_per_full_skb: {value: 1.9, unit: ratio, source: "counted: TSO autosizing sends 2.6 times the minimum number of skbs in scenarios/encrypted-overlay.yaml and 1.4 times in leaf-spine.yaml", confidence: low}

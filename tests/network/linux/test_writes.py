@@ -14,7 +14,7 @@ from netsim.network.linux.segmentation import compute_skb_bytes, is_split_write_
 from tests.helpers import ROOT
 
 #: Of `iperf3 -l` between two namespaces (Linux 6.18): the segment, the length of the writes, and the units of one write by their
-#: lengths at `net:net_dev_queue`, less 66 B of headers. docs/validation.md has how often each was seen.
+#: lengths at `net:net_dev_queue`, less 66 B of headers.
 SEEN = [
     (1448, 131072, [65160, 65160, 752]),
     (1448, 130000, [65160, 63712, 1128]),

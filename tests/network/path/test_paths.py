@@ -268,7 +268,7 @@ def test_unreachable_target_raises_with_the_reason(src: str, target: str, reason
 
 
 def test_idle_one_way_latency_is_80_us_when_stock_and_8_us_when_tuned() -> None:
-    """Published measurements between tuned hosts give 6.6 us (docs/validation.md)."""
+    """Published measurements between tuned hosts give 6.6 us."""
     for profile, low, high in (("stock", 75_000, 90_000), ("tuned", 6_000, 10_000)):
         ns = trace(build_with_profile(profile), "m-1", "m-2")["total_ns"] / 2
         assert low < ns < high

@@ -10,13 +10,15 @@ ipvs: >-
 stage_costs: >-
   The CPU costs of the network stack come from published measurements of other machines. With a profile fitted
   to three network paths of one machine, the other paths were within 15% in round-trip time, and in throughput
-  at the faster of two write sizes. With 128 KiB writes, the predicted overlay throughput was 1.7 times the
+  at the faster of two write sizes. With a given write size, the predicted throughput was up to 28% below the
   measured one (docs/validation.md).
 service_cpu: The CPU time per request is taken from the scenario and is not verified.
 forecasts: >-
-  Two small applications on a real swarm were imported at a light load. At up to five times that load, the
+  Two synthetic applications on a real swarm were imported at a light load. At up to five times that load, the
   predictions were within 10% for utilization, 13% and 25% for p50, 25% and 16% for p99, 5% for the maximum
-  load, and 15% for the requests that failed when a node crashed (docs/validation.md).
+  load, and 15% for the requests that failed when a node crashed. For three real
+  applications, the maximum load was off by 12% to a factor of four, mainly because the CPU time per
+  request can change with load (docs/validation.md).
 failover: >-
   Failure detection, task replacement, draining and scaling were validated against a real swarm of five daemons
   on one machine. In the latest series, draining took 1% longer and scaling 18% longer than simulated

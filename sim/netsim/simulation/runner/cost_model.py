@@ -1,7 +1,7 @@
 """Estimates the run time and memory of a simulation.
 
 The estimate multiplies the counts from `workload_size` by the unit costs in
-`data/run_costs.yaml`. It is accurate to a factor of two (see `benchmarks/forecasts.py`).
+`data/run_costs.yaml`. It is accurate to a factor of two (see `benchmarks/cost_estimates.py`).
 """
 
 from __future__ import annotations
