@@ -16,13 +16,12 @@ service_cpu: The CPU time per request is taken from the scenario and is not veri
 forecasts: >-
   Two synthetic applications on a real swarm were imported at a light load. At up to five times that load, the
   predictions were within 10% for utilization, 13% and 25% for p50, 25% and 16% for p99, 5% for the maximum
-  load, and 15% for the requests that failed when a node crashed. For three real
-  applications, the maximum load was off by 12% to a factor of four, mainly because the CPU time per
-  request can change with load (docs/validation.md).
+  load, and 15% for the requests that failed when a node crashed. For three real applications, the maximum
+  load was off by 12% to a factor of four, mainly because the CPU time per request
+  can change with load (docs/validation.md).
 failover: >-
-  Failure detection, task replacement, draining and scaling were validated against a real swarm of five daemons
-  on one machine. In the latest series, draining took 1% longer and scaling 18% longer than simulated
-  (docs/validation.md).
+  Failure detection, task replacement, draining and scaling were validated against real swarms of 5 to 100
+  daemons on one machine (docs/validation.md).
 flow_engine: >-
   The flow engine approximates bulk transfers by max-min fair sharing instead of simulating their packets. Use
   `--engine fast` to check a result.
