@@ -1,15 +1,30 @@
 site_name: netsim
-site_description: Discrete-event performance simulator of Docker and Swarm networking
+site_description: Predict the capacity, bottlenecks and failover of a Docker Swarm cluster
 docs_dir: docs
 strict: true
 theme:
   name: material
-  font: false # nothing is loaded from elsewhere
+  font: false # Do not load fonts from other sites.
   features: [navigation.sections, content.code.copy]
   palette:
     - {media: "(prefers-color-scheme: light)", scheme: default}
     - {media: "(prefers-color-scheme: dark)", scheme: slate}
-plugins: [search]
+plugins:
+  - search
+  - mkdocstrings:
+      handlers:
+        python:
+          paths: [sim]
+          options:
+            docstring_section_style: list
+            filters: ["!^_", "!^(model_config|wrap|with_tables)$"]
+            heading_level: 3
+            inherited_members: true
+            members_order: source
+            separate_signature: true
+            show_bases: false
+            show_root_heading: true
+            show_source: false
 markdown_extensions:
   - admonition
   - attr_list
@@ -18,32 +33,42 @@ markdown_extensions:
   - pymdownx.superfences
   - pymdownx.highlight
 validation:
+  nav: {omitted_files: warn}
   links: {not_found: warn, anchors: warn, unrecognized_links: warn}
 nav:
-  - Start: index.md
+  - Home: index.md
   - Tutorial: tutorial.md
-  - From a stack file: stack.md
-  - From a running swarm: live.md
-  - How-tos: howto.md
-  - Using it:
-      - Reports: report.md
-      - Sweeps: sweep.md
-      - Plans: plan.md
-      - CI: ci.md
+  - How-to guides:
+      - howto/stack-file.md
+      - howto/live-swarm.md
+      - howto/capacity.md
+      - howto/failures.md
+      - howto/compare.md
+      - howto/sweep.md
+      - howto/hardware.md
+      - howto/ci.md
+      - howto/python.md
+      - howto/plugins.md
   - Reference:
-      - Commands: commands.md
-      - Scenarios: scenario.md
-      - Machines: machines.md
-      - Software: software.md
-      - Expectations: expectations.md
-      - The model: model.md
-      - The flow engine: flow.md
-  - How far to trust it:
-      - Limits in plain words: limits.md
-      - Statistics: statistics.md
+      - commands.md
+      - Scenario keys: scenario.md
+      - thresholds.md
+      - result.md
+      - report.md
+      - api.md
+      - examples.md
+      - Machine catalog: machines.md
+      - Software presets: software.md
+      - Model reference: model.md
+      - glossary.md
+  - Explanation:
+      - how-it-works.md
+      - statistics.md
+      - limitations.md
       - Validation: validation.md
-  - Behind it:
-      - Design: design.md
-      - Inside the data plane: internals/dataplane.md
-      - Inside the control plane: internals/controlplane.md
       - Benchmarks: benchmarks.md
+      - For contributors:
+          - Design: design.md
+          - internals/dataplane.md
+          - internals/controlplane.md
+          - internals/extending.md

@@ -6,7 +6,7 @@ import re
 
 from netsim.scenario.problems import Problem, ScenarioError
 
-_CI_HELP = "see docs/ci.md for how to run netsim in a pipeline"
+_CI_HELP = "see docs/howto/ci.md for how to run netsim in a pipeline"
 #: The patterns that must all occur in the file, its description, and the help line.
 _FOREIGN_FILES: tuple[tuple[tuple[str, ...], str, str], ...] = (
     (

@@ -1,0 +1,128 @@
+"""The documentation names what exists in netsim, and the reference pages are complete."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any, get_args
+
+import pytest
+import yaml
+from typer.main import get_command
+
+import netsim
+from netsim.analysis.advice.root_cause import CAUSAL_ORDER
+from netsim.cli.base import RENAMED_OPTIONS
+from netsim.cli.errors import ExitCode
+from netsim.cli.main import app
+from netsim.results.io import build_json_schema
+from netsim.results.schema.summary import LoadStatus
+from netsim.scenario import thresholds
+from tests.docs.pages import PAGES, find_inline_code, read_code_blocks, read_page
+from tests.helpers import ROOT
+from tools import docs_scenario
+
+OPTIONS_BY_COMMAND = {
+    name: {option for param in command.params for option in param.opts if option.startswith("--")}
+    - RENAMED_OPTIONS.keys()
+    for name, command in get_command(app).commands.items()
+}
+
+
+def find_options(text: str) -> set[str]:
+    return set(re.findall(r"--[a-z][a-z-]*", text))
+
+
+def iter_action_inputs() -> Iterator[dict[str, Any]]:
+    """Yield the `with` section of each documented workflow step that uses the action."""
+    for block in read_code_blocks("howto/ci.md"):
+        for job in yaml.safe_load(block.text).get("jobs", {}).values():
+            yield from (step["with"] for step in job["steps"] if "netsim" in step.get("uses", ""))
+
+
+@pytest.mark.parametrize("page", PAGES)
+def test_commands_use_current_options(page: str) -> None:
+    text = read_page(page).replace("\\\n", " ")
+
+    for command, args in re.findall(r"\bnetsim ([a-z]+) ([^`\n]*)", text):
+        if command in OPTIONS_BY_COMMAND:
+            assert find_options(args) <= OPTIONS_BY_COMMAND[command] | {"--help"}
+
+
+@pytest.mark.parametrize("command", OPTIONS_BY_COMMAND)
+def test_command_reference_lists_command_and_its_options(command: str) -> None:
+    text = read_page("commands.md")
+
+    assert f"| `netsim {command}" in text
+    assert OPTIONS_BY_COMMAND[command] <= find_options(text)
+
+
+def test_command_reference_lists_every_exit_code() -> None:
+    codes = re.findall(r"^\| (\d+) \|", read_page("commands.md"), re.MULTILINE)
+
+    assert set(map(int, codes)) == set(ExitCode)
+
+
+def test_workflow_examples_use_existing_inputs_and_options() -> None:
+    action = yaml.safe_load((ROOT / "action.yml").read_text(encoding="utf-8"))
+    steps = list(iter_action_inputs())
+
+    assert steps
+    for inputs in steps:
+        assert inputs.keys() <= action["inputs"].keys()
+        assert find_options(inputs.get("arguments", "")) <= OPTIONS_BY_COMMAND["run"]
+
+
+def test_threshold_examples_parse() -> None:
+    (block,) = read_code_blocks("thresholds.md")
+
+    for example in yaml.safe_load(block.text)["thresholds"]:
+        text = example if isinstance(example, str) else f"baseline: {example['baseline']}"
+        assert not thresholds.parse_threshold(text, ["users"], ["worker-1"]).renamed
+
+
+def test_threshold_reference_lists_every_metric() -> None:
+    names = {part for code in find_inline_code("thresholds.md") for part in code.split(".")}
+
+    assert {
+        *thresholds.LATENCY_STATISTICS,
+        *thresholds.WORKLOAD_METRIC_NAMES,
+        *thresholds.FAILOVER_METRICS,
+    } <= names
+
+
+def test_fault_and_operation_fragments_are_valid(tmp_path: Path) -> None:
+    base, *fragments = (
+        yaml.safe_load(block.text)
+        for block in read_code_blocks("howto/failures.md")
+        if block.language == "yaml"
+    )
+    base["duration"] = "2m"
+    base["nodes"]["worker"]["labels"] = {"rack": "a"}
+
+    for fragment in fragments:
+        (tmp_path / "scenario.yaml").write_text(yaml.safe_dump(base | fragment))
+        assert not netsim.check(tmp_path / "scenario.yaml").problems
+
+
+def test_result_reference_lists_every_section_status_and_bottleneck() -> None:
+    expected = {*build_json_schema()["properties"], *get_args(LoadStatus), *CAUSAL_ORDER}
+
+    assert expected <= find_inline_code("result.md")
+
+
+def test_api_reference_lists_every_public_name() -> None:
+    names = re.findall(r"^::: netsim\.(\w+)$", read_page("api.md"), re.MULTILINE)
+
+    assert set(names) == set(netsim.__all__)
+
+
+def test_example_list_matches_the_shipped_scenarios() -> None:
+    names = re.findall(r"^\| `([\w-]+)` \|", read_page("examples.md"), re.MULTILINE)
+
+    assert set(names) == {path.stem for path in (ROOT / "scenarios").glob("*.yaml")}
+
+
+def test_scenario_reference_is_current() -> None:
+    assert read_page("scenario.md") == docs_scenario.render_page()
