@@ -48,7 +48,7 @@ def join_lab_cgroup(subgroup: str, core: int | None = None) -> None:
     (CPU_CGROUP / subgroup / "cgroup.procs").write_text(str(os.getpid()))
     if core is not None:
         for directory, cores in (
-            (CPUSET_CGROUP, f"0-{os.cpu_count() - 1}"),
+            (CPUSET_CGROUP, f"0-{(os.cpu_count() or 1) - 1}"),
             (CPUSET_CGROUP / subgroup, str(core)),
         ):
             (directory / "cpuset.mems").write_text("0")
