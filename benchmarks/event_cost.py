@@ -20,7 +20,7 @@ from benchmarks.generated_scenarios import generate_two_tier
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.simulation.dataplane.engine import DataPlane
-from netsim.simulation.dataplane.setup.world import World
+from netsim.simulation.dataplane.setup.topology import World
 from netsim.simulation.dataplane.tables import NEVER
 
 SMALL_CONTAINER_COUNT = 200

@@ -12,13 +12,13 @@ from netsim.network.build import build_model
 from netsim.network.path.stage import PacketPath as Way
 from netsim.network.path.stage import PacketStage
 from netsim.results.records.run_record import ResourceRecord
-from netsim.simulation.dataplane.collect import station_records
+from netsim.simulation.dataplane.collect import collect_resource_table
 from netsim.simulation.dataplane.handlers import skb as plane
-from netsim.simulation.dataplane.handlers.opcodes import Carried
-from netsim.simulation.dataplane.memory import Memory
-from netsim.simulation.dataplane.setup.datagrams import Datagrams
-from netsim.simulation.dataplane.setup.route import Route
-from netsim.simulation.dataplane.setup.world import World
+from netsim.simulation.dataplane.handlers.opcodes import PacketKind
+from netsim.simulation.dataplane.memory import DataPlaneMemory
+from netsim.simulation.dataplane.setup.packet_stream import PacketStream
+from netsim.simulation.dataplane.setup.route import PacketRoute
+from netsim.simulation.dataplane.setup.topology import Topology
 from tests.helpers import scenario_from
 
 #: What a test puts into the memory of the data plane: with the same functions, as plain Python.
@@ -35,26 +35,26 @@ class Packets:
         with TemporaryDirectory() as folder:
             (Path(folder) / "packets.yaml").write_text(f"name: packets\nbase: zero\n{profile}\n")
             scenario = scenario_from(text, Path(folder))
-            world = World(scenario, build_model(scenario), 1, 0)
+            world = Topology(scenario, build_model(scenario), 1, 0)
         streams = [
-            Datagrams(f"way{k}", Route(Way(tuple(way), mss_bytes)), 0, 1, 0)
+            PacketStream(f"way{k}", PacketRoute(Way(tuple(way), mss_bytes)), 0, 1, 0)
             for k, way in enumerate(ways)
         ]
-        self.memory = Memory(world, streams)
-        self.memory.rows |= dict.fromkeys(
+        self.memory = DataPlaneMemory(world, streams)
+        self.memory.pool_capacities |= dict.fromkeys(
             ("skbs", "events", "queued"), 8192
         )  # tests put in thousands at once
-        self.memory.add_rows()
+        self.memory.sync_from_builder()
         self.sent = 0
 
     def send(self, at_ps: int, size_bytes: int, flow: int = 0, way: int = 0) -> None:
         """A packet reaches the first station of a way."""
-        run, route = self.memory.run, self.memory.run.streams[way].route
+        run, route = self.memory.run, self.memory.run.packet_streams[way].route_id
         self.sent += 1
         unit = PLANE.new_skb(
-            run, route, size_bytes, self.sent, flow, Carried.DATAGRAM, way, 0, 0, 0
+            run, route, size_bytes, self.sent, flow, PacketKind.STREAM, way, 0, 0, 0
         )
-        self.memory.run.skbs[unit].last_in = at_ps
+        self.memory.run.skbs[unit].last_packet_at_ps = at_ps
         PLANE.onward(run, unit, at_ps)
 
     def run(self, until_ps: int) -> None:
@@ -63,12 +63,12 @@ class Packets:
 
     def lost(self, way: int = 0) -> int:
         """Packets that found no room on a way."""
-        return int(self.memory.run.streams[way].lost)
+        return int(self.memory.run.packet_streams[way].lost_count)
 
     def records(self) -> Mapping[str, ResourceRecord]:
         """Of all stations, until now."""
-        return station_records(self.memory)
+        return collect_resource_table(self.memory)
 
     def link(self, name: str) -> Any:
         """The row of a transmitter."""
-        return self.memory.run.links[self.memory.builder.link_index[name]]
+        return self.memory.run.links[self.memory.builder.link_ids[name]]

@@ -10,8 +10,8 @@ import pytest
 from netsim.network.build import build_model
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RunRecord
 from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
-from netsim.simulation.dataplane.engine import DataPlane, run_out
-from netsim.simulation.dataplane.setup.world import World
+from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
+from netsim.simulation.dataplane.setup.topology import Topology
 from tests.helpers import scenario_from
 
 TEXT = """netsim: 1
@@ -28,7 +28,7 @@ COPY = "copy: {from: web, to: outside, bulk: 1GiB, flows: 16}"
 
 def run(folder: Path, bond: str, load: str = COPY, duration: str = "4s") -> RunRecord:
     scenario = scenario_from(TEXT.format(bond=bond, load=load, duration=duration), folder)
-    return run_out(DataPlane(World(scenario, build_model(scenario), 1, 0)))
+    return run_to_completion(DataPlane(Topology(scenario, build_model(scenario), 1, 0)))
 
 
 def test_many_flows_fill_all_cables_and_a_backup_none(tmp_path: Path) -> None:

@@ -13,9 +13,9 @@ import pytest
 
 from netsim.network.build import build_model
 from netsim.results.records.run_record import RunRecord
-from netsim.simulation.dataplane.commands import Change, LinkState, What
-from netsim.simulation.dataplane.engine import DataPlane, run_out
-from netsim.simulation.dataplane.setup.world import World
+from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand, LinkState
+from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
+from netsim.simulation.dataplane.setup.topology import Topology
 from tests.helpers import scenario_from
 
 MSS = 1398  # over VXLAN: 1450 less 52 of IP and TCP
@@ -61,10 +61,18 @@ def run(
         load=load,
     )
     scenario = scenario_from(text, folder)
-    plane = DataPlane(World(scenario, build_model(scenario), scenario.seed, 0, keep_requests=True))
+    plane = DataPlane(
+        Topology(scenario, build_model(scenario), scenario.seed, 0, keep_requests=True)
+    )
     if loss:
-        plane.apply([Change(What.LINK, "a-1", link=LinkState(loss=loss, direction="sends"))])
-    return run_out(plane)
+        plane.apply(
+            [
+                DataPlaneCommand(
+                    CommandKind.LINK_STATE, "a-1", link=LinkState(loss=loss, direction="sends")
+                )
+            ]
+        )
+    return run_to_completion(plane)
 
 
 def endless(control: str, flows: int = 1) -> str:

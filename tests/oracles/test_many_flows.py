@@ -13,8 +13,8 @@ import pytest
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from netsim.network.linux.gro import count_merged_packets, load_poll_budget
-from netsim.simulation.dataplane.engine import DataPlane, run_out
-from netsim.simulation.dataplane.setup.world import World
+from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
+from netsim.simulation.dataplane.setup.topology import Topology
 from tests.helpers import ROOT, scenario_from
 
 SECONDS = 0.02
@@ -52,7 +52,9 @@ def measured(
     )
     text = TEXT.format(sends=sends, receives=receives, flows=flows, rate=rate, offloads=OFFLOADS)
     scenario = scenario_from(text, folder)
-    record = run_out(DataPlane(World(scenario, build_model(scenario), 1, 0, keep_requests=True)))
+    record = run_to_completion(
+        DataPlane(Topology(scenario, build_model(scenario), 1, 0, keep_requests=True))
+    )
     gbits = record.workloads["copy"].goodput_bytes_in_period * 8 / SECONDS / 1e9
     busy = [
         sum(s.busy_ps for n, s in record.resources.items() if n.startswith(f"{node}-1/cpu"))

@@ -10,8 +10,8 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from netsim.network.path.stage import PacketStage, StageContext
 from netsim.results.records.run_record import RunRecord
-from netsim.simulation.dataplane.engine import DataPlane, run_out
-from netsim.simulation.dataplane.setup.world import World
+from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
+from netsim.simulation.dataplane.setup.topology import Topology
 from tests.helpers import ROOT, scenario_from
 from tests.packets import Packets
 
@@ -50,7 +50,9 @@ def run(folder: Path, mtu: int, offloads: str, network: str = "host", cores: int
     scenario = scenario_from(
         TEXT.format(mtu=mtu, offloads=offloads, network=network, cores=cores), folder
     )
-    return run_out(DataPlane(World(scenario, build_model(scenario), 1, 0, keep_requests=True)))
+    return run_to_completion(
+        DataPlane(Topology(scenario, build_model(scenario), 1, 0, keep_requests=True))
+    )
 
 
 def goodput(record: RunRecord) -> float:

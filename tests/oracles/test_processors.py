@@ -20,8 +20,8 @@ from netsim.network.linux.cpu_speed import (
 from netsim.network.linux.host_profile import load_profile
 from netsim.results.metrics.resources import ResourceStatistics, find_bottleneck
 from netsim.results.records.run_record import RunRecord
-from netsim.simulation.dataplane.engine import DataPlane, run_out
-from netsim.simulation.dataplane.setup.world import World
+from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
+from netsim.simulation.dataplane.setup.topology import Topology
 from tests.helpers import scenario_from
 
 TEXT = """netsim: 1
@@ -37,7 +37,7 @@ load: {{users: {{from: outside, to: "web:80", rate: {{poisson: {rate}/s}}, conne
 
 def run(folder: Path, cores: int, rate: int, smt: str = "") -> RunRecord:
     scenario = scenario_from(TEXT.format(cores=cores, rate=rate, smt=smt), folder)
-    return run_out(DataPlane(World(scenario, build_model(scenario), 1, 0, True)))
+    return run_to_completion(DataPlane(Topology(scenario, build_model(scenario), 1, 0, True)))
 
 
 @given(st.integers(1, 32), st.integers(500_000, MILLION))

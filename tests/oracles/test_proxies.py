@@ -10,9 +10,9 @@ import numpy as np
 import pytest
 
 from netsim.network.build import build_model
-from netsim.simulation.dataplane.commands import Change, What
-from netsim.simulation.dataplane.engine import DataPlane, run_out
-from netsim.simulation.dataplane.setup.world import World
+from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
+from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
+from netsim.simulation.dataplane.setup.topology import Topology
 from tests.helpers import ROOT, S, scenario_from
 
 RECORD = json.loads((ROOT / "tests/data/lab/proxies.json").read_text())
@@ -30,9 +30,9 @@ load: {users: {from: outside, to: "proxy:80", rate: {constant: [[0s, 10/s], [85s
 """
 #: What happens to a task, and when: it does not listen, its address is gone, or its process is killed.
 EVENTS = {
-    "refused": (What.TASK_TERMS, 0),
-    "silent": (What.SANDBOX_GONE, 5),
-    "killed": (What.TASK_GONE, 5),
+    "refused": (CommandKind.TASK_STOPPING, 0),
+    "silent": (CommandKind.SANDBOX_REMOVED, 5),
+    "killed": (CommandKind.TASK_EXITED, 5),
 }
 CASES = [(event, name) for event, found in RECORD["found"].items() for name in found]
 
@@ -45,10 +45,10 @@ def waited(took_s: np.ndarray, usual_s: float) -> np.ndarray:
 @pytest.mark.parametrize(("event", "name"), CASES)
 def test_as_recorded(event: str, name: str, tmp_path: Path) -> None:
     scenario = scenario_from(TEXT.replace("NAME", name), tmp_path)
-    plane = DataPlane(World(scenario, build_model(scenario), 1, 0, keep_requests=True))
+    plane = DataPlane(Topology(scenario, build_model(scenario), 1, 0, keep_requests=True))
     what, at_s = EVENTS[event]
-    plane.apply([Change(what, "app.1", at_s * S)])
-    log = run_out(plane).workloads["users"].log
+    plane.apply([DataPlaneCommand(what, "app.1", at_s * S)])
+    log = run_to_completion(plane).workloads["users"].log
     took_s = (log.finish_ps - log.start_ps) / S
     found = RECORD["found"][event][name]
     others = np.array(found["others"]).reshape(-1, 3)

@@ -15,8 +15,8 @@ import numpy.typing as npt
 import pytest
 
 from netsim.network.build import build_model
-from netsim.simulation.dataplane.engine import DataPlane, run_out
-from netsim.simulation.dataplane.setup.world import World
+from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
+from netsim.simulation.dataplane.setup.topology import Topology
 from tests.helpers import ROOT, scenario_from
 
 ROWS = json.loads((ROOT / "tests/data/ns3/request_beside_bulk.json").read_text(encoding="utf-8"))[
@@ -65,10 +65,10 @@ def waits(
         bulk=bulk,
     )
     scenario = scenario_from(text, folder)
-    world = World(scenario, build_model(scenario), scenario.seed, 0, keep_requests=True)
+    world = Topology(scenario, build_model(scenario), scenario.seed, 0, keep_requests=True)
     if unit_packets is not None:
         world.tcp = replace(world.tcp, unit_bytes=unit_packets * 1448)
-    record = run_out(DataPlane(world))
+    record = run_to_completion(DataPlane(world))
     log = record.workloads["mice"].log
     took = (log.finish_ps - log.start_ps)[
         (log.outcome == 0) & (log.start_ps > WARM_S * 10**12)

@@ -13,8 +13,8 @@ from netsim.network.build import build_model
 from netsim.network.linux.shaping import count_fitting_packets
 from netsim.network.path.stage import PacketStage, StageContext
 from netsim.results.records.run_record import RunRecord
-from netsim.simulation.dataplane.engine import DataPlane, run_out
-from netsim.simulation.dataplane.setup.world import World
+from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
+from netsim.simulation.dataplane.setup.topology import Topology
 from tests.helpers import scenario_from
 from tests.packets import Packets
 
@@ -42,7 +42,7 @@ class Port:
         """A packet comes; when it will have left."""
         self.packets.send(now_ps, size_bytes)
         self.packets.run(now_ps + 1)
-        return int(self.link.free_at)
+        return int(self.link.free_at_ps)
 
 
 @settings(max_examples=40)
@@ -82,8 +82,10 @@ def test_a_busy_card_sends_its_credit_at_the_line_rate_and_then_the_baseline(
     # Seconds at the line rate, in which the baseline adds to the credit.
     burst = Fraction(credit * 8, rate - base)
     whole = burst + (packets * size * 8 - burst * rate) / base
-    assert one.link.free_at / S == pytest.approx(float(whole), rel=2e-4)
-    assert one.link.credit_out / S == pytest.approx(float(burst), abs=2 * size * 8 / base)
+    assert one.link.free_at_ps / S == pytest.approx(float(whole), rel=2e-4)
+    assert one.link.credit_exhausted_at_ps / S == pytest.approx(
+        float(burst), abs=2 * size * 8 / base
+    )
 
 
 def test_credit_comes_back_at_the_baseline_and_no_further_than_full() -> None:
@@ -96,7 +98,7 @@ def test_credit_comes_back_at_the_baseline_and_no_further_than_full() -> None:
         for _ in range(21):
             one.packets.send(last + pause, full // 20)
         one.packets.run(last + pause + 1)
-        took = one.link.free_at - last - pause
+        took = one.link.free_at_ps - last - pause
         assert took / S == pytest.approx((21 * full // 20 - left) / full, abs=0.01)
 
 
@@ -106,7 +108,7 @@ def test_packets_per_second_hold_small_packets_and_not_large_ones() -> None:
         for _ in range(1000):
             one.packets.send(1, size)
         one.packets.run(2)
-        assert one.link.free_at == 1 + 1000 * each_ps
+        assert one.link.free_at_ps == 1 + 1000 * each_ps
 
 
 @pytest.mark.parametrize("alpha", [0.125, 0.5, 1, 4])
@@ -125,7 +127,7 @@ def test_busy_ports_hold_what_the_dynamic_threshold_leaves_them(alpha: float, bu
         ports.run(2)
     share = alpha * memory / (1 + busy * alpha)
     for name in names[:busy]:
-        assert ports.link(name).bytes == pytest.approx(share, abs=(1 + alpha) * frame)
+        assert ports.link(name).sent_bytes == pytest.approx(share, abs=(1 + alpha) * frame)
     ports.send(2, frame, way=10)
     ports.run(3)
     assert ports.lost(10) == 0  # others' queues leave room for who has none
@@ -150,7 +152,7 @@ def test_a_port_takes_of_a_train_what_it_would_take_packet_by_packet(speed: int,
 
 def run(text: str, folder: Path) -> RunRecord:
     scenario = scenario_from(text, folder)
-    return run_out(DataPlane(World(scenario, build_model(scenario), scenario.seed, 0)))
+    return run_to_completion(DataPlane(Topology(scenario, build_model(scenario), scenario.seed, 0)))
 
 
 BULK = """netsim: 1

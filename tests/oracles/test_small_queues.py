@@ -11,8 +11,8 @@ import pytest
 from netsim.network.build import build_model
 from netsim.network.linux.congestion.bbr_model import RATE_SHIFT, SKB_PACING_TIME_NS
 from netsim.results.records.run_record import RunRecord
-from netsim.simulation.dataplane.engine import DataPlane, run_out
-from netsim.simulation.dataplane.setup.world import World
+from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
+from netsim.simulation.dataplane.setup.topology import Topology
 from tests.helpers import scenario_from
 from tests.network.linux.congestion_window import Window, number
 
@@ -42,7 +42,9 @@ def beside(
 ) -> tuple[RunRecord, float]:
     """A run, and how long requests took in the median (s)."""
     scenario = scenario_from(TEXT.format(flows=flows, latency=latency, control=control), folder)
-    record = run_out(DataPlane(World(scenario, build_model(scenario), 1, 0, keep_requests=True)))
+    record = run_to_completion(
+        DataPlane(Topology(scenario, build_model(scenario), 1, 0, keep_requests=True))
+    )
     log = record.workloads["asks"].log
     return record, float(
         np.median((log.finish_ps - log.start_ps)[(log.outcome == 0) & (log.start_ps > 0)]) / 1e12

@@ -18,7 +18,7 @@ from netsim.network.build import build_model
 from netsim.results.records.run_record import RunRecord
 from netsim.scenario.schema.load import ArrivalRate
 from netsim.simulation.dataplane.engine import simulate
-from netsim.simulation.dataplane.random_streams import gaps
+from netsim.simulation.dataplane.random_streams import make_gap_sampler
 from tests.helpers import scenario_from
 
 SEED = 1
@@ -78,7 +78,7 @@ def test_one_worker_that_always_takes_as_long_waits_as_lindley_says(
     """D. V. Lindley's recursion over the same arrivals gives each wait, so there is no chance in it: (wait + work - gap) or nothing."""
     rate, seconds = load * 100, 100
     (found,) = runs(tmp_path, "cpu: 0s, io_wait: 10ms, workers: 1", rate, seconds, replications=1)
-    gap = gaps(ArrivalRate("poisson", ((0, rate),)), SEED, 0, "users")
+    gap = make_gap_sampler(ArrivalRate("poisson", ((0, rate),)), SEED, 0, "users")
     now, free, waits = gap(0) / rate, 0.0, []
     for index in itertools.count(1):
         wait = max(0.0, free - now)

@@ -20,7 +20,11 @@ from netsim.results.records.run_record import (
     WorkloadRecord,
 )
 from netsim.scenario.schema.root import Scenario
-from netsim.simulation.dataplane.request_stats import W_ENDED, W_ROW, Tally
+from netsim.simulation.dataplane.request_stats import (
+    FIRST_BREAKDOWN_COLUMN,
+    REQUEST_ROW_CELLS,
+    RequestAggregator,
+)
 
 #: A second and a millisecond, in picoseconds.
 S = 1_000_000_000_000
@@ -73,7 +77,7 @@ def make_workload_record(
             default, every request spends a quarter of its time in `queue:cpu`.
     """
     outcomes = outcomes or [RequestOutcome.COMPLETED] * len(starts_ps)
-    rows = np.zeros((len(starts_ps), W_ROW), np.int64)
+    rows = np.zeros((len(starts_ps), REQUEST_ROW_CELLS), np.int64)
     requests = zip(starts_ps, latencies_ps, outcomes, strict=True)
     for index, (start_ps, latency_ps, outcome) in enumerate(requests):
         succeeded = outcome == RequestOutcome.COMPLETED
@@ -84,11 +88,11 @@ def make_workload_record(
         else:
             split = splits.get(index, {"app.work": latency_ps})
         for component, time_ps in split.items():
-            rows[index, W_ENDED + COMPONENT_INDEX[component]] = time_ps * succeeded
-    tally = Tally(["users"], duration_ps, keep=True)
+            rows[index, FIRST_BREAKDOWN_COLUMN + COMPONENT_INDEX[component]] = time_ps * succeeded
+    tally = RequestAggregator(["users"], duration_ps, keep=True)
     tally.add(rows)
     completed = outcomes.count(RequestOutcome.COMPLETED)
-    return tally.records([completed], [completed * 1000])["users"]
+    return tally.build_records([completed], [completed * 1000])["users"]
 
 
 def make_resource_record(

@@ -14,12 +14,12 @@ from netsim.network.build import build_model
 from netsim.network.path.stage import PacketPath, PacketStage, StageContext
 from netsim.results.records.run_record import ResourceRecord
 from netsim.simulation.dataplane import tables
-from netsim.simulation.dataplane.collect import station_records
-from netsim.simulation.dataplane.handlers.skb import datagram
-from netsim.simulation.dataplane.memory import Memory
-from netsim.simulation.dataplane.setup.datagrams import Datagrams
-from netsim.simulation.dataplane.setup.route import Route
-from netsim.simulation.dataplane.setup.world import World
+from netsim.simulation.dataplane.collect import collect_resource_table
+from netsim.simulation.dataplane.handlers.skb import send_stream_packet
+from netsim.simulation.dataplane.memory import DataPlaneMemory
+from netsim.simulation.dataplane.setup.packet_stream import PacketStream
+from netsim.simulation.dataplane.setup.route import PacketRoute
+from netsim.simulation.dataplane.setup.topology import Topology
 
 HEADERS_BYTES = 42  # Ethernet 14, IPv4 20, UDP 8
 LATENCY_PS = 5_000_000
@@ -56,7 +56,7 @@ class StarSetup:
         scenario = loads(
             SCENARIO_TEMPLATE.format(hosts=hosts, duration_ns=duration_ns, buffer=buffer_bytes)
         )
-        self.world = World(scenario, build_model(scenario), 1, 0)
+        self.world = Topology(scenario, build_model(scenario), 1, 0)
         self.until_ps = duration_ns * 1000
         nodes = list(self.world.model.nodes.values())
         self.streams = []
@@ -75,15 +75,19 @@ class StarSetup:
                 PacketStage("switch", target.name, StageContext.LINK, target.switch_resource),
                 wire,
             )
-            route = Route(PacketPath(stages, payload_bytes))
-            self.streams.append(Datagrams(f"star.{i}", route, payload_bytes, gap_ps, self.until_ps))
+            route = PacketRoute(PacketPath(stages, payload_bytes))
+            self.streams.append(
+                PacketStream(f"star.{i}", route, payload_bytes, gap_ps, self.until_ps)
+            )
 
     def run(self) -> StarResult:
         """Simulate the benchmark, including the collection of statistics."""
-        memory = Memory(self.world, self.streams)
+        memory = DataPlaneMemory(self.world, self.streams)
         for number in range(len(self.streams)):
-            memory.call(datagram, number, 0)
+            memory.call(send_stream_packet, number, 0)
         memory.advance(2 * self.until_ps, lambda now: False)
-        rows = memory.table("streams", tables.Stream)
+        rows = memory.view_table("streams", tables.PacketStreamRow)
         sent, arrived, lost = (int(rows[name].sum()) for name in ("sent", "arrived", "lost"))
-        return StarResult(sent, arrived, lost, memory.run.visits, station_records(memory))
+        return StarResult(
+            sent, arrived, lost, memory.run.event_count, collect_resource_table(memory)
+        )

@@ -17,10 +17,10 @@ from netsim.network.path.routes import reply_path, request_path
 from netsim.network.path.stage import PacketPath as Way
 from netsim.network.path.stage import StageContext
 from netsim.results.records.run_record import RunRecord
-from netsim.simulation.dataplane.commands import Change, LinkState, What
-from netsim.simulation.dataplane.engine import DataPlane, run_out, simulate
-from netsim.simulation.dataplane.setup.route import Route
-from netsim.simulation.dataplane.setup.world import World
+from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand, LinkState
+from netsim.simulation.dataplane.engine import DataPlane, run_to_completion, simulate
+from netsim.simulation.dataplane.setup.route import PacketRoute
+from netsim.simulation.dataplane.setup.topology import Topology
 from tests.helpers import scenario_from
 
 TEXT = """netsim: 1
@@ -89,11 +89,15 @@ def test_what_is_told_and_what_is_cut(
 
 
 def test_small_packets_stay_whole_and_cost_nothing_more(folder: Path) -> None:
-    cut = Route(way(folder, 1400))
+    cut = PacketRoute(way(folder, 1400))
     names = ("ip.fragment", "ip.reassemble")
-    of = [cost for visit in cut.visits for cost in visit.costs(1298, 1)] + cut.send_cost(1298)
+    of = [
+        cost for visit in cut.hops for cost in visit.get_stage_costs(1298, 1)
+    ] + cut.compute_send_costs(1298)
     assert {ps for name, ps in of if name in names} == {0}
-    of = [cost for visit in cut.visits for cost in visit.costs(1398, 1)] + cut.send_cost(1398)
+    of = [
+        cost for visit in cut.hops for cost in visit.get_stage_costs(1398, 1)
+    ] + cut.compute_send_costs(1398)
     assert all(ps > 0 for name, ps in of if name in names)
 
 
@@ -125,7 +129,7 @@ def test_an_overlay_of_fragments_carries_what_was_measured(tmp_path: Path) -> No
     """2.26 Gbit/s in namespaces of a machine of two cores, within 15 %; nothing of the profile was fitted to it."""
     (tmp_path / "before.yaml").write_text("name: before\nbase: lab\nkernel: {version: 5.4}\n")
     scenario = scenario_from(LAB, tmp_path)
-    record = run_out(DataPlane(World(scenario, build_model(scenario), 1, 0)))
+    record = run_to_completion(DataPlane(Topology(scenario, build_model(scenario), 1, 0)))
     assert record.workloads["bulk"].goodput_bytes_in_period * 8 / 0.06 / 1e9 == pytest.approx(
         2.26, rel=0.15
     )
@@ -183,10 +187,19 @@ def test_a_packet_is_lost_with_any_of_its_fragments(folder: Path) -> None:
     )
     written = text(1400)
     scenario = scenario_from(written[: written.index("load:")] + "load:\n" + loads, folder)
-    plane = DataPlane(World(scenario, build_model(scenario), 3, 0, keep_requests=True))
+    plane = DataPlane(Topology(scenario, build_model(scenario), 3, 0, keep_requests=True))
     p = 0.1
-    plane.apply([Change(What.LINK, "m-2", -(10**11), link=LinkState(loss=p, direction="receives"))])
-    found = run_out(plane).workloads
+    plane.apply(
+        [
+            DataPlaneCommand(
+                CommandKind.LINK_STATE,
+                "m-2",
+                -(10**11),
+                link=LinkState(loss=p, direction="receives"),
+            )
+        ]
+    )
+    found = run_to_completion(plane).workloads
     for name, share in (("whole", p), ("cut", 1 - (1 - p) ** 2)):
         fates = found[name].log.outcome
         assert np.mean(fates != 0) == pytest.approx(

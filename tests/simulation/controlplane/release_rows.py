@@ -15,7 +15,7 @@ from functools import cache, partial
 import numpy as np
 
 from netsim.scenario.engine_versions import get_engine_value
-from netsim.simulation.dataplane.commands import NEVER_PS, What
+from netsim.simulation.dataplane.commands import NEVER_PS, CommandKind
 from tests.simulation.controlplane.swarms import ONE_MACHINE, Lab, samples, swarm, text
 from tests.simulation.controlplane.test_truth import DATA
 
@@ -63,7 +63,7 @@ def names_back(engine: str, fault: str, dark_s: int, count: int) -> np.ndarray:
         first = [
             c
             for c in world.journal.commands
-            if c.what == What.BACKEND_ADD and c.subject.count(".") == 1
+            if c.kind == CommandKind.BACKEND_ADD and c.subject.count(".") == 1
         ]
         known = np.zeros(len(world.scenario.node_names()))  # of who lost none
         times = np.array([known, *(np.where(c.times_ps == NEVER_PS, 0, c.times_ps) for c in first)])
@@ -79,14 +79,14 @@ def stops(engine: str, count: int) -> tuple[list[float], list[float]]:
     for number in range(count):
         world = swarm(scenario, replication=number)
         world.env.run(until=12 * S)
-        (gone,) = (c for c in world.journal.commands if c.what == What.TASK_GONE)
-        (weight,) = (c for c in world.journal.commands if c.what == What.BACKEND_WEIGHT)
+        (gone,) = (c for c in world.journal.commands if c.kind == CommandKind.TASK_EXITED)
+        (weight,) = (c for c in world.journal.commands if c.kind == CommandKind.BACKEND_WEIGHT)
         early += [(gone.at_ps - at) / S for at in weight.times_ps]
         world = swarm(
             on(engine, "faults: [{at: 1s, kill_task: web.3}]\n", "5s"), replication=number
         )
         world.env.run(until=5 * S)
-        (removed,) = (c for c in world.journal.commands if c.what == What.BACKEND_REMOVE)
+        (removed,) = (c for c in world.journal.commands if c.kind == CommandKind.BACKEND_REMOVE)
         late += [at / S - 1 for at in removed.times_ps]
     return early, late
 

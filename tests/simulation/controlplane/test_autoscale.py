@@ -15,7 +15,7 @@ from netsim.simulation.controlplane.managers.autoscale import (
     compute_desired_replicas,
 )
 from netsim.simulation.coupling.fixed_point import FixedPointIteration
-from netsim.simulation.dataplane.engine import DataPlane, drain
+from netsim.simulation.dataplane.engine import DataPlane, drain_requests
 from tests.helpers import S, scenario_from
 from tests.simulation.controlplane.test_loaded import record
 
@@ -133,7 +133,7 @@ def test_what_comes_before_a_decision_is_the_same_in_every_pass(tmp_path: Path) 
         )
         passes.reactions = [*decisions]
         plane, *_, decision = passes.run_data_plane(passes.run_control_plane())
-        return decision or drain(plane)
+        return decision or drain_requests(plane)
 
     first = run([])
     assert isinstance(first, ScalingDecision)

@@ -18,7 +18,7 @@ from netsim.simulation.controlplane.faults.lb_health_checks import build_node_ch
 from netsim.simulation.controlplane.managers.store import TaskState
 from netsim.simulation.controlplane.simulate import build_swarm
 from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
-from netsim.simulation.dataplane.commands import Change, What
+from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from netsim.simulation.dataplane.engine import DataPlane
 from tests.helpers import S, scenario_from
 
@@ -275,7 +275,7 @@ def test_a_partition_is_felt_until_rows_are_dropped_and_heals(tmp_path: Path) ->
     assert found.failovers[0]["recovered_s"] is not None
 
 
-def checked(faults: str, folder: Path, until: int = 40) -> list[tuple[What, str, float]]:
+def checked(faults: str, folder: Path, until: int = 40) -> list[tuple[CommandKind, str, float]]:
     text = events(faults, duration=until).replace(
         "nodes: [m-1], healthcheck: none", "healthcheck: {interval: 2s, failures: 3, timeout: 1s}"
     )
@@ -283,19 +283,21 @@ def checked(faults: str, folder: Path, until: int = 40) -> list[tuple[What, str,
     model = build_model(scenario)
     swarm = build_swarm(model, 3, 0)
     swarm.env.run(until=until * S)
-    found: list[Change] = list(build_node_check_commands(model, swarm.journal.commands))
-    return [(c.what, c.subject, c.at_ps / S) for c in found]
+    found: list[DataPlaneCommand] = list(build_node_check_commands(model, swarm.journal.commands))
+    return [(c.kind, c.subject, c.at_ps / S) for c in found]
 
 
 def test_the_entry_leaves_a_node_out_after_its_failed_checks_and_takes_it_back(
     tmp_path: Path,
 ) -> None:
     # Checks are at 5 s (at the crash, -1 s + 3 x 2 s), 7 s and 9 s; the last is told at 10 s.
-    assert checked("{at: 5s, crash: w-2}", tmp_path) == [(What.ENTRY_OUT, "w-2", 10.0)]
+    assert checked("{at: 5s, crash: w-2}", tmp_path) == [
+        (CommandKind.EXTERNAL_LB_REMOVE, "w-2", 10.0)
+    ]
     out, back = checked("{at: 5s, link_down: w-2, for: 8s}", tmp_path)
     # The cable is back at 13 s, and so is the check of that time; the answer takes a round trip (40 ms).
-    assert out == (What.ENTRY_OUT, "w-2", 10.0)
-    assert back[:2] == (What.ENTRY_IN, "w-2")
+    assert out == (CommandKind.EXTERNAL_LB_REMOVE, "w-2", 10.0)
+    assert back[:2] == (CommandKind.EXTERNAL_LB_ADD, "w-2")
     assert back[2] == pytest.approx(13.0, abs=0.1)
     # Two failed checks are not enough.
     assert checked("{at: 5s, link_down: w-2, for: 3s}", tmp_path) == []

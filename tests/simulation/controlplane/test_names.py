@@ -16,7 +16,7 @@ from netsim.scenario.schema.ingress import LoadBalancerHealthcheck
 from netsim.simulation.controlplane.faults.lb_health_checks import run_health_checks
 from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
 from netsim.simulation.coupling.host_ports import HostPortTarget, _build_listing_commands
-from netsim.simulation.dataplane.commands import Change, What
+from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from netsim.simulation.dataplane.engine import DataPlane
 from tests.helpers import S, scenario_from
 
@@ -241,18 +241,18 @@ def test_the_entrys_checks_of_a_port() -> None:
     told = list(run_health_checks(place, check, S // 1000, 0, 60 * S))
     # Refusals come back after a round trip (checks at 10, 12, 14 s), silence after the time-out (40, 42, 44 s).
     assert told == [(14 * S + S // 1000, False), (20 * S + S // 1000, True), (45 * S, False)]
-    rows = [(row.what, row.subject, row.at_ps) for row in _build_listing_commands(place, told, 0)]
+    rows = [(row.kind, row.subject, row.at_ps) for row in _build_listing_commands(place, told, 0)]
     assert rows == [
-        (What.PORT_REMOVE, "new", 0),
-        (What.PORT_REMOVE, "old", 14 * S + S // 1000),
-        (What.PORT_ADD, "new", 20 * S + S // 1000),
-        (What.PORT_REMOVE, "new", 45 * S),
+        (CommandKind.HOST_PORT_REMOVE, "new", 0),
+        (CommandKind.HOST_PORT_REMOVE, "old", 14 * S + S // 1000),
+        (CommandKind.HOST_PORT_ADD, "new", 20 * S + S // 1000),
+        (CommandKind.HOST_PORT_REMOVE, "new", 45 * S),
     ]
     (first, *swap) = _build_listing_commands(
         HostPortTarget(tasks=[(0, "old"), (20 * S, "new")], is_initially_listed=True), [], 0
     )
-    assert first == Change(What.PORT_REMOVE, "new", 0)
-    assert [(row.what, row.subject) for row in swap] == [
-        (What.PORT_REMOVE, "old"),
-        (What.PORT_ADD, "new"),
+    assert first == DataPlaneCommand(CommandKind.HOST_PORT_REMOVE, "new", 0)
+    assert [(row.kind, row.subject) for row in swap] == [
+        (CommandKind.HOST_PORT_REMOVE, "old"),
+        (CommandKind.HOST_PORT_ADD, "new"),
     ]

@@ -16,7 +16,7 @@ import numpy as np
 import pytest
 from scipy.stats import binom
 
-from netsim.simulation.dataplane.commands import NEVER_PS, Change, What
+from netsim.simulation.dataplane.commands import NEVER_PS, CommandKind, DataPlaneCommand
 from tests.helpers import S
 from tests.simulation.controlplane.swarms import swarm, text
 
@@ -47,7 +47,7 @@ def fits(real: list[float], simulated: list[float]) -> None:
 
 
 @cache
-def changes(event: str, duration: str, number: int) -> list[list[Change]]:
+def changes(event: str, duration: str, number: int) -> list[list[DataPlaneCommand]]:
     """What the journals of so many replications say."""
     found = []
     for replication in range(number):
@@ -57,7 +57,7 @@ def changes(event: str, duration: str, number: int) -> list[list[Change]]:
     return found
 
 
-def rows(change: Change) -> list[float]:
+def rows(change: DataPlaneCommand) -> list[float]:
     """When each node heard of a row (s), the first of them its own."""
     assert change.times_ps is not None
     return sorted(float(at) / S for at in change.times_ps[change.times_ps < NEVER_PS])
@@ -68,7 +68,13 @@ def test_a_cut_off_nodes_addresses_go_with_its_burial() -> None:
     event = "faults: [{at: 1s, link_down: worker-3, for: 30s}]\n"
     first, last = [], []
     for journal in changes(event, "20s", COUNT):
-        times = [x - 1 for c in journal if c.what == What.BACKEND_REMOVE for x in rows(c) if x < 16]
+        times = [
+            x - 1
+            for c in journal
+            if c.kind == CommandKind.BACKEND_REMOVE
+            for x in rows(c)
+            if x < 16
+        ]
         by_observer = sorted(times)
         first.append(by_observer[0])
         last.append(by_observer[-1])
@@ -83,9 +89,9 @@ def test_a_stopped_tasks_address_goes_2_s_before_its_process() -> None:
     event = "operations: [{at: 1s, scale: {rr: 7, vip: 3}}]\n"
     lag, ends = [], []
     for journal in changes(event, "8s", COUNT):
-        gone = {c.subject: c.at_ps / S for c in journal if c.what == What.TASK_GONE}
+        gone = {c.subject: c.at_ps / S for c in journal if c.kind == CommandKind.TASK_EXITED}
         for change in journal:
-            if change.what == What.BACKEND_WEIGHT:
+            if change.kind == CommandKind.BACKEND_WEIGHT:
                 heard = rows(change)
                 lag.append(heard[-1] - heard[0])
                 ends.append(gone[change.subject] - heard[0])
@@ -108,7 +114,7 @@ def test_a_killed_tasks_address_goes_everywhere_within_ticks_of_gossip() -> None
     event = "faults: [{at: 1s, kill_task: rr.8}]\n"
     own, lag = [], []
     for journal in changes(event, "4s", COUNT):
-        (removed,) = (c for c in journal if c.what == What.BACKEND_REMOVE)
+        (removed,) = (c for c in journal if c.kind == CommandKind.BACKEND_REMOVE)
         heard = rows(removed)
         own.append(heard[0] - 1)
         lag.append(heard[-1] - heard[0])
@@ -129,9 +135,9 @@ EMPTIED = "operations: [{at: 1s, scale: {vip: 0}}]\n"
 def test_the_addresses_of_four_tasks_go_before_the_first_process_ends() -> None:
     early = []
     for journal in changes(EMPTIED, "8s", COUNT):
-        ended = [c.at_ps / S for c in journal if c.what == What.TASK_GONE]
+        ended = [c.at_ps / S for c in journal if c.kind == CommandKind.TASK_EXITED]
         early.append(
-            min(ended) - max(rows(c)[-1] for c in journal if c.what == What.BACKEND_WEIGHT)
+            min(ended) - max(rows(c)[-1] for c in journal if c.kind == CommandKind.BACKEND_WEIGHT)
         )
     real = measured("zero")
     assert len(real) == 2
@@ -143,8 +149,10 @@ def test_a_virtual_address_keeps_its_name_until_the_last_task_has_ended() -> Non
     """The name goes with the last row, on every node."""
     late = []
     for journal in changes(EMPTIED, "8s", COUNT):
-        ended = [c.at_ps / S for c in journal if c.what == What.TASK_GONE]
-        late.append(max(rows(c)[-1] for c in journal if c.what == What.BACKEND_REMOVE) - max(ended))
+        ended = [c.at_ps / S for c in journal if c.kind == CommandKind.TASK_EXITED]
+        late.append(
+            max(rows(c)[-1] for c in journal if c.kind == CommandKind.BACKEND_REMOVE) - max(ended)
+        )
     real = measured("zero")
     fits([max(row["name_lost_s"].values()) - max(row["ended_s"]) for row in real], late)
     for row in real:

@@ -25,7 +25,7 @@ from netsim.simulation.coupling.fixed_point import (
     find_first_difference,
     simulate_with_control_plane,
 )
-from netsim.simulation.dataplane.commands import What
+from netsim.simulation.dataplane.commands import CommandKind
 from netsim.simulation.dataplane.engine import DataPlane
 from tests.helpers import S, scenario_from
 from tests.simulation.controlplane.messages import assert_contains_message
@@ -227,7 +227,7 @@ def test_what_comes_before_the_first_other_change_is_final(tmp_path: Path) -> No
     ]
     assert len(early[0]) == len(early[1]) > 10
     assert all((a[1] == b[1]).all() and (a[2] == b[2]).all() for a, b in zip(*early, strict=True))
-    logs = [plane.world.tally for plane in (plane, other)]
+    logs = [plane.topology.request_stats for plane in (plane, other)]
     assert logs[0] is not logs[1]
     run.link_load = seen
     third = run.run_control_plane()
@@ -259,7 +259,11 @@ def test_pulls_and_data_share_a_link(size: str, least: float, most: float, tmp_p
         DataPlane, build_model(scenario), 3, 0, lambda now_ps: False, keep_requests=True
     )
     found = run.run()
-    told = [change for change in run.run_control_plane().commands if change.what == What.BACKGROUND]
+    told = [
+        change
+        for change in run.run_control_plane().commands
+        if change.kind == CommandKind.BACKGROUND_TRAFFIC
+    ]
     shares = [change for change in told if change.at_ps > -S]
     gossip = {
         (c.subject, c.link.direction): c.value for c in told if c.at_ps == -S and c.link is not None

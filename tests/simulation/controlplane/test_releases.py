@@ -17,7 +17,7 @@ from netsim.scenario.engine_versions import (
     load_engine_behaviors,
     load_measured_releases,
 )
-from netsim.simulation.dataplane.commands import What
+from netsim.simulation.dataplane.commands import CommandKind
 from tests.simulation.controlplane.release_rows import (
     CUT,
     MEASURED,
@@ -131,7 +131,7 @@ def test_a_switch_that_is_dark_for_10_s_costs_no_name(engine: str) -> None:
     for number in range(4):
         world = swarm(scenario, replication=number)
         world.env.run(until=12 * S)
-        assert not [c for c in world.journal.commands if c.what == What.BACKEND_REMOVE]
+        assert not [c for c in world.journal.commands if c.kind == CommandKind.BACKEND_REMOVE]
 
 
 @pytest.mark.slow

@@ -20,7 +20,12 @@ from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog, RunR
 from netsim.simulation.coupling.address_reuse import apply_address_reuse
 from netsim.simulation.coupling.control_events import run_control_plane
 from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
-from netsim.simulation.dataplane.commands import NEVER_PS, Change, Holder, What
+from netsim.simulation.dataplane.commands import (
+    NEVER_PS,
+    AddressHolder,
+    CommandKind,
+    DataPlaneCommand,
+)
 from netsim.simulation.dataplane.engine import DataPlane
 from tests.helpers import S, scenario_from
 
@@ -57,13 +62,13 @@ def tenures(text: str, folder: Path) -> list[tuple[str, str, float, float]]:
     """Tasks that begin while the clock runs: name, the last part of the address, begin and end (s)."""
     scenario = scenario_from(text, folder)
     found = run_control_plane(build_model(scenario), 3, 0)
-    times = {(c.what, c.subject): c.at_ps / S for c in found.commands if c.times_ps is None}
+    times = {(c.kind, c.subject): c.at_ps / S for c in found.commands if c.times_ps is None}
     return [
         (
             new.name,
             new.addresses["shop"].rpartition(".")[2],
-            times[What.TASK_LISTENS, new.name],
-            times.get((What.SANDBOX_GONE, new.name), 1e9),
+            times[CommandKind.TASK_LISTENING, new.name],
+            times.get((CommandKind.SANDBOX_REMOVED, new.name), 1e9),
         )
         for new in found.runtime_tasks
     ]
@@ -125,14 +130,14 @@ services:
 """
 
 
-def row(what: What, task: str, *times_s: float) -> Change:
+def row(what: CommandKind, task: str, *times_s: float) -> DataPlaneCommand:
     times = np.array([NEVER_PS if at < 0 else round(at * S) for at in times_s], np.int64)
-    return Change(what, task, value=int(what == What.BACKEND_ADD), times_ps=times)
+    return DataPlaneCommand(what, task, value=int(what == CommandKind.BACKEND_ADD), times_ps=times)
 
 
 def story(
     service: str, node: str, added: tuple[float, ...], dropped: tuple[float, ...]
-) -> tuple[Model, list[Change]]:
+) -> tuple[Model, list[DataPlaneCommand]]:
     """web.1 on m-1 has ended at 2 s, and ``service``'s new task on ``node`` has its address from 5 s on."""
     scenario = loads(ROWS)
     old = build_model(scenario).tasks["web.1"]
@@ -140,16 +145,16 @@ def story(
         service, f"{service}.1.9", 1, node, scenario.services[service], old.addresses
     )
     changes = [
-        Change(What.SANDBOX_GONE, "web.1", 2 * S),
-        row(What.BACKEND_REMOVE, "web.1", *dropped),
-        Change(What.TASK_LISTENS, later.name, 5 * S),
-        row(What.BACKEND_ADD, later.name, *added),
+        DataPlaneCommand(CommandKind.SANDBOX_REMOVED, "web.1", 2 * S),
+        row(CommandKind.BACKEND_REMOVE, "web.1", *dropped),
+        DataPlaneCommand(CommandKind.TASK_LISTENING, later.name, 5 * S),
+        row(CommandKind.BACKEND_ADD, later.name, *added),
     ]
     return with_runtime_tasks(build_model(scenario), [later]), changes
 
 
 def told(
-    found: list[Change], what: What
+    found: list[DataPlaneCommand], what: CommandKind
 ) -> list[tuple[str, int, tuple[tuple[str, ...], ...], list[float]]]:
     return [
         (
@@ -159,7 +164,7 @@ def told(
             [-1 if at == NEVER_PS else at / S for at in c.times_ps.tolist()],
         )
         for c in found
-        if c.what == what and c.times_ps is not None
+        if c.kind == what and c.times_ps is not None
     ]
 
 
@@ -172,17 +177,17 @@ def test_an_older_row_leads_to_its_node_until_it_goes() -> None:
     """m-3 hears of the new task of db at 6 s, of web's end at 8 s: between them what it sends for db goes to m-1."""
     model, changes = story("db", "m-2", (5.5, 5.2, 6), (2, 3, 8))
     found = list(apply_address_reuse(model, changes, 0))
-    assert told(found, What.HOLDER) == [
-        ("db.1.9", Holder.NOBODY, (), [-1, -1, 5]),
-        ("db.1.9", Holder.TASK, (("db.1.9",),), [-1, -1, 8]),
+    assert told(found, CommandKind.ADDRESS_REUSED) == [
+        ("db.1.9", AddressHolder.UNUSED, (), [-1, -1, 5]),
+        ("db.1.9", AddressHolder.TASK, (("db.1.9",),), [-1, -1, 8]),
     ]
-    assert told(found, What.BACKEND_ADD) == told(changes, What.BACKEND_ADD)
+    assert told(found, CommandKind.BACKEND_ADD) == told(changes, CommandKind.BACKEND_ADD)
 
 
 def test_on_the_same_node_the_old_row_leads_to_the_new_task() -> None:
     model, changes = story("db", "m-1", (5.2, 5.5, 6), (2, 3, 8))
-    assert told(list(apply_address_reuse(model, changes, 0)), What.HOLDER) == [
-        ("web.1", Holder.STRANGER, (), [-1, -1, 5]),
+    assert told(list(apply_address_reuse(model, changes, 0)), CommandKind.ADDRESS_REUSED) == [
+        ("web.1", AddressHolder.OTHER_CONTAINER, (), [-1, -1, 5]),
     ]
 
 
@@ -192,11 +197,11 @@ def test_a_list_has_an_address_of_one_service_once(node: str) -> None:
     same node, and lost on another."""
     model, changes = story("web", node, (5.5, 5.2, 6), (2, 3, 8))
     found = list(apply_address_reuse(model, changes, 0))
-    places = told([change for change in found if change.network == "shop"], What.BACKEND_ADD)
+    places = told([change for change in found if change.network == "shop"], CommandKind.BACKEND_ADD)
     assert [times for *_, times in places] == [[5.5, 5.2, 8]]
-    holders = told(found, What.HOLDER)
+    holders = told(found, CommandKind.ADDRESS_REUSED)
     assert holders == (
-        [("web.1", Holder.TASK, (("web.1.9",),), [-1, -1, 5])] if node == "m-1" else []
+        [("web.1", AddressHolder.TASK, (("web.1.9",),), [-1, -1, 5])] if node == "m-1" else []
     )
 
 
@@ -212,6 +217,6 @@ def test_who_keeps_what_dns_said_asks_for_the_address_when_the_row_has_gone() ->
     model = with_runtime_tasks(
         build_model(scenario), [RuntimeTask("db", "db.1.9", 1, "m-2", scenario.services["db"], old)]
     )
-    assert told(list(apply_address_reuse(model, changes, 0)), What.HOLDER) == [
-        ("web.1", Holder.STRANGER, (), [5.5, 5.2, 6]),
+    assert told(list(apply_address_reuse(model, changes, 0)), CommandKind.ADDRESS_REUSED) == [
+        ("web.1", AddressHolder.OTHER_CONTAINER, (), [5.5, 5.2, 6]),
     ]

@@ -15,9 +15,9 @@ import pytest
 from netsim.network.build import build_model
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog, RunRecord
 from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
-from netsim.simulation.dataplane.commands import Change, What
-from netsim.simulation.dataplane.engine import DataPlane, run_out
-from netsim.simulation.dataplane.setup.world import World
+from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
+from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
+from netsim.simulation.dataplane.setup.topology import Topology
 from tests.helpers import S, scenario_from
 
 TEXT = """netsim: 1
@@ -144,20 +144,20 @@ load: {logs: {from: a, to: slow, rate: {constant: 1000/s}, datagram: 100B, flows
 """
 
 
-@pytest.mark.parametrize("what", [What.TASK_GONE, What.SANDBOX_GONE])
+@pytest.mark.parametrize("what", [CommandKind.TASK_EXITED, CommandKind.SANDBOX_REMOVED])
 def test_what_waits_at_a_task_is_lost_with_it_and_the_books_close(
-    what: What, tmp_path: Path
+    what: CommandKind, tmp_path: Path
 ) -> None:
     """Two are at work, the receive buffer is full: all of them are lost when the process ends, and every station's books balance."""
     scenario = scenario_from(HELD, tmp_path)
-    plane = DataPlane(World(scenario, build_model(scenario), 1, 0, keep_requests=True))
+    plane = DataPlane(Topology(scenario, build_model(scenario), 1, 0, keep_requests=True))
     plane.advance(S // 2)
-    plane.apply([Change(what, "slow.1")])
-    done = run_out(plane)
+    plane.apply([DataPlaneCommand(what, "slow.1")])
+    done = run_to_completion(plane)
     log = done.workloads["logs"].log
     after = log.start_ps >= S // 2
     assert {REQUEST_OUTCOMES[int(f)] for f in log.outcome[after]} == {
-        "refused" if what == What.TASK_GONE else "timeout"
+        "refused" if what == CommandKind.TASK_EXITED else "timeout"
     }
     died = log.outcome == REQUEST_OUTCOMES.index("reset")
     assert (log.finish_ps[died] == S // 2).all()
@@ -181,10 +181,10 @@ def test_what_a_dead_task_has_not_sent_is_lost(tmp_path: Path) -> None:
         ),
         tmp_path,
     )
-    plane = DataPlane(World(scenario, build_model(scenario), 1, 0, keep_requests=True))
+    plane = DataPlane(Topology(scenario, build_model(scenario), 1, 0, keep_requests=True))
     plane.advance(S // 10)
-    plane.apply([Change(What.TASK_GONE, "slow.1")])
-    done = run_out(plane)
+    plane.apply([DataPlaneCommand(CommandKind.TASK_EXITED, "slow.1")])
+    done = run_to_completion(plane)
     log = done.workloads["logs"].log
     assert (log.start_ps < S // 10).all()  # nobody sends after it
     found = losses(log)

@@ -20,9 +20,9 @@ from netsim.network.model.gossip_load import steady_gossip_bps
 from netsim.network.model.swarm_constants import swarm_table
 from netsim.simulation.controlplane.gossip.traffic import build_idle_gossip_commands
 from netsim.simulation.controlplane.transmitters import TransmitterGroups
-from netsim.simulation.dataplane.commands import Change, What
+from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from netsim.simulation.dataplane.engine import DataPlane
-from netsim.simulation.dataplane.setup.world import World
+from netsim.simulation.dataplane.setup.topology import Topology
 from tests.helpers import S
 from tests.simulation.controlplane.swarms import swarm, text
 
@@ -100,14 +100,14 @@ def test_links_have_so_much_less_for_the_load() -> None:
     """Of cards, of ports and of the lines between sites."""
     model = build_model(loads(SITED + SITES))
     lines = TransmitterGroups(model)
-    plane = DataPlane(World(model.scenario, model, 1, 0))
+    plane = DataPlane(Topology(model.scenario, model, 1, 0))
     plane.apply(list(build_idle_gossip_commands(model, lines, TABLE, plane.now_ps)))
     steady = steady_gossip_bps(model, TABLE)
     rates = lines.compute_group_rates(steady, steady)
     for row, names in enumerate(lines.resources):
         for name in names:
             whole = lines.rates_bps[row] / len(names)
-            assert plane.wiring.rate_bps(name) == pytest.approx(
+            assert plane.link_conditions.get_available_bps(name) == pytest.approx(
                 whole - rates[row] / len(names), abs=1
             )
 
@@ -116,8 +116,8 @@ def told(world: object, subject: str, direction: str) -> list[tuple[int, int]]:
     return [
         (change.at_ps, change.value)
         for change in world.journal.commands  # type: ignore[attr-defined]
-        if isinstance(change, Change)
-        and change.what == What.BACKGROUND
+        if isinstance(change, DataPlaneCommand)
+        and change.kind == CommandKind.BACKGROUND_TRAFFIC
         and change.subject == subject
         and change.link is not None
         and change.link.direction == direction

@@ -13,20 +13,22 @@ from netsim.simulation.dataplane.setup.server import Server
 
 def add_task(plane: DataPlane, task: Task) -> None:
     """Add a task that does not listen yet, but sends the load that comes from its service."""
-    world, builder = plane.world, plane.memory.builder
+    world, builder = plane.topology, plane.memory.builder
     world.model.tasks[task.name] = task
-    server = world.servers[task.name] = Server(world.stations, task)
-    server.listens = False
-    world._calls(server)
-    world.more_deliveries(server)
-    builder._stations([server.station])
-    builder.server_index[server.name] = len(builder.servers.rows)
-    builder._servers([server])
-    sources = builder.sources
+    server = world.servers[task.name] = Server(world.resources, task)
+    server.listens_at_start = False
+    world._add_call_clients(server)
+    world.add_delivery_clients(server)
+    builder._add_resources([server.worker_pool])
+    builder.server_ids[server.name] = len(builder.servers.rows)
+    builder._add_servers([server])
+    sources = builder.workload_sources
     for workload, clients in sources.clients.items():
         load = world.scenario.load[workload]
         if load.from_ == task.service:
-            pool = clients[0].limit if clients else load.connection.pool
-            sources._stand(workload, sources._client(workload, server.name, pool))
-    builder._other_networks()
-    plane.memory.add_rows()
+            pool = clients[0].max_connections if clients else load.connection.pool
+            sources._replace_slot_client(
+                workload, sources._create_client(workload, server.name, pool)
+            )
+    builder._add_secondary_network_rows()
+    plane.memory.sync_from_builder()

@@ -210,41 +210,49 @@ TASKS = (*PLACED, "box", "web.1x", "db.1x")
 BETWEEN = ("switch/x.wan", "switch/a.up1", "switch/b.down2", "switch/h")
 #: Of whom, and how often.
 SUBJECTS = {
-    "TASK_GONE": TASKS, "TASK_TERMS": TASKS, "SANDBOX_GONE": TASKS, "TASK_LISTENS": TASKS, "TASK_AGAIN": TASKS,
-    "NODE_DOWN": NODES, "NODE_UP": NODES, "ENTRY_OUT": NODES, "ENTRY_IN": NODES, "CABLE": NODES, "LANES": NODES, "LINK": NODES,
-    "STEAL": NODES, "DAEMON_WORK": NODES, "BACKGROUND": NODES + BETWEEN, "PART": ("",), "SLOT_GONE": ("web", "api", "db"),
-    "ATTACH": ("box",), "DETACH": ("box",), "NAME_ADD": ("box",), "NAME_REMOVE": ("box",), "FORWARD_ADD": ("box",),
-    "FORWARD_REMOVE": ("box",), "BACKEND_ADD": PLACED, "BACKEND_WEIGHT": PLACED, "BACKEND_REMOVE": PLACED,
-    "PORT_ADD": PLACED[:2], "PORT_REMOVE": PLACED[:2], "HOLDER": PLACED,
+    "TASK_EXITED": TASKS, "TASK_STOPPING": TASKS, "SANDBOX_REMOVED": TASKS, "TASK_LISTENING": TASKS, "TASK_RESTARTED": TASKS,
+    "NODE_DOWN": NODES, "NODE_UP": NODES, "EXTERNAL_LB_REMOVE": NODES, "EXTERNAL_LB_ADD": NODES, "BOND_CABLE_STATE": NODES, "BOND_ACTIVE_CABLES": NODES, "LINK_STATE": NODES,
+    "CPU_STEAL": NODES, "DOCKERD_WORK": NODES, "BACKGROUND_TRAFFIC": NODES + BETWEEN, "PARTITION": ("",), "SLOT_REMOVED": ("web", "api", "db"),
+    "NETWORK_CONNECT": ("box",), "NETWORK_DISCONNECT": ("box",), "DNS_RECORD_ADD": ("box",), "DNS_RECORD_REMOVE": ("box",), "FDB_ENTRY_ADD": ("box",),
+    "FDB_ENTRY_REMOVE": ("box",), "BACKEND_ADD": PLACED, "BACKEND_WEIGHT": PLACED, "BACKEND_REMOVE": PLACED,
+    "HOST_PORT_ADD": PLACED[:2], "HOST_PORT_REMOVE": PLACED[:2], "ADDRESS_REUSED": PLACED,
 }  # fmt: skip
-OFTEN = ("TASK_GONE", "TASK_GONE", "NODE_DOWN", "LINK", "BACKEND_REMOVE", "DETACH", "TASK_AGAIN")
+OFTEN = (
+    "TASK_EXITED",
+    "TASK_EXITED",
+    "NODE_DOWN",
+    "LINK_STATE",
+    "BACKEND_REMOVE",
+    "NETWORK_DISCONNECT",
+    "TASK_RESTARTED",
+)
 
 
 def change(draw: Draw) -> Step:
     what = draw.of(*SUBJECTS, *OFTEN)
     subject = draw.of(*SUBJECTS[what])
     step: Step = {what: subject}
-    if what.startswith(("NAME_", "FORWARD_", "BACKEND_", "HOLDER")):
+    if what.startswith(("DNS_RECORD_", "FDB_ENTRY_", "BACKEND_", "ADDRESS_REUSED")):
         step["times"] = [draw.of("0s", "70ms", "71ms", "never") for _ in range(4)]
-    if what in ("BACKEND_ADD", "PORT_ADD"):
+    if what in ("BACKEND_ADD", "HOST_PORT_ADD"):
         step["value"] = 1
-    elif what in ("CABLE", "LANES"):
+    elif what in ("BOND_CABLE_STATE", "BOND_ACTIVE_CABLES"):
         step["value"] = draw.randint(1, 3)
-    elif what in ("STEAL", "DAEMON_WORK", "BACKGROUND"):
-        values = {"STEAL": (0, 1, 300_000, 999_999), "DAEMON_WORK": (1, 3 * 10**9, 40 * 10**9)}
+    elif what in ("CPU_STEAL", "DOCKERD_WORK", "BACKGROUND_TRAFFIC"):
+        values = {"CPU_STEAL": (0, 1, 300_000, 999_999), "DOCKERD_WORK": (1, 3 * 10**9, 40 * 10**9)}
         step["value"] = draw.of(*values.get(what, (0, 10**6, 19 * 10**6, 10**9)))
-    if what in ("ATTACH", "DETACH"):
+    if what in ("NETWORK_CONNECT", "NETWORK_DISCONNECT"):
         step["network"] = "net"
-    elif what == "SLOT_GONE":
+    elif what == "SLOT_REMOVED":
         step["value"] = draw.randint(1, 2)
-    elif what == "PART":
+    elif what == "PARTITION":
         step["groups"] = draw.of([], [["m-1"], ["m-2", "m-3"]], [["m-2"], ["m-1"]])
-    elif what == "HOLDER":
+    elif what == "ADDRESS_REUSED":
         step["value"], step["network"] = draw.randint(0, 2), draw.of("net", "ingress")
         step["groups"] = [] if step["value"] else [[f"{subject[:-1]}{draw.randint(1, 2)}"]]
-    elif what == "CABLE":
+    elif what == "BOND_CABLE_STATE":
         step["link"] = {"up": draw.random() < 0.5}
-    elif what == "LINK":
+    elif what == "LINK_STATE":
         step["link"] = {
             "up": draw.random() < 0.7,
             "loss": draw.of(0.0, 0.01, 0.3),
@@ -252,7 +260,7 @@ def change(draw: Draw) -> Step:
             "rate_bps": draw.of(None, 10**7, 10**9),
             "direction": draw.of("both", "sends", "receives"),
         }
-    elif what == "BACKGROUND" and subject in NODES:
+    elif what == "BACKGROUND_TRAFFIC" and subject in NODES:
         step["link"] = {"direction": draw.of("sends", "receives")}
     return step
 

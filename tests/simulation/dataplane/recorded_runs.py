@@ -26,9 +26,15 @@ from netsim.results.records.run_record import REQUEST_OUTCOMES, RunRecord, Workl
 from netsim.scenario import Scenario
 from netsim.scenario.load_factor import scale_load
 from netsim.simulation.coupling.fixed_point import simulate_with_control_plane as with_swarm
-from netsim.simulation.dataplane.commands import NEVER_PS, Change, Holder, LinkState, What
-from netsim.simulation.dataplane.engine import DataPlane, run_out
-from netsim.simulation.dataplane.setup.world import World
+from netsim.simulation.dataplane.commands import (
+    NEVER_PS,
+    AddressHolder,
+    CommandKind,
+    DataPlaneCommand,
+    LinkState,
+)
+from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
+from netsim.simulation.dataplane.setup.topology import Topology
 from tests.helpers import ROOT, S, scenario_from
 from tests.simulation.dataplane.late_tasks import add_task
 from tests.simulation.dataplane.random_scenarios import Step
@@ -45,7 +51,7 @@ PAUSE_PS = 100 * 10**9
 FOLDER = tempfile.TemporaryDirectory()
 
 #: What makes a data plane.
-Kind = Callable[[World], DataPlane]
+Kind = Callable[[Topology], DataPlane]
 Summary = dict[str, Any]
 
 
@@ -62,11 +68,11 @@ class Case:
     steps: Sequence[Step] = ()
     settings: Mapping[str, object] = field(default_factory=dict)
 
-    def world(self) -> World:
+    def world(self) -> Topology:
         """What a data plane is made of. Raises ``ModelError`` where the scenario asks for more than there is."""
         scenario = scenario_from(self.text, Path(FOLDER.name), self.settings)
         scenario.ignore_limits()
-        return World(scenario, build_model(scenario), scenario.seed, 1, keep_requests=True)
+        return Topology(scenario, build_model(scenario), scenario.seed, 1, keep_requests=True)
 
     def summary(self, kind: Kind = DataPlane) -> Summary:
         """Of a run on this data plane."""
@@ -76,12 +82,12 @@ class Case:
         """A run's record, and what the data plane told on the way. Steps whose subject is not there are left out."""
         plane = kind(self.world())
         told: list[object] = []
-        links = sorted(plane.world.stations.links)
+        links = sorted(plane.topology.resources.links)
         for at, step in sorted(map(timed, self.steps), key=lambda pair: pair[0]):
             plane.advance(at)
-            told.append(plane.look(plane.links(links), 300).tolist())
+            told.append(plane.sample_links(plane.get_link_ids(links), 300).tolist())
             told.append(happens(plane, step))
-        record = run_out(plane)
+        record = run_to_completion(plane)
         return record, [*told, []]  # The recorded digests end with an empty list.
 
 
@@ -92,7 +98,7 @@ def timed(step: Step) -> tuple[int, Step]:
 
 def happens(plane: DataPlane, step: Step) -> object:
     """One step of a plan; what the data plane tells of it."""
-    model = plane.world.model
+    model = plane.topology.model
     if "begin" in step:
         old, new = model.tasks.get(step["begin"]), f"{step['begin']}x"
         if old is not None and new not in model.tasks:
@@ -103,8 +109,12 @@ def happens(plane: DataPlane, step: Step) -> object:
             rate = round(step["control"].get(name, 0)) * len(node.tx_resources)
             plane.apply(
                 [
-                    Change(
-                        What.BACKGROUND, name, plane.now_ps, rate, link=LinkState(direction="sends")
+                    DataPlaneCommand(
+                        CommandKind.BACKGROUND_TRAFFIC,
+                        name,
+                        plane.now_ps,
+                        rate,
+                        link=LinkState(direction="sends"),
                     )
                 ]
             )
@@ -115,13 +125,13 @@ def happens(plane: DataPlane, step: Step) -> object:
     return None
 
 
-def as_change(step: Step, model: Model) -> Change:
+def as_change(step: Step, model: Model) -> DataPlaneCommand:
     words = {
         key: value
         for key, value in step.items()
-        if key not in ("at", "times") and key not in What.__members__
+        if key not in ("at", "times") and key not in CommandKind.__members__
     }
-    [what] = What.__members__.keys() & step.keys()
+    [what] = CommandKind.__members__.keys() & step.keys()
     if "times" in step:
         times = [NEVER_PS if word == "never" else parse_duration(word) for word in step["times"]]
         times += times[-1:] * (len(model.nodes) - len(times))
@@ -134,23 +144,28 @@ def as_change(step: Step, model: Model) -> Change:
     words["groups"] = tuple(
         tuple(n for n in group if n in known) for group in step.get("groups", ())
     )
-    return Change(What[what], step[what], **words)
+    return DataPlaneCommand(CommandKind[what], step[what], **words)
 
 
-def possible(change: Change, plane: DataPlane) -> bool:
+def possible(change: DataPlaneCommand, plane: DataPlane) -> bool:
     """Whether there is somebody to whom this can happen now."""
-    world, subject = plane.world, change.subject
-    known = (world.model.nodes, world.model.services, world.model.tasks, world.stations.links)
+    world, subject = plane.topology, change.subject
+    known = (world.model.nodes, world.model.services, world.model.tasks, world.resources.links)
     if subject and not any(subject in names for names in known):
         return False
-    if change.what == What.TASK_AGAIN:
+    if change.kind == CommandKind.TASK_RESTARTED:
         return (
-            subject in world.servers and plane.now_ps - world.servers[subject].ended_ps >= PAUSE_PS
+            subject in world.servers
+            and plane.now_ps - world.servers[subject].exited_at_ps >= PAUSE_PS
         )
-    if change.what == What.LANES:
+    if change.kind == CommandKind.BOND_ACTIVE_CABLES:
         cables = world.model.nodes[subject].link_count
         return cables > 1 and change.value >> cables == 0
-    return change.what != What.HOLDER or change.value != Holder.TASK or () not in change.groups
+    return (
+        change.kind != CommandKind.ADDRESS_REUSED
+        or change.value != AddressHolder.TASK
+        or () not in change.groups
+    )
 
 
 def summary(record: RunRecord, told: object = None) -> Summary:

@@ -9,8 +9,8 @@ import pytest
 
 from netsim.core.time_units import PS_PER_S
 from netsim.scenario.schema.load import ArrivalRate
-from netsim.simulation.dataplane.arrival_process import Line, grow_by
-from netsim.simulation.dataplane.random_streams import gaps
+from netsim.simulation.dataplane.arrival_process import PiecewiseLinearRate, invert_rate_integral
+from netsim.simulation.dataplane.random_streams import make_gap_sampler
 
 S = 10**12
 
@@ -23,11 +23,11 @@ def arrival_times(
     ``gap(k)`` is the k-th gap with mean one, in expected requests; it ends where the integral of the rate
     has grown by it.
     """
-    line = Line(points, start_ps)
-    times, rates = line.times, line.rates
-    segment, at_s, index = line.segment, 0.0, 0
+    line = PiecewiseLinearRate(points, start_ps)
+    times, rates = line.times_s, line.rates_per_s
+    segment, at_s, index = line.first_segment, 0.0, 0
     while True:
-        segment, at_s, there = grow_by(times, rates, segment, at_s, gap(index))
+        segment, at_s, there = invert_rate_integral(times, rates, segment, at_s, gap(index))
         at = start_ps + round(at_s * PS_PER_S)
         if not there or at >= end_ps:
             return
@@ -44,7 +44,9 @@ def times(
     rep: int = 0,
 ) -> list[int]:
     return list(
-        arrival_times(gaps(ArrivalRate(kind, points, cv), 1, rep, "users"), points, start, end)
+        arrival_times(
+            make_gap_sampler(ArrivalRate(kind, points, cv), 1, rep, "users"), points, start, end
+        )
     )
 
 

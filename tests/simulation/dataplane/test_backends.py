@@ -9,9 +9,9 @@ import pytest
 
 from netsim.network.build import build_model
 from netsim.results.records.run_record import RunRecord
-from netsim.simulation.dataplane.commands import NEVER_PS, Change, What
-from netsim.simulation.dataplane.engine import DataPlane, run_out
-from netsim.simulation.dataplane.setup.world import World
+from netsim.simulation.dataplane.commands import NEVER_PS, CommandKind, DataPlaneCommand
+from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
+from netsim.simulation.dataplane.setup.topology import Topology
 from tests.helpers import S, scenario_from
 
 TEXT = """netsim: 1
@@ -25,11 +25,11 @@ load: {users: {from: outside, to: 'web:8080', rate: {constant: 200/s}, connectio
 """
 
 
-def record_of(text: str, folder: Path, *changes: Change) -> RunRecord:
+def record_of(text: str, folder: Path, *changes: DataPlaneCommand) -> RunRecord:
     scenario = scenario_from(text, folder)
-    plane = DataPlane(World(scenario, build_model(scenario), 1, 1))
+    plane = DataPlane(Topology(scenario, build_model(scenario), 1, 1))
     plane.apply(changes)
-    return run_out(plane)
+    return run_to_completion(plane)
 
 
 def at(*times: int) -> np.ndarray:
@@ -42,7 +42,9 @@ def served(record: RunRecord, task: str) -> int:
 
 def test_weight_0_turns_new_connections_away_on_each_node_at_its_own_time(tmp_path: Path) -> None:
     """Each node has every second request; one hears after 1 s, the other never."""
-    change = Change(What.BACKEND_WEIGHT, "web.1", value=0, times_ps=at(S, NEVER_PS))
+    change = DataPlaneCommand(
+        CommandKind.BACKEND_WEIGHT, "web.1", value=0, times_ps=at(S, NEVER_PS)
+    )
     record = record_of(TEXT.replace("CONNECTION", "new"), tmp_path, change)
     assert record.workloads["users"].outcome_counts[:, 0].sum() == 799
     # Of 400 requests by the first node half of the first 100 go to web.1, by the second half of all 400.
@@ -54,11 +56,15 @@ def test_open_connections_outlive_weight_0_and_end_with_rst_when_the_row_goes(
 ) -> None:
     text = TEXT.replace("CONNECTION", "{pool: 4}")
     quiet = record_of(
-        text, tmp_path, Change(What.BACKEND_WEIGHT, "web.1", value=0, times_ps=at(S, S))
+        text,
+        tmp_path,
+        DataPlaneCommand(CommandKind.BACKEND_WEIGHT, "web.1", value=0, times_ps=at(S, S)),
     )
     assert quiet.workloads["users"].outcome_counts[:, 0].sum() == 799
     assert served(quiet, "web.1") == pytest.approx(400, abs=3)
-    gone = record_of(text, tmp_path, Change(What.BACKEND_REMOVE, "web.1", times_ps=at(S, S)))
+    gone = record_of(
+        text, tmp_path, DataPlaneCommand(CommandKind.BACKEND_REMOVE, "web.1", times_ps=at(S, S))
+    )
     fates = gone.workloads["users"].outcome_counts.sum(axis=0)
     assert fates[2] == 2
     assert fates[0] == 797
@@ -67,7 +73,9 @@ def test_open_connections_outlive_weight_0_and_end_with_rst_when_the_row_goes(
 
 
 def test_without_anybody_new_connections_are_refused(tmp_path: Path) -> None:
-    changes = [Change(What.BACKEND_REMOVE, f"web.{i}", times_ps=at(S, S)) for i in (1, 2)]
+    changes = [
+        DataPlaneCommand(CommandKind.BACKEND_REMOVE, f"web.{i}", times_ps=at(S, S)) for i in (1, 2)
+    ]
     record = record_of(TEXT.replace("CONNECTION", "new"), tmp_path, *changes)
     fates = record.workloads["users"].outcome_counts.sum(axis=0)
     assert fates[5] == pytest.approx(600, abs=2)

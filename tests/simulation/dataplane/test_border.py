@@ -9,10 +9,10 @@ import pytest
 
 from netsim.network.build import build_model
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog
-from netsim.simulation.dataplane.command_registry import HANDLERS
-from netsim.simulation.dataplane.commands import NEVER_PS, Change, LinkState, What
-from netsim.simulation.dataplane.engine import DataPlane, run_out
-from netsim.simulation.dataplane.setup.world import World
+from netsim.simulation.dataplane.command_registry import COMMAND_HANDLERS
+from netsim.simulation.dataplane.commands import NEVER_PS, CommandKind, DataPlaneCommand, LinkState
+from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
+from netsim.simulation.dataplane.setup.topology import Topology
 from tests.helpers import S, scenario_from
 
 TEXT = """
@@ -31,17 +31,17 @@ MS = S // 1000
 
 def plane(folder: Path) -> DataPlane:
     scenario = scenario_from(TEXT, folder)
-    return DataPlane(World(scenario, build_model(scenario), 1, 0, keep_requests=True))
+    return DataPlane(Topology(scenario, build_model(scenario), 1, 0, keep_requests=True))
 
 
 def fates(running: DataPlane) -> list[str]:
-    found: RequestLog = run_out(running).workloads["users"].log
+    found: RequestLog = run_to_completion(running).workloads["users"].log
     return [REQUEST_OUTCOMES[fate] for fate in found.outcome]
 
 
 def test_every_change_is_taken_up_by_somebody() -> None:
-    for what in What:
-        assert HANDLERS[what]
+    for what in CommandKind:
+        assert COMMAND_HANDLERS[what]
 
 
 def test_a_change_of_a_row_reaches_each_node_at_its_own_time_or_never(tmp_path: Path) -> None:
@@ -50,7 +50,10 @@ def test_a_change_of_a_row_reaches_each_node_at_its_own_time_or_never(tmp_path: 
     running = plane(tmp_path)
     times = np.array([2 * S, NEVER_PS], np.int64)
     running.apply(
-        [Change(What.BACKEND_REMOVE, "web.1", times_ps=times), Change(What.TASK_GONE, "web.1", S)]
+        [
+            DataPlaneCommand(CommandKind.BACKEND_REMOVE, "web.1", times_ps=times),
+            DataPlaneCommand(CommandKind.TASK_EXITED, "web.1", S),
+        ]
     )
     found = fates(running)
     assert found[:3] == ["completed"] * 3
@@ -62,15 +65,20 @@ def test_a_change_at_a_time_comes_before_the_request_of_that_time(tmp_path: Path
     """Requests come every 250 ms. The entry's only node is out for one picosecond: the request that starts at 1 s
     finds nobody, the others do not notice."""
     running = plane(tmp_path)
-    running.apply([Change(What.ENTRY_OUT, "m-1", S), Change(What.ENTRY_IN, "m-1", S + 1)])
-    log = run_out(running).workloads["users"].log
+    running.apply(
+        [
+            DataPlaneCommand(CommandKind.EXTERNAL_LB_REMOVE, "m-1", S),
+            DataPlaneCommand(CommandKind.EXTERNAL_LB_ADD, "m-1", S + 1),
+        ]
+    )
+    log = run_to_completion(running).workloads["users"].log
     assert log.start_ps[log.outcome != 0].tolist() == [S]
 
 
 def test_what_is_past_takes_effect_now(tmp_path: Path) -> None:
     running = plane(tmp_path)
     running.advance(2 * S + MS)
-    running.apply([Change(What.LINK, "m-1", S, link=LinkState(up=False))])
+    running.apply([DataPlaneCommand(CommandKind.LINK_STATE, "m-1", S, link=LinkState(up=False))])
     found = fates(running)
     assert set(found[:8]) == {"completed"}
     assert set(found[8:]) == {"timeout"}
@@ -78,6 +86,6 @@ def test_what_is_past_takes_effect_now(tmp_path: Path) -> None:
 
 def test_a_subject_that_does_not_exist_is_an_error(tmp_path: Path) -> None:
     running = plane(tmp_path)
-    for what in (What.TASK_GONE, What.NODE_DOWN, What.BACKEND_ADD):
+    for what in (CommandKind.TASK_EXITED, CommandKind.NODE_DOWN, CommandKind.BACKEND_ADD):
         with pytest.raises(KeyError):
-            running.apply([Change(what, "nobody", times_ps=np.zeros(2, np.int64))])
+            running.apply([DataPlaneCommand(what, "nobody", times_ps=np.zeros(2, np.int64))])

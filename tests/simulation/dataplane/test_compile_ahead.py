@@ -49,9 +49,9 @@ def test_what_an_entry_calls_is_compiled_with_it() -> None:
         _create_job(cores.kill_threads),
         dispatch.get_scheduler_units("lblc")["schedule"].job,
     )
-    assert is_part(cores.lose, ends)
-    assert is_part(memory.dropped, ends)
-    assert not is_part(loop.do, ends)
+    assert is_part(cores.remove_killed_thread, ends)
+    assert is_part(memory.record_drop, ends)
+    assert not is_part(loop.dispatch, ends)
     assert is_part(cache.get_or_create_entry, lblc)  # by way of a module
 
 
@@ -61,9 +61,19 @@ OUT = 'from: outside, to: "s:80", users: 1, think_time: 1ms'
 @pytest.mark.parametrize(
     ("unit", "function", "before", "after"),
     [
-        (units.bulk, bulk.flow_arrived, "users: 1, think_time: 1ms", "bulk: 1MB"),
-        (units.datagrams, udp.received, OUT, "from: s, to: outside, rate: 1/s, datagram: 9B"),
-        (units.trouble, faults.troubled_link, "load:", "faults: [{at: 1ms, crash: m-1}]\nload:"),
+        (units.run_bulk_op, bulk.receive_bulk_skb, "users: 1, think_time: 1ms", "bulk: 1MB"),
+        (
+            units.run_udp_op,
+            udp.receive_datagram,
+            OUT,
+            "from: s, to: outside, rate: 1/s, datagram: 9B",
+        ),
+        (
+            units.run_faulty_link,
+            faults.transmit_with_faults,
+            "load:",
+            "faults: [{at: 1ms, crash: m-1}]\nload:",
+        ),
         (
             dispatch.get_scheduler_units("wrr")["schedule"],
             wrr.schedule,
@@ -79,9 +89,9 @@ def test_what_few_scenarios_need_is_compiled_for_them_alone(
     assert not any(
         is_part(function, _create_job(one)) for one in (loop.advance, table._start_service)
     )
-    assert units.needed(loads(MINIMAL_SCENARIO)) == []
-    assert unit in units.needed(loads(MINIMAL_SCENARIO.replace(before, after)))
-    assert unit in units.ALL
+    assert units.list_needed_units(loads(MINIMAL_SCENARIO)) == []
+    assert unit in units.list_needed_units(loads(MINIMAL_SCENARIO.replace(before, after)))
+    assert unit in units.ALL_UNITS
 
 
 def test_nothing_is_kept_where_no_folder_can_be_made(

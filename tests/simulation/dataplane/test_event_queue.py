@@ -10,9 +10,14 @@ import numpy.typing as npt
 import pytest
 
 from netsim.core.jit.compiled import entry_point
-from netsim.simulation.dataplane.events.queue import first, queue, take, tune
-from netsim.simulation.dataplane.memory import Memory
-from netsim.simulation.dataplane.tables import run_at
+from netsim.simulation.dataplane.events.queue import (
+    enqueue_event,
+    peek_next_event,
+    pop_event,
+    tune_bucket_width,
+)
+from netsim.simulation.dataplane.memory import DataPlaneMemory
+from netsim.simulation.dataplane.tables import view_run_state
 from netsim.testing.star_benchmark import StarSetup
 
 QUEUE, TAKE, TUNE = range(3)
@@ -22,16 +27,20 @@ Ints = npt.NDArray[np.int64]
 
 def _play(memory: Any, what: Any, times: Any, orders: Any, found: Any) -> None:
     """Do all steps; ``found``: time, order and number of the event that each step took."""
-    run = run_at(memory)
+    run = view_run_state(memory)
     for i in range(len(what)):
         if what[i] == QUEUE:
-            queue(run, times[i], orders[i], 0, i, 0, 0)
+            enqueue_event(run, times[i], orders[i], 0, i, 0, 0)
         elif what[i] == TUNE:
-            tune(run)
+            tune_bucket_width(run)
         else:
-            event = take(run, first(run))
-            run.now = event.time
-            found[i, 0], found[i, 1], found[i, 2] = event.time, event.order, event.a
+            event = pop_event(run, peek_next_event(run))
+            run.now_ps = event.time_ps
+            found[i, 0], found[i, 1], found[i, 2] = (
+                event.time_ps,
+                event.sort_order,
+                event.subject_id,
+            )
 
 
 play = entry_point(_play)
@@ -91,10 +100,10 @@ def steps(
 @pytest.mark.parametrize("seed", range(4))
 def test_events_come_in_the_order_of_a_sorted_list(gaps: list[int], alike: int, seed: int) -> None:
     what, times, orders, expected = steps(np.random.default_rng(seed), gaps, alike)
-    memory = Memory(StarSetup(2, 1000).world)
-    memory.run.now = 0
+    memory = DataPlaneMemory(StarSetup(2, 1000).world)
+    memory.run.now_ps = 0
     found = np.zeros((STEPS, 3), np.int64)
-    play(memory.M, what, times, orders, found)
+    play(memory.cells, what, times, orders, found)
     got = [tuple(row) for row in found[what == TAKE].tolist()]
     assert [row[:2] for row in got] == [row[:2] for row in expected]
     assert len({row[2] for row in got}) == len(got)

@@ -15,9 +15,9 @@ from netsim.simulation.dataplane.engine import DataPlane
 from netsim.simulation.dataplane.handlers import cpu as cores
 from netsim.simulation.dataplane.handlers import eevdf as fair
 from netsim.simulation.dataplane.handlers import primitives as memory
-from netsim.simulation.dataplane.handlers.opcodes import Op
-from netsim.simulation.dataplane.keys import name_key
-from netsim.simulation.dataplane.setup.world import World
+from netsim.simulation.dataplane.handlers.opcodes import Opcode
+from netsim.simulation.dataplane.keys import hash_name
+from netsim.simulation.dataplane.setup.topology import Topology
 
 MS = 10**9
 TEXT = "netsim: 1\nduration: 10s\nwarmup: 0s\nnodes: {n: {role: manager, cores: 1}}\n"
@@ -28,8 +28,8 @@ class OneCore:
 
     def __init__(self) -> None:
         scenario = loads(TEXT)
-        plain = Interpreter({memory.push_held: self.put})
-        self.plane = DataPlane(World(scenario, build_model(scenario), 1, 0), plain=plain)
+        plain = Interpreter({memory.push_retained_operation: self.put})
+        self.plane = DataPlane(Topology(scenario, build_model(scenario), 1, 0), interpreter=plain)
         self.cores, self.fair = plain(cores), plain(fair)
         self.threads: dict[str, int] = {}
         self.works: list[tuple[float, str, list[float]]] = []
@@ -40,7 +40,7 @@ class OneCore:
         """What follows when a thread has done a work."""
 
         def put(run: Any, kind: int, a: int, b: int, c: int) -> None:
-            if kind == Op.DID_DAEMON_WORK:
+            if kind == Opcode.DOCKERD_WORK_DONE:
                 self.go_on(b)
             else:
                 written(run, kind, a, b, c)
@@ -55,7 +55,7 @@ class OneCore:
                 self.plane.memory.run,
                 thread,
                 round(pieces.pop(0) * MS),
-                Op.DID_DAEMON_WORK,
+                Opcode.DOCKERD_WORK_DONE,
                 thread,
                 number,
             )
@@ -66,7 +66,7 @@ class OneCore:
         """So much work one after the other, from then on."""
         if name not in self.threads:
             self.threads[name] = self.cores.new_thread(
-                self.plane.memory.run, name_key(name), 0, -1, -1
+                self.plane.memory.run, hash_name(name), 0, -1, -1
             )
         self.waiting.append(len(self.works))
         self.works.append((at_ms, name, list(pieces_ms)))
@@ -82,8 +82,8 @@ class OneCore:
     def left_ms(self, name: str) -> float:
         """What a thread has still to do."""
         memory, number = self.plane.memory, self.threads[name]
-        core, left = memory.run.cores[0], memory.run.threads[number].remaining
-        return (left - (core.thread == number) * self.fair.ran(memory.run, core)) / MS
+        core, left = memory.run.cores[0], memory.run.threads[number].remaining_ps
+        return (left - (core.running_thread_id == number) * self.fair.ran(memory.run, core)) / MS
 
 
 def test_works_shorter_than_a_slice_are_served_in_their_order() -> None:
@@ -150,7 +150,7 @@ def test_no_thread_that_always_computes_gets_less_than_another_by_more_than_two_
     core.run(3000)
     had = [10_000 - core.left_ms(f"p{k}") for k in range(4)]
     assert max(had) - min(had) <= 2 * 3.0 + 1e-6
-    assert core.plane.use()[0, 0] == pytest.approx(3000 * MS, rel=1e-6)
+    assert core.plane.sample_cpu_usage()[0, 0] == pytest.approx(3000 * MS, rel=1e-6)
 
 
 def test_receive_work_goes_first_and_the_thread_ends_later_by_it() -> None:
@@ -167,4 +167,4 @@ def test_a_core_with_too_much_to_do_is_never_idle() -> None:
     for k in range(100):
         core.work(f"t{k}", 0, 100.0)
     assert core.run(1000) == []
-    assert core.plane.use()[0, 0] == pytest.approx(1000 * MS, abs=10)
+    assert core.plane.sample_cpu_usage()[0, 0] == pytest.approx(1000 * MS, abs=10)

@@ -16,9 +16,9 @@ import pytest
 from netsim.network.build import build_model
 from netsim.network.model.entities import Task
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog, RunRecord
-from netsim.simulation.dataplane.commands import Change, LinkState, What
-from netsim.simulation.dataplane.engine import DataPlane, run_out
-from netsim.simulation.dataplane.setup.world import World
+from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand, LinkState
+from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
+from netsim.simulation.dataplane.setup.topology import Topology
 from tests.helpers import S, scenario_from
 from tests.simulation.dataplane.late_tasks import add_task
 
@@ -41,7 +41,7 @@ load:
 
 def plane(folder: Path, *, web: str, load: str, duration: str = "10s", more: str = "") -> DataPlane:
     scenario = scenario_from(TEXT.format(web=web, load=load, duration=duration, more=more), folder)
-    return DataPlane(World(scenario, build_model(scenario), 1, 0, keep_requests=True))
+    return DataPlane(Topology(scenario, build_model(scenario), 1, 0, keep_requests=True))
 
 
 def log(record: RunRecord, workload: str = "users") -> RequestLog:
@@ -75,8 +75,8 @@ def test_a_killed_task_resets_what_is_in_flight_and_refuses_what_comes(tmp_path:
     running = plane(
         tmp_path, web=WORK, load="rate: {constant: 20/s}, connection: new", duration="1s"
     )
-    running.apply([Change(What.TASK_GONE, "web.1", 500 * MS)])
-    found = log(run_out(running))
+    running.apply([DataPlaneCommand(CommandKind.TASK_EXITED, "web.1", 500 * MS)])
+    found = log(run_to_completion(running))
     for start, finish, fate in zip(found.start_ps, found.finish_ps, fates(found), strict=True):
         if start + 120 * MS < 500 * MS:  # SYN, SYN-ACK, request, 100 ms, answer: 4 x 5 ms
             assert fate == "completed"
@@ -101,9 +101,12 @@ def test_an_idle_connection_is_opened_anew_after_fin(tmp_path: Path) -> None:
         duration="5s",
     )
     running.apply(
-        [Change(What.TASK_GONE, "web.1", 2500 * MS), Change(What.TASK_GONE, "web.2", 2500 * MS)]
+        [
+            DataPlaneCommand(CommandKind.TASK_EXITED, "web.1", 2500 * MS),
+            DataPlaneCommand(CommandKind.TASK_EXITED, "web.2", 2500 * MS),
+        ]
     )
-    found = log(run_out(running))
+    found = log(run_to_completion(running))
     # Kept, the second and later ones need no handshake; afterwards a new SYN is refused at once.
     assert fates(found) == ["completed", "completed", "refused", "refused"]
     assert near(int(found.finish_ps[0] - found.start_ps[0]), 120 * MS)
@@ -117,8 +120,8 @@ def test_after_sigterm_open_connections_are_served_and_new_ones_refused(
 ) -> None:
     load = f"rate: {{constant: 20/s}}, connection: {connection}"
     running = plane(tmp_path, web=WORK, load=load, duration="1s")
-    running.apply([Change(What.TASK_TERMS, "web.1", 503 * MS)])
-    found = log(run_out(running))
+    running.apply([DataPlaneCommand(CommandKind.TASK_STOPPING, "web.1", 503 * MS)])
+    found = log(run_to_completion(running))
     for start, finish, fate in zip(found.start_ps, found.finish_ps, fates(found), strict=True):
         if start + 15 * MS < 503 * MS or connection != "new":
             assert fate == "completed", (start, finish)
@@ -129,8 +132,13 @@ def test_after_sigterm_open_connections_are_served_and_new_ones_refused(
 
 def test_a_node_without_power_is_silent(tmp_path: Path) -> None:
     running = plane(tmp_path, web=ON_TWO, load=ONCE, duration="20s")
-    running.apply([Change(What.NODE_DOWN, "m-2", 10_050 * MS), Change(What.NODE_UP, "m-2", 15 * S)])
-    record = run_out(running)
+    running.apply(
+        [
+            DataPlaneCommand(CommandKind.NODE_DOWN, "m-2", 10_050 * MS),
+            DataPlaneCommand(CommandKind.NODE_UP, "m-2", 15 * S),
+        ]
+    )
+    record = run_to_completion(running)
     found = log(record)
     before = found.start_ps < 9900 * MS
     assert set(np.array(fates(found))[before]) == {"completed"}
@@ -142,7 +150,7 @@ def test_a_node_without_power_is_silent(tmp_path: Path) -> None:
 def test_syns_to_a_dead_node_come_again_after_1_3_and_7_seconds(tmp_path: Path) -> None:
     load = "rate: {constant: 0.5/s}, connection: new, timeout: 8s"
     running = plane(tmp_path, web=ON_TWO, load=load, duration="3s")
-    running.apply([Change(What.LINK, "m-2", 0, link=LinkState(up=False))])
+    running.apply([DataPlaneCommand(CommandKind.LINK_STATE, "m-2", 0, link=LinkState(up=False))])
     begun = 2 * S
     running.advance(begun)
     for number, wait in enumerate((0, 1, 3, 7)):
@@ -150,8 +158,8 @@ def test_syns_to_a_dead_node_come_again_after_1_3_and_7_seconds(tmp_path: Path) 
         assert drops(running, "switch/m-2") == number
         running.advance(begun + wait * S + 6 * MS)
         assert drops(running, "switch/m-2") == number + 1
-    running.apply([Change(What.LINK, "m-2", link=LinkState())])
-    found = log(run_out(running))
+    running.apply([DataPlaneCommand(CommandKind.LINK_STATE, "m-2", link=LinkState())])
+    found = log(run_to_completion(running))
     assert fates(found) == ["timeout"]
     assert found.finish_ps[0] == begun + 8 * S
 
@@ -162,7 +170,9 @@ def drops(running: DataPlane, station: str) -> int:
 
 def counted(running: DataPlane, station: str, what: str) -> int:
     memory = running.memory
-    return int(getattr(memory.run.stations[memory.world.stations.all[station].row], what))
+    return int(
+        getattr(memory.run.resources[memory.topology.resources.by_name[station].row_id], what)
+    )
 
 
 def test_tcp_goes_on_after_its_rto_when_a_partition_heals(tmp_path: Path) -> None:
@@ -172,11 +182,11 @@ def test_tcp_goes_on_after_its_rto_when_a_partition_heals(tmp_path: Path) -> Non
     # acknowledged.
     running.apply(
         [
-            Change(What.PART, "", 1050 * MS, groups=(("m-1",), ("m-2",))),
-            Change(What.PART, "", 1200 * MS),
+            DataPlaneCommand(CommandKind.PARTITION, "", 1050 * MS, groups=(("m-1",), ("m-2",))),
+            DataPlaneCommand(CommandKind.PARTITION, "", 1200 * MS),
         ]
     )
-    found = log(run_out(running))
+    found = log(run_to_completion(running))
     assert fates(found) == ["completed"]
     assert near(int(found.finish_ps[0] - found.start_ps[0]), 120 * MS + 28 * MS + 220 * MS)
 
@@ -184,12 +194,18 @@ def test_tcp_goes_on_after_its_rto_when_a_partition_heals(tmp_path: Path) -> Non
 def test_half_of_the_processor_time_makes_work_twice_as_long(tmp_path: Path) -> None:
     running = plane(tmp_path, web="work: {cpu: 30ms}", load=ONCE, duration="4s")
     running.apply(
-        [Change(What.STEAL, "m-1", 1500 * MS, value=500_000), Change(What.STEAL, "m-1", 2500 * MS)]
+        [
+            DataPlaneCommand(CommandKind.CPU_STEAL, "m-1", 1500 * MS, value=500_000),
+            DataPlaneCommand(CommandKind.CPU_STEAL, "m-1", 2500 * MS),
+        ]
     )
     running.apply(
-        [Change(What.STEAL, "m-2", 1500 * MS, value=500_000), Change(What.STEAL, "m-2", 2500 * MS)]
+        [
+            DataPlaneCommand(CommandKind.CPU_STEAL, "m-2", 1500 * MS, value=500_000),
+            DataPlaneCommand(CommandKind.CPU_STEAL, "m-2", 2500 * MS),
+        ]
     )
-    found = log(run_out(running))
+    found = log(run_to_completion(running))
     took = found.finish_ps - found.start_ps
     assert [near(int(ps), ms * MS) for ps, ms in zip(took, (50, 80, 50), strict=True)] == [True] * 3
 
@@ -197,10 +213,13 @@ def test_half_of_the_processor_time_makes_work_twice_as_long(tmp_path: Path) -> 
 def test_the_entry_uses_the_nodes_that_are_in(tmp_path: Path) -> None:
     running = plane(tmp_path, web=WORK, load=ONCE, duration="6s")
     running.apply(
-        [Change(What.ENTRY_OUT, "m-1", 1500 * MS), Change(What.ENTRY_OUT, "m-2", 2500 * MS)]
+        [
+            DataPlaneCommand(CommandKind.EXTERNAL_LB_REMOVE, "m-1", 1500 * MS),
+            DataPlaneCommand(CommandKind.EXTERNAL_LB_REMOVE, "m-2", 2500 * MS),
+        ]
     )
-    running.apply([Change(What.ENTRY_IN, "m-2", 3500 * MS)])
-    assert fates(log(run_out(running))) == [
+    running.apply([DataPlaneCommand(CommandKind.EXTERNAL_LB_ADD, "m-2", 3500 * MS)])
+    assert fates(log(run_to_completion(running))) == [
         "completed",
         "completed",
         "no_backend",
@@ -213,12 +232,12 @@ def test_a_new_task_takes_the_share_of_the_one_it_replaces(tmp_path: Path) -> No
     more = "  asks: {networks: [net], replicas: 2}"
     text = "rate: {constant: 1/s}, connection: new}\n  inner: {from: asks, to: web, rate: {constant: 10/s}"
     running = plane(tmp_path, web=WORK, load=text, duration="3s", more=more)
-    old = running.world.model.tasks["asks.1"]
+    old = running.topology.model.tasks["asks.1"]
     running.advance(S)
-    running.apply([Change(What.TASK_GONE, "asks.1")])
+    running.apply([DataPlaneCommand(CommandKind.TASK_EXITED, "asks.1")])
     running.advance(2 * S)
     add_task(running, replaced(old, "asks.1.new"))
-    starts = log(run_out(running), "inner").start_ps
+    starts = log(run_to_completion(running), "inner").start_ps
     sent = [int(((starts >= k * S) & (starts < (k + 1) * S)).sum()) for k in range(3)]
     assert sent == [9, 5, 10]  # the first of ten comes after a gap
 
@@ -229,13 +248,15 @@ def replaced(task: Task, name: str) -> Task:
 
 def link_rates_bps(running: DataPlane) -> tuple[int, ...]:
     """Return the rates of the NIC of m-1 and of the switch ports to m-2 and to m-1."""
-    rows = running.links(["m-1/eth0.tx", "switch/m-2", "switch/m-1"]).tolist()
-    return tuple(running.memory.run.links[row].rate for row in rows)
+    rows = running.get_link_ids(["m-1/eth0.tx", "switch/m-2", "switch/m-1"]).tolist()
+    return tuple(running.memory.run.links[row].rate_bps for row in rows)
 
 
 def test_background_traffic_reduces_nic_rate(tmp_path: Path) -> None:
     running = plane(tmp_path, web=WORK, load=ONCE, duration="20s")
-    gossip = Change(What.BACKGROUND, "m-1", value=9 * 10**9, link=LinkState(direction="sends"))
+    gossip = DataPlaneCommand(
+        CommandKind.BACKGROUND_TRAFFIC, "m-1", value=9 * 10**9, link=LinkState(direction="sends")
+    )
     running.apply([gossip])
     running.advance(MS)
     assert link_rates_bps(running) == (10**9, 10**10, 10**10)
@@ -246,7 +267,9 @@ def test_background_traffic_reduces_nic_rate(tmp_path: Path) -> None:
 def test_background_traffic_reduces_switch_port_rate_while_it_lasts(tmp_path: Path) -> None:
     running = plane(tmp_path, web=WORK, load=ONCE, duration="20s")
     running.advance(500 * MS)
-    pull = Change(What.BACKGROUND, "m-2", S, 9 * 10**9, link=LinkState(direction="receives"))
+    pull = DataPlaneCommand(
+        CommandKind.BACKGROUND_TRAFFIC, "m-2", S, 9 * 10**9, link=LinkState(direction="receives")
+    )
     running.apply([pull, replace(pull, at_ps=2 * S, value=0)])
     assert link_rates_bps(running) == (10**10, 10**10, 10**10)
     running.advance(S + MS)
@@ -262,12 +285,12 @@ def test_background_traffic_reduces_switch_port_rate_while_it_lasts(tmp_path: Pa
 def test_link_sample_shows_backlog_and_bytes_sent(tmp_path: Path) -> None:
     """A 10 kB response leaves a 1 Mbit/s NIC at 125 bytes per millisecond."""
     running = plane(tmp_path, web=WORK, load=f"{ONCE}, response_size: 10000B", duration="20s")
-    nic = running.links(["m-1/eth0.tx"])
-    running.apply([Change(What.LINK, "m-1", link=LinkState(rate_bps=10**6))])
+    nic = running.get_link_ids(["m-1/eth0.tx"])
+    running.apply([DataPlaneCommand(CommandKind.LINK_STATE, "m-1", link=LinkState(rate_bps=10**6))])
     samples = []
     for time_ps in range(MS, 1800 * MS, MS):
         running.advance(time_ps)
-        samples.append(running.look(nic, 300)[0].tolist())
+        samples.append(running.sample_links(nic, 300)[0].tolist())
     backlogs_ps, is_full, sent_bytes = zip(*samples, strict=True)
     peak = backlogs_ps.index(max(backlogs_ps))
     assert 84 * MS < backlogs_ps[peak] < 96 * MS  # Seven packets with headers, and the ACKs.
@@ -280,7 +303,7 @@ def test_a_worker_that_writes_to_nobody_comes_back(tmp_path: Path) -> None:
     # 4 MiB do not fit a socket's 2.5 MiB: the one worker writes for longer than the client waits.
     load = "rate: {constant: 5/s}, connection: new, response_size: 4MiB, timeout: 40ms"
     running = plane(tmp_path, web="work: {cpu: 0s, workers: 1}", load=load, duration="2s")
-    record = run_out(running)
+    record = run_to_completion(running)
     found = log(record)
     assert fates(found) == ["timeout"] * 9
     workers = record.resources["web.1/workers"]
@@ -293,23 +316,27 @@ COPY = ONCE + "}\n  copy: {from: web, to: slow, bulk: 20MiB, flows: 2"
 
 def test_a_bulk_transfer_is_read_whole_and_hears_of_its_receivers_end(tmp_path: Path) -> None:
     more = BULK.format(cpus=0.01)
-    record = run_out(plane(tmp_path, web=WORK, load=COPY, duration="9s", more=more))
+    record = run_to_completion(plane(tmp_path, web=WORK, load=COPY, duration="9s", more=more))
     whole = log(record, "copy")
     assert fates(whole) == ["completed", "completed"]
     assert list(whole.response_bytes) == [10 * 2**20] * 2
     assert record.workloads["copy"].goodput_bytes_in_period == 20 * 2**20
     running = plane(tmp_path, web=WORK, load=COPY, duration="9s", more=more)
-    running.apply([Change(What.TASK_GONE, "slow.1", 10 * MS)])
-    assert fates(log(run_out(running), "copy")) == ["reset", "reset"]
+    running.apply([DataPlaneCommand(CommandKind.TASK_EXITED, "slow.1", 10 * MS)])
+    assert fates(log(run_to_completion(running), "copy")) == ["reset", "reset"]
 
 
 @pytest.mark.parametrize(
-    "change", [Change(What.TASK_GONE, "web.1", 3 * MS), Change(What.NODE_DOWN, "m-1", 3 * MS)]
+    "change",
+    [
+        DataPlaneCommand(CommandKind.TASK_EXITED, "web.1", 3 * MS),
+        DataPlaneCommand(CommandKind.NODE_DOWN, "m-1", 3 * MS),
+    ],
 )
-def test_a_bulk_transfer_fails_with_its_source(change: Change, tmp_path: Path) -> None:
+def test_a_bulk_transfer_fails_with_its_source(change: DataPlaneCommand, tmp_path: Path) -> None:
     running = plane(tmp_path, web=WORK, load=COPY, duration="1s", more=BULK.format(cpus=4))
     running.apply([change])
-    record = run_out(running)
+    record = run_to_completion(running)
     found = log(record, "copy")
     assert fates(found) == ["reset", "reset"]
     assert list(found.finish_ps) == [3 * MS] * 2
@@ -320,8 +347,8 @@ def test_a_bulk_transfer_of_a_source_that_is_gone_does_not_start(tmp_path: Path)
     running = plane(
         tmp_path, web=WORK, load=COPY + ", start: 5ms", duration="1s", more=BULK.format(cpus=4)
     )
-    running.apply([Change(What.TASK_GONE, "web.1", 3 * MS)])
-    record = run_out(running)
+    running.apply([DataPlaneCommand(CommandKind.TASK_EXITED, "web.1", 3 * MS)])
+    record = run_to_completion(running)
     assert fates(log(record, "copy")) == []
     assert record.workloads["copy"].goodput_bytes_in_period == 0
 
@@ -335,7 +362,9 @@ def test_a_bulk_transfer_ends_when_its_last_byte_was_read(tmp_path: Path) -> Non
         )
         scenario = scenario_from(text, tmp_path)
         found = log(
-            run_out(DataPlane(World(scenario, build_model(scenario), 1, 0, keep_requests=True))),
+            run_to_completion(
+                DataPlane(Topology(scenario, build_model(scenario), 1, 0, keep_requests=True))
+            ),
             "copy",
         )
         assert fates(found) == ["completed", "completed"]
@@ -352,17 +381,23 @@ def test_an_idle_connection_does_not_outlive_a_boot_of_the_entry(tmp_path: Path)
     for changes, expected in (
         ([], ["completed"] * 4),
         (
-            [Change(What.NODE_DOWN, "m-1", 1500 * MS), Change(What.NODE_UP, "m-1", 1600 * MS)],
+            [
+                DataPlaneCommand(CommandKind.NODE_DOWN, "m-1", 1500 * MS),
+                DataPlaneCommand(CommandKind.NODE_UP, "m-1", 1600 * MS),
+            ],
             ["completed", "reset", "completed", "completed"],
         ),
         (
-            [Change(What.NODE_DOWN, "m-1", 1500 * MS), Change(What.NODE_UP, "m-1", 2900 * MS)],
+            [
+                DataPlaneCommand(CommandKind.NODE_DOWN, "m-1", 1500 * MS),
+                DataPlaneCommand(CommandKind.NODE_UP, "m-1", 2900 * MS),
+            ],
             ["completed", "timeout", "completed", "completed"],
         ),
     ):
         running = plane(tmp_path, web=ON_TWO, load=load, duration="4500ms")
         running.apply(changes)
-        assert fates(log(run_out(running))) == expected
+        assert fates(log(run_to_completion(running))) == expected
 
 
 def test_what_is_sent_again_after_a_boot_of_the_entry_is_answered_with_rst(tmp_path: Path) -> None:
@@ -370,13 +405,16 @@ def test_what_is_sent_again_after_a_boot_of_the_entry_is_answered_with_rst(tmp_p
     with an empty IPVS: RST. An answer that comes to it then belongs to nobody: the server hears that and the client
     does not. If the entry stays on, both arrive."""
     down, up = (
-        Change(what, "m-1", at)
-        for what, at in ((What.NODE_DOWN, 1900 * MS), (What.NODE_UP, 2100 * MS))
+        DataPlaneCommand(what, "m-1", at)
+        for what, at in ((CommandKind.NODE_DOWN, 1900 * MS), (CommandKind.NODE_UP, 2100 * MS))
     )
     load = "rate: {constant: 1/s}, connection: {pool: 1}, timeout: 900ms"
     slow = ON_TWO.replace("io_wait: 100ms", "io_wait: 600ms")
     assert slow != ON_TWO
-    early = [Change(What.NODE_DOWN, "m-1", 1300 * MS), Change(What.NODE_UP, "m-1", 1400 * MS)]
+    early = [
+        DataPlaneCommand(CommandKind.NODE_DOWN, "m-1", 1300 * MS),
+        DataPlaneCommand(CommandKind.NODE_UP, "m-1", 1400 * MS),
+    ]
     for web, changes, expected in (
         (ON_TWO, [down, up], ["completed", "reset", "completed", "completed"]),
         (slow, [], ["completed"] * 4),
@@ -384,7 +422,7 @@ def test_what_is_sent_again_after_a_boot_of_the_entry_is_answered_with_rst(tmp_p
     ):
         running = plane(tmp_path, web=web, load=load, duration="4500ms")
         running.apply(changes)
-        found = log(run_out(running))
+        found = log(run_to_completion(running))
         assert fates(found) == expected
         if web == ON_TWO:
             assert 0.2 * S < found.finish_ps[1] - found.start_ps[1] < 0.45 * S
@@ -398,21 +436,23 @@ def test_a_container_that_starts_again_serves_new_connections_and_knows_no_old_o
     load = "rate: {constant: 1/s}, connection: {pool: 1}, timeout: 300ms"
     web = ON_TWO.replace("io_wait: 100ms", "io_wait: 600ms")
     changes = [
-        Change(What.TASK_GONE, "web.1", 1550 * MS),
-        Change(What.SANDBOX_GONE, "web.1", 1550 * MS),
-        Change(What.TASK_AGAIN, "web.1", 2350 * MS),
+        DataPlaneCommand(CommandKind.TASK_EXITED, "web.1", 1550 * MS),
+        DataPlaneCommand(CommandKind.SANDBOX_REMOVED, "web.1", 1550 * MS),
+        DataPlaneCommand(CommandKind.TASK_RESTARTED, "web.1", 2350 * MS),
     ]
     running = plane(tmp_path, web=web, load=load.replace("300ms", "900ms"), duration="4500ms")
     running.apply(changes)
-    assert fates(log(run_out(running))) == ["reset", "timeout", "completed", "completed"]
+    assert fates(log(run_to_completion(running))) == ["reset", "timeout", "completed", "completed"]
 
 
 def test_a_container_needs_100_ms_to_start_again(tmp_path: Path) -> None:
     running = plane(tmp_path, web=ON_TWO, load=ONCE, duration="1s")
-    running.apply([Change(What.TASK_AGAIN, "web.1", 0)])  # it runs: nothing happens
-    running.apply([Change(What.TASK_GONE, "web.1", 200 * MS)])
+    running.apply(
+        [DataPlaneCommand(CommandKind.TASK_RESTARTED, "web.1", 0)]
+    )  # it runs: nothing happens
+    running.apply([DataPlaneCommand(CommandKind.TASK_EXITED, "web.1", 200 * MS)])
     running.advance(250 * MS)
     with pytest.raises(
         ValueError, match="web.1 ended 50000000000 ps ago: it starts again after 100 ms"
     ):
-        running.apply([Change(What.TASK_AGAIN, "web.1", 0)])
+        running.apply([DataPlaneCommand(CommandKind.TASK_RESTARTED, "web.1", 0)])

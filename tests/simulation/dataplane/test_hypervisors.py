@@ -12,9 +12,9 @@ from netsim.network.build import build_model
 from netsim.results.records.run_record import RunRecord
 from netsim.simulation.controlplane.faults.targets import resolve_nodes
 from netsim.simulation.controlplane.swarm import SwarmCluster
-from netsim.simulation.dataplane.commands import Change, What
-from netsim.simulation.dataplane.engine import DataPlane, run_out
-from netsim.simulation.dataplane.setup.world import World
+from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
+from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
+from netsim.simulation.dataplane.setup.topology import Topology
 from tests.helpers import scenario_from
 
 #: Constants, so that what follows is arithmetic: a hundred requests a second of 8 ms each on each of two nodes.
@@ -33,14 +33,14 @@ load:
 """
 
 
-def run(tmp_path: Path, text: str, plan: list[tuple[int, Change]]) -> RunRecord:
+def run(tmp_path: Path, text: str, plan: list[tuple[int, DataPlaneCommand]]) -> RunRecord:
     scenario = scenario_from(text, tmp_path)
-    plane = DataPlane(World(scenario, build_model(scenario), 1, 1, keep_requests=True))
+    plane = DataPlane(Topology(scenario, build_model(scenario), 1, 1, keep_requests=True))
     for at, change in plan:
         while plane.advance(at) < at:
             pass
         plane.apply([change])
-    return run_out(plane)
+    return run_to_completion(plane)
 
 
 def busy(record: RunRecord) -> dict[str, float]:
@@ -77,7 +77,7 @@ def test_a_machine_with_enough_cores_is_as_good_as_two(tmp_path: Path) -> None:
 
 def test_a_node_that_fails_leaves_its_core_to_the_others(tmp_path: Path) -> None:
     text = TWO % (1, 1, "hypervisors: {h: {cores: 1, nodes: [a-1, b-1]}}", "100/s", "100/s")
-    record = run(tmp_path, text, [(0, Change(What.NODE_DOWN, "b-1"))])
+    record = run(tmp_path, text, [(0, DataPlaneCommand(CommandKind.NODE_DOWN, "b-1"))])
     # What has piled up in the second before is soon done; then the other node's work alone is there, 0.8 of the core.
     log = record.workloads["u"].log
     late = log.start_ps > 5 * 10**12

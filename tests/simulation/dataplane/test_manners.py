@@ -16,9 +16,9 @@ import pytest
 from netsim.network.build import build_model
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog
 from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
-from netsim.simulation.dataplane.commands import Change, What
-from netsim.simulation.dataplane.engine import DataPlane, run_out
-from netsim.simulation.dataplane.setup.world import World
+from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
+from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
+from netsim.simulation.dataplane.setup.topology import Topology
 from tests.helpers import S, scenario_from
 
 TEXT = """
@@ -33,20 +33,24 @@ services:
   proxy: {networks: [net], ports: [{published: 80, target: 80, mode: host}], placement: {constraints: [node.hostname == m-1]}, calls: [{to: CALL}]}
 load: {users: {from: outside, to: "proxy:80", rate: {constant: 10/s}, timeout: 30s}}
 """
-GONE, ENDED = What.SANDBOX_GONE, What.TASK_GONE
+GONE, ENDED = CommandKind.SANDBOX_REMOVED, CommandKind.TASK_EXITED
 
 
-def set_up(text: str, folder: Path, changes: Sequence[Change] = ()) -> DataPlane:
+def set_up(text: str, folder: Path, changes: Sequence[DataPlaneCommand] = ()) -> DataPlane:
     scenario = scenario_from(text, folder)
-    found = DataPlane(World(scenario, build_model(scenario), 1, 0, keep_requests=True))
+    found = DataPlane(Topology(scenario, build_model(scenario), 1, 0, keep_requests=True))
     found.apply(changes)
     return found
 
 
-def asked(call: str, folder: Path, what: What, at_s: float = 4) -> tuple[RequestLog, Counter[str]]:
+def asked(
+    call: str, folder: Path, what: CommandKind, at_s: float = 4
+) -> tuple[RequestLog, Counter[str]]:
     """What users get whose proxy calls three tasks so, one of which goes away."""
-    plane = set_up(TEXT.replace("CALL", call), folder, [Change(what, "app.1", round(at_s * S))])
-    log = run_out(plane).workloads["users"].log
+    plane = set_up(
+        TEXT.replace("CALL", call), folder, [DataPlaneCommand(what, "app.1", round(at_s * S))]
+    )
+    log = run_to_completion(plane).workloads["users"].log
     return log, Counter(REQUEST_OUTCOMES[fate] for fate in log.outcome if fate)
 
 
@@ -84,8 +88,10 @@ def tasks_asked(takes: str, folder: Path) -> Counter[str]:
         TEXT.replace("CALL", f"tasks.app, connection: new, dns: {{address_selection: {takes}}}"),
         folder,
     )
-    run_out(plane)
-    return Counter({task: plane.pool(task)[0] for task in ("app.1", "app.2", "app.3")})
+    run_to_completion(plane)
+    return Counter(
+        {task: plane.get_worker_counters(task)[0] for task in ("app.1", "app.2", "app.3")}
+    )
 
 
 def test_glibc_takes_the_address_most_like_its_own(tmp_path: Path) -> None:
@@ -105,7 +111,7 @@ def test_one_more_connection_than_a_server_takes_gets_an_error(tmp_path: Path) -
     text = TEXT.replace("CALL", "app, connection: new").replace(
         "{io_wait: 300ms}", "{io_wait: 1s, connections: 2}"
     )
-    log = run_out(set_up(text, tmp_path)).workloads["users"].log
+    log = run_to_completion(set_up(text, tmp_path)).workloads["users"].log
     done = np.sum(log.outcome == 0) / 12
     assert done == pytest.approx(
         3 * 2 / 1.2, rel=0.1
@@ -147,7 +153,7 @@ networks: {jobs: {}}
 services: {crawler: {networks: [jobs]}}
 load: {fetch: {from: crawler, to: outside, rate: {constant: 1500/s}, connection: new}}
 """
-    log = run_out(set_up(text, tmp_path)).workloads["fetch"].log
+    log = run_to_completion(set_up(text, tmp_path)).workloads["fetch"].log
     took = (log.finish_ps - log.start_ps) / S
     assert took[0] == pytest.approx(3, abs=0.02)  # the name, the handshake, the answer
     assert took[-1] == pytest.approx(
@@ -169,7 +175,7 @@ load: {fetch: {from: job, to: outside, rate: {constant: 10/s}, response_size: 30
     reset = {}
     for version in ("5.15", "6.1"):
         (tmp_path / "k.yaml").write_text(f"name: k\nbase: zero\nkernel: {{version: {version}}}\n")
-        log = run_out(set_up(text, tmp_path)).workloads["fetch"].log
+        log = run_to_completion(set_up(text, tmp_path)).workloads["fetch"].log
         reset[version] = np.mean(log.outcome == REQUEST_OUTCOMES.index("reset"))
     packets = 300_000 / 1460
     assert reset["5.15"] == pytest.approx(1 - 0.998**packets, abs=0.2)
@@ -181,8 +187,8 @@ def test_a_circle_of_calls_that_nobody_waits_for_ends(tmp_path: Path) -> None:
         "{io_wait: 300ms}", "{io_wait: 1ms}, calls: [{to: proxy, wait: false}]"
     )
     plane = set_up(text.replace("duration: 12s", "duration: 2s"), tmp_path)
-    log = run_out(plane).workloads["users"].log
+    log = run_to_completion(plane).workloads["users"].log
     assert not log.outcome.any()
-    assert sum(plane.pool(f"app.{k}")[0] for k in (1, 2, 3)) == len(
+    assert sum(plane.get_worker_counters(f"app.{k}")[0] for k in (1, 2, 3)) == len(
         log.outcome
     )  # services are two: a call of each request

@@ -10,14 +10,14 @@ from netsim.analysis.loading import load, loads
 from netsim.network.build import build_model
 from netsim.network.linux.conntrack.layout import MAX_NAMESPACES, namespace_at
 from netsim.simulation.dataplane import tables
-from netsim.simulation.dataplane.memory import Memory
-from netsim.simulation.dataplane.setup.connection_routes import Ways
-from netsim.simulation.dataplane.setup.flow_tables import SANDBOX, TASK
+from netsim.simulation.dataplane.memory import DataPlaneMemory
+from netsim.simulation.dataplane.setup.connection_routes import ConnectionRoutes
+from netsim.simulation.dataplane.setup.flow_tables import SANDBOX_NETNS, TASK_NETNS
 from netsim.simulation.dataplane.setup.route_patterns import ROUTES
-from netsim.simulation.dataplane.setup.world import World
+from netsim.simulation.dataplane.setup.topology import Topology
 
 ROOT = Path(__file__).parents[3]
-FIELDS = tables.Visit.PLACES["payload"]  # what follows is remembered of the last unit
+FIELDS = tables.HopRow.PLACES["payload"]  # what follows is remembered of the last unit
 MIXED = """
 netsim: 1
 name: mixed
@@ -46,35 +46,35 @@ FILES = {
 }
 
 
-def expected(memory: Memory, ways: Ways) -> list[tuple[int, ...]]:
+def expected(memory: DataPlaneMemory, ways: ConnectionRoutes) -> list[tuple[int, ...]]:
     """What stands in the rows of all routes, and of their visits."""
-    routes, found = memory.builder.routes, []
+    routes, found = memory.builder.route_tables, []
     for name in ROUTES:
         route = getattr(ways, name)
         found += [
-            (len(route.visits), *routes.rest(route)),
-            *(routes.fields(visit) for visit in route.visits),
+            (len(route.hop_count), *routes.build_route_fields(route)),
+            *(routes.build_hop_fields(visit) for visit in route.hop_count),
         ]
     return found
 
 
-def made(memory: Memory, way: int) -> list[tuple[int, ...]]:
+def made(memory: DataPlaneMemory, way: int) -> list[tuple[int, ...]]:
     """The same of ways in memory."""
     run, found = memory.run, []
     for name in ROUTES:
-        route = run.routes.first + getattr(memory.run.ways[way], name) * tables.Route.WIDTH
-        visits = int(memory.M[route])
-        found.append(tuple(memory.M[route : route + tables.Route.WIDTH].tolist()))
-        for visit in memory.M[route + tables.Route.WIDTH :][:visits].tolist():
-            row = run.visit_rows.first + visit * tables.Visit.WIDTH
-            found.append(tuple(memory.M[row : row + FIELDS].tolist()))
+        route = run.routes.first + getattr(memory.run.route_sets[way], name) * tables.RouteRow.WIDTH
+        visits = int(memory.cells[route])
+        found.append(tuple(memory.cells[route : route + tables.RouteRow.WIDTH].tolist()))
+        for visit in memory.cells[route + tables.RouteRow.WIDTH :][:visits].tolist():
+            row = run.hops.first + visit * tables.HopRow.WIDTH
+            found.append(tuple(memory.cells[row : row + FIELDS].tolist()))
     return found
 
 
-def passed(memory: Memory, way: int) -> list[tuple[int, int]]:
+def passed(memory: DataPlaneMemory, way: int) -> list[tuple[int, int]]:
     """At which nodes a SYN gets an entry, and whether a balancer is there."""
-    table = memory.world.state.table.memory
-    first = memory.run.ways[way].namespaces
+    table = memory.topology.flow_tables.table.memory
+    first = memory.run.route_sets[way].namespace_set_id
     ids = [one for one in table[first : first + MAX_NAMESPACES].tolist() if one]
     return [(namespace_at(table, one).node_id, namespace_at(table, one).has_ipvs) for one in ids]
 
@@ -82,25 +82,34 @@ def passed(memory: Memory, way: int) -> list[tuple[int, int]]:
 @pytest.mark.parametrize("scenario_name", [*FILES, "mixed"])
 def test_ways_by_pattern_are_those_made_stage_by_stage(scenario_name: str) -> None:
     scenario = load(FILES[scenario_name]) if scenario_name in FILES else loads(MIXED, "mixed")
-    memory = Memory(World(scenario, build_model(scenario), 1, 0))
-    builder, nodes = memory.builder, memory.world.state.nodes
+    memory = DataPlaneMemory(Topology(scenario, build_model(scenario), 1, 0))
+    builder, nodes = memory.builder, memory.topology.flow_tables.node_ids
     namespaces: dict[tuple[str, ...], set[int]] = {}
-    for row, (client, network) in enumerate(builder.client_list):
-        reach = client.reach(network)
+    for row, (client, network) in enumerate(builder.client_and_network_by_row):
+        reach = client.get_reachability(network)
         for via in range(max(1, len(reach.entry_nodes))):
             for cand, name in enumerate(reach.candidates):
-                memory.make_ways(row, via, cand)
-                way = memory.run.ways.free - 1
+                memory.build_routes(row, via, cand)
+                way = memory.run.route_sets.free - 1
                 entry = reach.entry_nodes[via] if reach.entry_nodes else None
-                ways = Ways(builder.world.model, reach, client.source, name, entry, client.ask.udp)
+                ways = ConnectionRoutes(
+                    builder.topology.model,
+                    reach,
+                    client.source,
+                    name,
+                    entry,
+                    client.settings.is_udp,
+                )
                 assert made(memory, way) == expected(memory, ways)
-                met = ways.passed.entries
-                assert passed(memory, way) == [(nodes[node], kind == SANDBOX) for node, kind in met]
-                assert memory.run.ways[way].server == builder.server_index.get(name, -1)
+                met = ways.conntrack_path.entries
+                assert passed(memory, way) == [
+                    (nodes[node], kind == SANDBOX_NETNS) for node, kind in met
+                ]
+                assert memory.run.route_sets[way].server_id == builder.server_ids.get(name, -1)
                 for place, (node, kind) in enumerate(met):
-                    where = {SANDBOX: reach.network, TASK: name}.get(kind, "")
-                    first = memory.run.ways[way].namespaces + place
-                    found = int(memory.world.state.table.memory[first])
+                    where = {SANDBOX_NETNS: reach.network, TASK_NETNS: name}.get(kind, "")
+                    first = memory.run.route_sets[way].namespace_set_id + place
+                    found = int(memory.topology.flow_tables.table.memory[first])
                     namespaces.setdefault((node, kind, where), set()).add(found)
     assert all(len(found) == 1 for found in namespaces.values())
     assert len(set.union(set(), *namespaces.values())) == len(namespaces)

@@ -12,9 +12,9 @@ import pytest
 
 from netsim.network.build import build_model
 from netsim.simulation.dataplane import engine as plane_module
-from netsim.simulation.dataplane.commands import Change, What
-from netsim.simulation.dataplane.engine import DataPlane, run_out
-from netsim.simulation.dataplane.setup.world import World
+from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
+from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
+from netsim.simulation.dataplane.setup.topology import Topology
 from netsim.simulation.dataplane.tables import NEVER
 from tests.helpers import S, scenario_from
 
@@ -34,17 +34,17 @@ load:
 
 def plane(folder: Path) -> DataPlane:
     scenario = scenario_from(TEXT, folder)
-    world = World(scenario, build_model(scenario), 1, 0, keep_requests=True)
+    world = Topology(scenario, build_model(scenario), 1, 0, keep_requests=True)
     return DataPlane(world)
 
 
 def test_steps_do_not_show_in_the_record(tmp_path: Path) -> None:
-    whole = run_out(plane(tmp_path))
+    whole = run_to_completion(plane(tmp_path))
     stepped = plane(tmp_path)
     assert stepped.now_ps == -S // 10
     for at in range(-S // 10, 3 * S // 10, 7 * 10**9 + 13):
         assert stepped.advance(at) == at == stepped.now_ps
-    record = run_out(stepped)
+    record = run_to_completion(stepped)
     one, other = whole.workloads["users"].log, record.workloads["users"].log
     assert np.array_equal(one.finish_ps, other.finish_ps)
     assert one.split == other.split
@@ -61,7 +61,7 @@ def test_who_is_looked_at_often_can_be_stopped(tmp_path: Path) -> None:
         told.append(now_ps)
         return now_ps >= S // 20
 
-    running = DataPlane(World(scenario, build_model(scenario), 1, 0), progress)
+    running = DataPlane(Topology(scenario, build_model(scenario), 1, 0), progress)
     for at in range(-S // 10, S // 10, 10**9):
         running.advance(at)
     assert running.stopped
@@ -74,18 +74,18 @@ def test_slices_are_looked_for_once_each(tmp_path: Path) -> None:
     ends = []
     for at in range(-S // 10, 5 * S // 10, 10**9):
         running.advance(at)
-        ends.append(int(running.memory.run.slice_to))
-    slices = -(-running.world.scenario.duration // running.world.slice_ps)
+        ends.append(int(running.memory.run.slice_end_ps))
+    slices = -(-running.topology.scenario.duration // running.topology.slice_ps)
     assert len(set(ends[1:])) == slices == 60
     assert ends[-1] == NEVER
 
 
 def counters(running: DataPlane) -> dict[str, int]:
     """Of requests that started in the measured period."""
-    running.memory.count()
-    fates = running.world.tally.fates.sum(axis=(0, 1))
+    running.memory.flush_finished_requests()
+    fates = running.topology.request_stats.outcomes.sum(axis=(0, 1))
     return {
-        "started": running.memory.run.started,
+        "started": running.memory.run.started_request_count,
         "completed": int(fates[0]),
         "failed": int(fates[1:-1].sum()),
     }
@@ -95,10 +95,13 @@ def test_counters_add_up(tmp_path: Path) -> None:
     running = plane(tmp_path)
     running.advance(S // 5)
     counted = counters(running)
-    assert counted["started"] == counted["completed"] + counted["failed"] + running.open_requests()
+    assert (
+        counted["started"]
+        == counted["completed"] + counted["failed"] + running.count_open_requests()
+    )
     assert counted["completed"] > 40
     assert counted["failed"] > 0
-    log = run_out(running).workloads["users"].log
+    log = run_to_completion(running).workloads["users"].log
     ended = (log.finish_ps >= 0) & (log.finish_ps < S // 5)
     assert counted["completed"] == int((ended & (log.outcome == 0)).sum())
     assert counted["failed"] == int((ended & (log.outcome > 0)).sum())
@@ -109,15 +112,26 @@ def test_changes_are_taken_up_in_the_order_of_their_times(
 ) -> None:
     taken: list[tuple[int, str]] = []
 
-    def note(plane: DataPlane, change: Change) -> None:
+    def note(plane: DataPlane, change: DataPlaneCommand) -> None:
         taken.append((plane.now_ps, change.subject))
 
-    monkeypatch.setattr(plane_module, "HANDLERS", {What.STEAL: note, What.BACKEND_WEIGHT: note})
+    monkeypatch.setattr(
+        plane_module, "HANDLERS", {CommandKind.CPU_STEAL: note, CommandKind.BACKEND_WEIGHT: note}
+    )
     running = plane(tmp_path)
     running.apply(
-        [Change(What.STEAL, "c", 30), Change(What.STEAL, "a", 20), Change(What.STEAL, "d", 30)]
+        [
+            DataPlaneCommand(CommandKind.CPU_STEAL, "c", 30),
+            DataPlaneCommand(CommandKind.CPU_STEAL, "a", 20),
+            DataPlaneCommand(CommandKind.CPU_STEAL, "d", 30),
+        ]
     )
-    running.apply([Change(What.STEAL, "past", -S), Change(What.BACKEND_WEIGHT, "row", 30)])
+    running.apply(
+        [
+            DataPlaneCommand(CommandKind.CPU_STEAL, "past", -S),
+            DataPlaneCommand(CommandKind.BACKEND_WEIGHT, "row", 30),
+        ]
+    )
     assert taken == [(-S // 10, "past"), (-S // 10, "row")]
     running.advance(40)
     assert taken[2:] == [(20, "a"), (30, "c"), (30, "d")]
@@ -129,10 +143,10 @@ def test_its_memory_is_free_as_soon_as_nobody_has_it(tmp_path: Path) -> None:
     gc.disable()
     try:
         running = plane(tmp_path)
-        record = run_out(running)
+        record = run_to_completion(running)
         parts = [
             weakref.ref(one)
-            for one in (running.world, running.memory.builder, running.memory.M.base)
+            for one in (running.topology, running.memory.builder, running.memory.cells.base)
         ]
         del running
         assert record.complete

@@ -12,7 +12,7 @@ import os
 
 import pytest
 
-from netsim.simulation.dataplane.engine import plain_plane
+from netsim.simulation.dataplane.engine import create_interpreted_plane
 from netsim.simulation.dataplane.handlers import lazy_units as optional
 from tests.simulation.dataplane.random_scenarios import random_case
 from tests.simulation.dataplane.recorded_runs import Case, everything, results
@@ -56,10 +56,10 @@ def test_rows_that_are_fetched_ahead_change_nothing(
 @pytest.mark.parametrize("name", RESULTS if EVERY == 1 else PLAIN)
 def test_plain_python_does_the_same(name: str) -> None:
     """NETSIM_EVERY=1 takes all, the shipped scenarios among them, and 300 of those below."""
-    assert RUNS[name].summary(plain_plane) == RESULTS[name]
+    assert RUNS[name].summary(create_interpreted_plane) == RESULTS[name]
 
 
 @pytest.mark.parametrize("seed", range(2000, 2300) if EVERY == 1 else (2000, 2009))
 def test_plain_python_does_the_same_on_scenarios_that_nobody_has_seen(seed: int) -> None:
     case = Case(*random_case(seed))
-    assert case.summary(plain_plane) == case.summary()
+    assert case.summary(create_interpreted_plane) == case.summary()

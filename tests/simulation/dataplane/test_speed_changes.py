@@ -8,9 +8,9 @@ import pytest
 
 from netsim.network.build import build_model
 from netsim.results.records.run_record import RunRecord
-from netsim.simulation.dataplane.commands import Change, LinkState, What
-from netsim.simulation.dataplane.engine import DataPlane, run_out
-from netsim.simulation.dataplane.setup.world import World
+from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand, LinkState
+from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
+from netsim.simulation.dataplane.setup.topology import Topology
 from tests.helpers import S, scenario_from
 
 #: Nothing costs anything but the work of 1 s, or the wire: 10 MB at 80 Mbit/s are 1 s, too.
@@ -28,27 +28,34 @@ load: {users: {from: outside, to: "web:8080", users: 1, think_time: 1s, response
 OPENING_S = 0.04
 
 
-def finish_s(tmp_path: Path, work: str, size: str, *changes: Change) -> tuple[float, RunRecord]:
+def finish_s(
+    tmp_path: Path, work: str, size: str, *changes: DataPlaneCommand
+) -> tuple[float, RunRecord]:
     """How long the first request takes, which starts after 1 s. Changes are told from there on."""
     text = ONE_REQUEST.replace("WORK", work).replace("SIZE", size)
     scenario = scenario_from(text, tmp_path)
-    plane = DataPlane(World(scenario, build_model(scenario), 1, 0, keep_requests=True))
+    plane = DataPlane(Topology(scenario, build_model(scenario), 1, 0, keep_requests=True))
     plane.apply(changes)
-    record = run_out(plane)
+    record = run_to_completion(plane)
     log = record.workloads["users"].log
     assert log.outcome[0] == 0
     assert sum(log.split[0].values()) == log.finish_ps[0] - log.start_ps[0]
     return float(log.finish_ps[0] - log.start_ps[0]) / S, record
 
 
-def steal(at_s: float, millionths: int) -> Change:
+def steal(at_s: float, millionths: int) -> DataPlaneCommand:
     """So long after the work has begun."""
-    return Change(What.STEAL, "node-1", at_ps=round((1.03 + at_s) * S), value=millionths)
+    return DataPlaneCommand(
+        CommandKind.CPU_STEAL, "node-1", at_ps=round((1.03 + at_s) * S), value=millionths
+    )
 
 
-def rate(at_s: float, rate_bps: int | None) -> Change:
-    return Change(
-        What.LINK, "node-1", at_ps=round((1 + at_s) * S), link=LinkState(rate_bps=rate_bps)
+def rate(at_s: float, rate_bps: int | None) -> DataPlaneCommand:
+    return DataPlaneCommand(
+        CommandKind.LINK_STATE,
+        "node-1",
+        at_ps=round((1 + at_s) * S),
+        link=LinkState(rate_bps=rate_bps),
     )
 
 
@@ -63,7 +70,7 @@ def rate(at_s: float, rate_bps: int | None) -> Change:
     ],
 )
 def test_a_processor_that_others_take_does_the_rest_later(
-    tmp_path: Path, changes: tuple[Change, ...], seconds: float
+    tmp_path: Path, changes: tuple[DataPlaneCommand, ...], seconds: float
 ) -> None:
     took, record = finish_s(tmp_path, "1s", "0B", *changes)
     assert took - OPENING_S == pytest.approx(seconds, abs=1e-3)

@@ -7,9 +7,9 @@ from pathlib import Path
 import pytest
 
 from netsim.network.build import build_model
-from netsim.simulation.dataplane.commands import Change, What
-from netsim.simulation.dataplane.engine import DataPlane, Looks
-from netsim.simulation.dataplane.setup.world import World
+from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
+from netsim.simulation.dataplane.engine import DataPlane, SampleArray
+from netsim.simulation.dataplane.setup.topology import Topology
 from tests.helpers import S, scenario_from
 
 TEXT = """netsim: 1
@@ -28,21 +28,23 @@ load:
 
 #: Three works of dockerd, too, the last of which the run's end cuts short.
 CHANGES = [
-    Change(What.DAEMON_WORK, "w-1", S, value=3 * S // 10),
-    Change(What.DAEMON_WORK, "w-1", S, value=2 * S // 10),
-    Change(What.TASK_GONE, "job.1", 2 * S),
-    Change(What.DAEMON_WORK, "w-1", 38 * S // 10, value=S),
+    DataPlaneCommand(CommandKind.DOCKERD_WORK, "w-1", S, value=3 * S // 10),
+    DataPlaneCommand(CommandKind.DOCKERD_WORK, "w-1", S, value=2 * S // 10),
+    DataPlaneCommand(CommandKind.TASK_EXITED, "job.1", 2 * S),
+    DataPlaneCommand(CommandKind.DOCKERD_WORK, "w-1", 38 * S // 10, value=S),
 ]
 
 
-def looks(text: str, folder: Path, *at_ms: int, works: bool = False) -> list[Looks]:
+def looks(text: str, folder: Path, *at_ms: int, works: bool = False) -> list[SampleArray]:
     scenario = scenario_from(text, folder)
-    plane = DataPlane(World(scenario, build_model(scenario), 1, 0))
-    plane.apply([change for change in CHANGES if works or change.what is not What.DAEMON_WORK])
+    plane = DataPlane(Topology(scenario, build_model(scenario), 1, 0))
+    plane.apply(
+        [change for change in CHANGES if works or change.kind is not CommandKind.DOCKERD_WORK]
+    )
     found = []
     for at in at_ms:
         plane.advance(at * S // 1000)
-        found.append(plane.use())
+        found.append(plane.sample_cpu_usage())
     return found
 
 
@@ -70,14 +72,14 @@ def test_threads_that_compute_begin_on_cores_of_their_own(tmp_path: Path) -> Non
     """Whatever requests do there at that moment: else one core would have both, and the other be idle."""
     for seed in range(12):
         scenario = scenario_from(TEXT, tmp_path)
-        world = World(scenario, build_model(scenario), seed, 0)
-        world.servers["job.1"].awaited = True
+        world = Topology(scenario, build_model(scenario), seed, 0)
+        world.servers["job.1"].starts_later = True
         plane = DataPlane(world)
-        plane.apply([Change(What.TASK_LISTENS, "job.1", S)])
+        plane.apply([DataPlaneCommand(CommandKind.TASK_LISTENING, "job.1", S)])
         plane.advance(S)
-        before = plane.use()
+        before = plane.sample_cpu_usage()
         plane.advance(3 * S)
-        assert plane.use()[1, 0] - before[1, 0] == pytest.approx(4 * S, rel=1e-2)
+        assert plane.sample_cpu_usage()[1, 0] - before[1, 0] == pytest.approx(4 * S, rel=1e-2)
 
 
 def test_what_dockerd_has_is_none_of_the_loads(tmp_path: Path) -> None:

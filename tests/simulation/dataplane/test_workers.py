@@ -12,12 +12,12 @@ import netsim
 from netsim.analysis.loading import loads
 from netsim.core.jit.interpreted import Interpreter
 from netsim.network.build import build_model
-from netsim.simulation.dataplane.engine import DataPlane, run_out
+from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
 from netsim.simulation.dataplane.handlers import cpu
 from netsim.simulation.dataplane.handlers import server as service
-from netsim.simulation.dataplane.handlers.opcodes import Op
-from netsim.simulation.dataplane.memory import Memory
-from netsim.simulation.dataplane.setup.world import World
+from netsim.simulation.dataplane.handlers.opcodes import Opcode
+from netsim.simulation.dataplane.memory import DataPlaneMemory
+from netsim.simulation.dataplane.setup.topology import Topology
 
 #: A proxy on two managers, before services whose workers are written.
 SHOP = """
@@ -105,8 +105,8 @@ def test_the_last_one_that_was_free_is_taken_first_then_a_new_one() -> None:
         return release_worker
 
     scenario = loads(ONE_POOL)
-    plain = Interpreter({service.free_worker: taking, service.release_worker: releasing})
-    run_out(DataPlane(World(scenario, build_model(scenario), 1, 0), plain=plain))
+    plain = Interpreter({service.take_idle_worker: taking, service.release_worker: releasing})
+    run_to_completion(DataPlane(Topology(scenario, build_model(scenario), 1, 0), interpreter=plain))
     assert set(taken) == {0, 1, 2}
     assert len(taken) > 30
 
@@ -115,7 +115,7 @@ def test_the_last_one_that_was_free_is_taken_first_then_a_new_one() -> None:
 def test_workers_that_nobody_needs_take_no_memory(workers: int) -> None:
     def cells(many: int) -> int:
         scenario = loads(SHOP.replace("workers: 8", f"workers: {many}"))
-        return len(Memory(World(scenario, build_model(scenario), 1, 0)).M)
+        return len(DataPlaneMemory(Topology(scenario, build_model(scenario), 1, 0)).cells)
 
     assert cells(workers) == cells(8)
 
@@ -148,11 +148,13 @@ def test_a_late_answer_to_the_world_outside_costs_nobody_here_time() -> None:
         return start
 
     scenario = loads(HASTE)
-    plain = Interpreter({cpu.start_work: watched})
-    record = run_out(DataPlane(World(scenario, build_model(scenario), 1, 1), plain=plain))
+    plain = Interpreter({cpu.start_cpu_work: watched})
+    record = run_to_completion(
+        DataPlane(Topology(scenario, build_model(scenario), 1, 1), interpreter=plain)
+    )
     assert record.workloads["users"].outcome_counts.sum() > 200
-    assert begun[Op.DID_SERVER_TLS] > 100
-    assert begun[Op.DID_CLIENT_TLS] == 0
+    assert begun[Opcode.SERVER_TLS_DONE] > 100
+    assert begun[Opcode.CLIENT_TLS_DONE] == 0
 
 
 def test_a_limit_holds_back_thousands_of_threads_at_once() -> None:

@@ -15,8 +15,8 @@ import netsim
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.network.limits import check_limits
-from netsim.simulation.dataplane.setup.builder import Builder
-from netsim.simulation.dataplane.setup.world import World
+from netsim.simulation.dataplane.setup.builder import TableBuilder
+from netsim.simulation.dataplane.setup.topology import Topology
 from netsim.simulation.runner import cost_model
 from netsim.simulation.runner.cost_model import RunCost, estimate_cost
 from netsim.simulation.runner.run import prepare_runs
@@ -223,8 +223,8 @@ def test_setup_work_grows_linearly_with_swarm_size() -> None:
         with cProfile.Profile() as profile:
             model = build_model(scenario)
             check_limits(model)
-            builder = Builder(World(scenario, model, 1, 0))
-        return sum(entry.callcount for entry in profile.getstats()), len(builder.lists)
+            builder = TableBuilder(Topology(scenario, model, 1, 0))
+        return sum(entry.callcount for entry in profile.getstats()), len(builder.int_lists)
 
     _, small, large = map(count_calls_and_lists, (5, 25, 100))  # The first call imports modules.
     assert large[0] < 4.4 * small[0]

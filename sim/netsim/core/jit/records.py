@@ -13,7 +13,7 @@ import sys
 from collections.abc import Callable
 from functools import cache
 from operator import itemgetter
-from typing import Any, ClassVar, Self, TypeVar, cast
+from typing import TYPE_CHECKING, Any, ClassVar, Generic, Self, TypeVar, cast
 
 import numpy as np
 
@@ -33,6 +33,7 @@ RowMemory = Any
 IntView = Any
 
 _RowT = TypeVar("_RowT", bound="Row")
+_ItemT = TypeVar("_ItemT")
 
 
 class Row:
@@ -61,7 +62,8 @@ class Row:
     def __init_subclass__(cls, *, line: bool = True, behind: int = 0) -> None:
         field_types = {
             name: _resolve_field_type(owner, annotation)
-            for owner in cls.__mro__[-3::-1]  # Base classes first, without `object` and `Row`.
+            for owner in reversed(cls.__mro__)
+            if issubclass(owner, Row) and owner is not Row
             for name, annotation in owner.__annotations__.items()
         }
         used_cells, cls.PLACES, cls.FIELDS = 0, {}, {}
@@ -131,11 +133,11 @@ class QueueEnds(Row, line=False):
     tail: int
 
 
-class Table(Row, line=False):
+class Table(Row, Generic[_ItemT], line=False):
     """The header of a table of rows. It is a field of the root row, the first row of the array.
 
     If the root row declares `skbs: Table[Skb]`, then `run.skbs[index]` is an `Skb`. `Table[int]`
-    holds single integers, and `Table[N]` holds rows of N unnamed integers.
+    holds single integers, and `Table[Annotated[IntView, N]]` holds rows of N unnamed integers.
 
     Attributes:
         first: The offset of the first row, in cells from the start of the array.
@@ -151,8 +153,13 @@ class Table(Row, line=False):
     free: int
     left: int
 
+    if TYPE_CHECKING:
+
+        def __getitem__(self, index: int) -> _ItemT:
+            """Return the row with this index."""
+
     def __class_getitem__(cls, item_type: Any) -> Any:
-        return _make_table_class(item_type)
+        return _make_table_class(getattr(item_type, "__metadata__", (item_type,))[0])
 
 
 @cache
@@ -250,7 +257,7 @@ int32_view_at = _make_number_view(ctypes.c_int32, "i", "i32")
 float64_view_at = _make_number_view(ctypes.c_double, "d", "double")
 
 
-def view_rows(memory: Any, table: Table, begin: int, end: int) -> Any:
+def view_rows(memory: Any, table: Table[Any], begin: int, end: int) -> Any:
     """Return rows `begin` to `end` of a table as a writable NumPy view of shape (rows, width)."""
     width = table.width
     return memory[table.first + begin * width : table.first + end * width].reshape(-1, width)

@@ -13,9 +13,9 @@ from typing import Any
 from netsim.core.jit.interpreted import Interpreter
 from netsim.simulation.dataplane.engine import DataPlane
 from netsim.simulation.dataplane.handlers import bulk, tcp_send
-from netsim.simulation.dataplane.handlers.opcodes import Content
-from netsim.simulation.dataplane.setup.connection_routes import Ways
-from netsim.simulation.dataplane.setup.world import World
+from netsim.simulation.dataplane.handlers.opcodes import MessageKind
+from netsim.simulation.dataplane.setup.connection_routes import ConnectionRoutes
+from netsim.simulation.dataplane.setup.topology import Topology
 
 #: A data plane handler. Its first argument is the simulation state.
 Handler = Callable[..., None]
@@ -46,7 +46,7 @@ class BulkFlow:
     requested_at_ps: int
     handshake_end_ps: int = -1
     failure: int | None = None
-    routes: Ways | None = None
+    routes: ConnectionRoutes | None = None
     flow_hash: int = 0
     sender_node: str | None = None
     sender_task: str | None = None
@@ -62,19 +62,19 @@ class ConnectionOpener:
         flows: All flows, by workload name and flow index.
     """
 
-    def __init__(self, world: World) -> None:
+    def __init__(self, world: Topology) -> None:
         self._world = world
-        hooks = {tcp_send.start_transfer: self._hook_start, bulk.end_flow: self._hook_end}
+        hooks = {tcp_send.start_transfer: self._hook_start, bulk.finish_bulk_flow: self._hook_end}
         self.plane = DataPlane(world, None, Interpreter(hooks))
         self._builder = self.plane.memory.builder
-        self._task_names = {row: name for name, row in self._builder.server_index.items()}
+        self._task_names = {row: name for name, row in self._builder.server_ids.items()}
         self._workloads = sorted(world.scenario.load)
-        self._routes_by_row: dict[int, Ways] = {}
+        self._routes_by_row: dict[int, ConnectionRoutes] = {}
         self.flows: dict[tuple[str, int], BulkFlow] = {}
         for name in self._workloads:
             load = world.scenario.load[name]
             size_bytes, remainder = divmod(load.bulk or 0, load.flows)
-            for index in range(load.flows if self._builder.sources.clients[name] else 0):
+            for index in range(load.flows if self._builder.workload_sources.clients[name] else 0):
                 flow = BulkFlow(name, index, size_bytes + (index < remainder), load.start)
                 self.flows[name, index] = flow
 
@@ -88,7 +88,7 @@ class ConnectionOpener:
 
         def start_or_record(run: Any, transfer_id: int) -> None:
             transfer = run.transfers[transfer_id]
-            if transfer.kind == Content.BULK:
+            if transfer.kind == MessageKind.BULK:
                 self._record_connection(run, transfer)
             else:
                 start_transfer(run, transfer_id)
@@ -110,13 +110,13 @@ class ConnectionOpener:
         """Copy the endpoints and routes of a newly opened connection to its flow."""
         flow = self._find_flow(run, transfer.attempt)
         connection = run.connections[transfer.connection]
-        client, network = self._builder.client_list[connection.client]
+        client, network = self._builder.client_and_network_by_row[connection.client]
         if connection.ways not in self._routes_by_row:
             reach = client.reach(network)
             server_id = run.ways[connection.ways].server
             backend = self._task_names.get(server_id, reach.candidates[connection.candidate])
             ingress_node = reach.entry_nodes[connection.via] if reach.entry_nodes else None
-            self._routes_by_row[connection.ways] = Ways(
+            self._routes_by_row[connection.ways] = ConnectionRoutes(
                 self._world.model, reach, client.source, backend, ingress_node
             )
         flow.routes = self._routes_by_row[connection.ways]

@@ -16,13 +16,13 @@ from netsim.network.linux.congestion.steps import SKB_PACING_TIME_PS
 from netsim.network.path.stage import StageContext, select_rps_core
 from netsim.simulation.analytic.connections import BulkFlow
 from netsim.simulation.dataplane.setup.route import (
-    FRAGMENT_BYTES,
+    FRAGMENT_OVERHEAD_BYTES,
     MIN_FRAME_BYTES,
-    Cost,
-    Route,
-    Visit,
+    PacketRoute,
+    RouteHop,
+    StageCosts,
 )
-from netsim.simulation.dataplane.setup.world import World
+from netsim.simulation.dataplane.setup.topology import Topology
 
 BITS_PER_BYTE = 8
 #: An skb holds one tick of data at the pacing rate, which is 1.2 times the flow's rate
@@ -60,14 +60,14 @@ class FlowCost:
     one_way_s: float = 0.0
 
 
-def _total_ps(cost: Cost) -> int:
+def _total_ps(cost: StageCosts) -> int:
     return sum(ps for _, ps in cost)
 
 
 class FlowCostCalculator:
     """Computes the costs of flows in one replication."""
 
-    def __init__(self, world: World, link_rates_bps: Mapping[str, int | None]) -> None:
+    def __init__(self, world: Topology, link_rates_bps: Mapping[str, int | None]) -> None:
         self._world = world
         self._link_rates_bps = link_rates_bps
 
@@ -96,7 +96,7 @@ class FlowCostCalculator:
         )
         segments = max(2, min(max_segments, self._world.tcp.unit_bytes // mss_bytes, autosized))
         # A receiver without GRO processes each skb of the sender in several pieces.
-        piece_segments = route.pieces if flow.receiver_node is not None else 0
+        piece_segments = route.batch_packets if flow.receiver_node is not None else 0
         is_split = piece_segments > 0
         received_segments = min(segments, piece_segments) if is_split else segments
         skb_bytes = received_segments * mss_bytes
@@ -108,11 +108,15 @@ class FlowCostCalculator:
         send_ps = receive_ps = 0.0
         if flow.sender_node is not None:
             pieces = max(1, segments // received_segments)
-            later_pieces_ps = (pieces - 1) * _total_ps(route.send_cost(skb_bytes, is_split))
-            send_ps = (_total_ps(route.send_cost(skb_bytes)) + later_pieces_ps) / pieces
+            later_pieces_ps = (pieces - 1) * _total_ps(
+                route.compute_send_costs(skb_bytes, continues_syscall=is_split)
+            )
+            send_ps = (_total_ps(route.compute_send_costs(skb_bytes)) + later_pieces_ps) / pieces
             self._add_cpu_time(cost.data_s, flow.sender_node, send_ps / skb_bytes)
         if flow.receiver_node is not None:
-            receive_ps = _total_ps(route.recv_cost(skb_bytes, is_split))
+            receive_ps = _total_ps(
+                route.compute_receive_costs(skb_bytes, continues_syscall=is_split)
+            )
             self._add_cpu_time(cost.data_s, flow.receiver_node, receive_ps / skb_bytes)
         for task, cpu_ps in ((flow.sender_task, send_ps), (flow.receiver_task, receive_ps)):
             if task in servers and servers[task].quota_ps is not None:
@@ -125,24 +129,26 @@ class FlowCostCalculator:
 
     def _add_cpu_time(self, usage_s: defaultdict[str, float], node: str, cpu_ps: float) -> None:
         """Charge CPU time to a node and, if it is a virtual machine, to its hypervisor."""
-        for machine in dict.fromkeys((node, self._world.stations.cpus[node].cores[0].node)):
+        for machine in dict.fromkeys(
+            (node, self._world.resources.cpus_by_node[node].cores[0].node)
+        ):
             usage_s[f"{machine}/cpu"] += cpu_ps / PS_PER_S
 
     def _add_route(
         self,
         cost: FlowCost,
         usage_s: defaultdict[str, float],
-        route: Route,
+        route: PacketRoute,
         payload_bytes: int,
         flow_hash: int,
         utilization: Mapping[str, float],
     ) -> float:
         """Charge one skb, or one ACK if the payload is 0, and return its latency in ps."""
-        latency_ps, packets = 0.0, route.packets(payload_bytes)
-        for hop in route.visits:
+        latency_ps, packets = 0.0, route.count_packets(payload_bytes)
+        for hop in route.hops:
             cost.events += hop.context != StageContext.DELAY
             if hop.context == StageContext.DELAY:
-                latency_ps += _total_ps(hop.costs(payload_bytes, packets))
+                latency_ps += _total_ps(hop.get_stage_costs(payload_bytes, packets))
             elif hop.context == StageContext.LINK:
                 link, wire_bytes, busy_ps = self._link_cost(hop, payload_bytes, packets, flow_hash)
                 usage_s[link] += busy_ps / cost.skb_bytes / PS_PER_S
@@ -158,13 +164,13 @@ class FlowCostCalculator:
         return latency_ps
 
     def _link_cost(
-        self, hop: Visit, payload_bytes: int, packets: int, flow_hash: int
+        self, hop: RouteHop, payload_bytes: int, packets: int, flow_hash: int
     ) -> tuple[str, int, float]:
         """Return the link that an skb takes, its bytes on the wire and its time there in ps."""
-        stations = self._world.stations
-        name = hop.station_of(flow_hash, stations.lanes.get(hop.station or ""))
-        fragments = hop.pieces(payload_bytes)
-        overhead_bytes = hop.overhead_bytes + (fragments - 1) * FRAGMENT_BYTES
+        stations = self._world.resources
+        name = hop.select_lane(flow_hash, stations.active_lanes.get(hop.resource or ""))
+        fragments = hop.count_fragments(payload_bytes)
+        overhead_bytes = hop.overhead_bytes + (fragments - 1) * FRAGMENT_OVERHEAD_BYTES
         wire_bytes = max(payload_bytes + packets * overhead_bytes, MIN_FRAME_BYTES * packets)
         rate_bps = self._link_rates_bps[name]
         serialization_ps = wire_bytes * BITS_PER_BYTE * PS_PER_S / rate_bps if rate_bps else 0.0
@@ -173,26 +179,28 @@ class FlowCostCalculator:
 
     def _softirq_cost(
         self,
-        hop: Visit,
+        hop: RouteHop,
         payload_bytes: int,
         packets: int,
         flow_hash: int,
         utilization: Mapping[str, float],
     ) -> tuple[str, float]:
         """Return the core that receives an skb and its CPU time in ps, including contention."""
-        stations = self._world.stations
-        rings, queues = stations.rings[hop.node], stations.queues[hop.node]
+        stations = self._world.resources
+        rings, queues = stations.rings_by_node[hop.node], stations.rx_queue_counts[hop.node]
         ring_index = (
             queues + select_rps_core(flow_hash, len(rings) - queues)
-            if hop.steered
+            if hop.rps_mode
             else flow_hash % queues
         )
-        core, cores = rings[ring_index].core, stations.cpus[hop.node].cores
-        rx_cores = {ring.core for ring in rings}
+        core, cores = rings[ring_index].core_index, stations.cpus_by_node[hop.node].cores
+        rx_cores = {ring.core_index for ring in rings}
         other_load = sum(utilization.get(cores[k].name, 0.0) for k in rx_cores if k != core)
-        entries, buckets = self._world.state.tracked(hop.node)
+        entries, buckets = self._world.flow_tables.get_conntrack_size(hop.node)
         cpu_ps = 0.0
-        for stage, (_, ps) in zip(hop.stages, hop.costs(payload_bytes, packets), strict=True):
+        for stage, (_, ps) in zip(
+            hop.stages, hop.get_stage_costs(payload_bytes, packets), strict=True
+        ):
             contention_ps = ps * stage.per_core_ppt * other_load / 1000
             cpu_ps += ps + contention_ps + stage.conntrack_chain_ps * entries / buckets
         return cores[core].name, cpu_ps

@@ -28,8 +28,13 @@ from netsim.scenario.schema.root import Scenario
 from netsim.simulation.analytic.connections import BulkFlow, ConnectionOpener
 from netsim.simulation.analytic.flow_costs import FlowCost, FlowCostCalculator
 from netsim.simulation.analytic.fluid import FluidSimulation, Transfers
-from netsim.simulation.dataplane.request_stats import W_ENDED, Tally, request_rows, slice_ps
-from netsim.simulation.dataplane.setup.world import World
+from netsim.simulation.dataplane.request_stats import (
+    FIRST_BREAKDOWN_COLUMN,
+    RequestAggregator,
+    build_request_rows,
+    choose_slice_ps,
+)
+from netsim.simulation.dataplane.setup.topology import Topology
 
 #: The cost of a byte depends on the skb size, which depends on the rate. The run is therefore
 #: solved this many times, each time with the mean rates of the previous solution.
@@ -87,17 +92,17 @@ def simulate(
     Returns:
         The record of the replication. Each flow counts as one request.
     """
-    world = World(scenario, model, seed, replication)
+    world = Topology(scenario, model, seed, replication)
     opener = ConnectionOpener(world)
     opener.plane.advance(scenario.duration)
     flows = list(opener.flows.values())
     open_flows = [flow for flow in flows if flow.routes is not None]
-    width_ps = slice_ps(scenario.duration)
+    width_ps = choose_slice_ps(scenario.duration)
     boundaries_s = [
         time_ps / PS_PER_S
         for time_ps in (*range(0, scenario.duration, width_ps), scenario.duration)
     ]
-    calculator = FlowCostCalculator(world, opener.plane.wiring.rates)
+    calculator = FlowCostCalculator(world, opener.plane.link_conditions.nominal_rates_bps)
     solution = _solve_flows(world, calculator, open_flows, boundaries_s)
     sent_bytes = (solution.sent_bytes[-1] - solution.sent_bytes[0]).tolist()
     events = sum(size * cost.events for size, cost in zip(sent_bytes, solution.costs, strict=True))
@@ -118,7 +123,7 @@ def simulate(
 
 
 def _solve_flows(
-    world: World,
+    world: Topology,
     calculator: FlowCostCalculator,
     flows: Sequence[BulkFlow],
     boundaries_s: Sequence[float],
@@ -212,7 +217,7 @@ def _slow_start_delay_s(rtt_s: float, rate_bytes_per_s: float, initial_bytes: fl
 
 
 def _build_transfers(
-    world: World,
+    world: Topology,
     flows: Sequence[BulkFlow],
     costs: Sequence[FlowCost],
     resources: Sequence[str],
@@ -264,7 +269,7 @@ def _build_workload_records(
             ends_ps[k], outcomes[k] = flow.handshake_end_ps, flow.failure
     starts_ps = np.array([flow.requested_at_ps for flow in flows], np.int64)
     is_completed = outcomes == RequestOutcome.COMPLETED
-    rows = request_rows(
+    rows = build_request_rows(
         workload_ids,
         [flow.index for flow in flows],
         starts_ps,
@@ -273,21 +278,21 @@ def _build_workload_records(
         ends_ps != NOT_ENDED,
         np.where(is_completed, [flow.size_bytes for flow in flows], 0),
     )
-    rows[:, W_ENDED + COMPONENT_INDEX["queue:tcp_window"]] = np.where(
+    rows[:, FIRST_BREAKDOWN_COLUMN + COMPONENT_INDEX["queue:tcp_window"]] = np.where(
         is_completed, ends_ps - starts_ps, 0
     )
-    tally = Tally(names, scenario.duration)
+    tally = RequestAggregator(names, scenario.duration)
     tally.add(rows)
-    return tally.records(completed, goodput_bytes)
+    return tally.build_records(completed, goodput_bytes)
 
 
 def _build_resource_records(
-    world: World, solution: FluidSolution, sent_bytes: Sequence[float]
+    world: Topology, solution: FluidSolution, sent_bytes: Sequence[float]
 ) -> dict[str, ResourceRecord]:
     """Record busy time and bytes. The CPU time of threads is spread evenly over a node's cores."""
     records = {
         name: ResourceRecord(name, resource.kind, resource.node, resource.servers)
-        for name, resource in world.stations.all.items()
+        for name, resource in world.resources.by_name.items()
     }
     busy_ps = dict(
         zip(solution.resources, np.diff(solution.busy_s, axis=0).T * PS_PER_S, strict=True)

@@ -101,7 +101,7 @@ class CpuUsageRecorder:
         while not plane.stopped and plane.now_ps < until_ps:
             run_until(plane, min((plane.now_ps // PS_PER_S + 1) * PS_PER_S, until_ps))
             self.edges_ps.append(plane.now_ps)
-            self.samples.append(plane.use())
+            self.samples.append(plane.sample_cpu_usage())
 
     def has_significant_effect(self, machines: Sequence[tuple[DockerdCpu, BusyThreadCpu]]) -> bool:
         """Return whether the measured usage would noticeably shift container starts or job ends."""

@@ -12,7 +12,7 @@ from netsim.scenario.schema.root import Scenario
 from netsim.simulation.controlplane.environment import PicosecondEnvironment
 from netsim.simulation.controlplane.managers.store import StoredTask, TaskState
 from netsim.simulation.controlplane.underlay import Underlay
-from netsim.simulation.dataplane.commands import Change, LinkState, What
+from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand, LinkState
 
 #: CPU steal is capped just below 100%, in parts per million, so that all work eventually ends.
 MAX_STEAL_PPM = 999_999
@@ -33,7 +33,7 @@ class CommandJournal:
     def __init__(self, env: PicosecondEnvironment, underlay: Underlay, scenario: Scenario) -> None:
         self.env = env
         self.underlay = underlay
-        self.commands: list[Change] = []
+        self.commands: list[DataPlaneCommand] = []
         self.runtime_tasks: list[RuntimeTask] = []
         self.task_names: dict[StoredTask, str] = {}
         self.tasks_by_node: dict[int, list[StoredTask]] = {}
@@ -60,7 +60,7 @@ class CommandJournal:
         self.runtime_tasks.append(
             RuntimeTask(task.service, name, task.slot, node, task.spec, addresses)
         )
-        self.record_container_event(What.TASK_LISTENS, name, task.spec.image.startup_time)
+        self.record_container_event(CommandKind.TASK_LISTENING, name, task.spec.image.startup_time)
 
     def _register(self, task: StoredTask, name: str) -> None:
         assert task.node is not None
@@ -76,20 +76,20 @@ class CommandJournal:
         if listed is None or task not in self.task_names or (task in listed) == is_running:
             return
         (listed.add if is_running else listed.remove)(task)
-        kind = What.SHOWN_ADD if is_running else What.SHOWN_REMOVE
+        kind = CommandKind.DISCOVERY_ADD if is_running else CommandKind.DISCOVERY_REMOVE
         name = self.task_names[task]
-        self.commands.append(Change(kind, name, self.env.now, value=int(is_running)))
+        self.commands.append(DataPlaneCommand(kind, name, self.env.now, value=int(is_running)))
 
-    def record_task_event(self, kind: What, task: StoredTask) -> None:
+    def record_task_event(self, kind: CommandKind, task: StoredTask) -> None:
         """Record an event of a task, unless the task was never started."""
         if task in self.task_names:
             self.record_container_event(kind, self.task_names[task])
-            if kind in (What.TASK_GONE, What.SANDBOX_GONE):
+            if kind in (CommandKind.TASK_EXITED, CommandKind.SANDBOX_REMOVED):
                 self._record_exit(task)
 
-    def record_container_event(self, kind: What, name: str, delay_ps: int = 0) -> None:
+    def record_container_event(self, kind: CommandKind, name: str, delay_ps: int = 0) -> None:
         """Record an event of the named container that takes effect after `delay_ps`."""
-        self.commands.append(Change(kind, name, self.env.now + delay_ps))
+        self.commands.append(DataPlaneCommand(kind, name, self.env.now + delay_ps))
 
     def record_slot_removal(self, service: str, slot: int) -> None:
         """Record a scale-down. The load that the slot generates ends with its last process."""
@@ -103,21 +103,25 @@ class CommandJournal:
     def _end_slot_if_empty(self, service: str, slot: int) -> None:
         key = service, slot
         if key in self._removed_slots and not self._live_tasks_by_slot.get(key):
-            self.commands.append(Change(What.SLOT_GONE, service, self.env.now, value=slot))
+            self.commands.append(
+                DataPlaneCommand(CommandKind.SLOT_REMOVED, service, self.env.now, value=slot)
+            )
 
     def record_node_event(
-        self, kind: What, node: int, value: int = 0, link: LinkState | None = None
+        self, kind: CommandKind, node: int, value: int = 0, link: LinkState | None = None
     ) -> None:
         """Record an event of a node. The meaning of `value` and `link` depends on `kind`."""
         name = self.underlay.names[node]
-        self.commands.append(Change(kind, name, self.env.now, value=value, link=link))
-        if kind == What.NODE_DOWN:
+        self.commands.append(DataPlaneCommand(kind, name, self.env.now, value=value, link=link))
+        if kind == CommandKind.NODE_DOWN:
             for task in self.tasks_by_node.get(node, ()):
                 self._record_exit(task)
 
     def record_cpu_steal(self, node: int, fraction: float) -> None:
         """Record the fraction of a node's CPU time that its hypervisor takes from now on."""
-        self.record_node_event(What.STEAL, node, min(MAX_STEAL_PPM, round(fraction * 1e6)))
+        self.record_node_event(
+            CommandKind.CPU_STEAL, node, min(MAX_STEAL_PPM, round(fraction * 1e6))
+        )
 
     def record_background_rate(self, source: str, group: int, rate_bps: int) -> None:
         """Record the bandwidth that a source ("pulls" or "gossip") uses on a transmitter group."""
@@ -143,7 +147,7 @@ class CommandJournal:
                 previous = self._link_states.get((node, direction), LinkState(direction=direction))
                 if state != previous:
                     self._link_states[node, direction] = state
-                    self.record_node_event(What.LINK, node, link=state)
+                    self.record_node_event(CommandKind.LINK_STATE, node, link=state)
         sides = underlay.partition_side
         groups = tuple(
             tuple(underlay.names[node] for node in np.flatnonzero(sides == side).tolist())
@@ -152,4 +156,6 @@ class CommandJournal:
         partition = groups if len(groups) > 1 else ()
         if partition != self._partition:
             self._partition = partition
-            self.commands.append(Change(What.PART, "", self.env.now, groups=partition))
+            self.commands.append(
+                DataPlaneCommand(CommandKind.PARTITION, "", self.env.now, groups=partition)
+            )

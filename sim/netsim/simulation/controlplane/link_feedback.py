@@ -99,7 +99,9 @@ class LinkLoadRecorder:
         self.packet_bytes = constants.control_packet_bytes
         self.tick_ps = self.sample_gap_ps = constants.gossip_interval_ps
         self.trace = LinkLoadTrace(constants.queue_delay_step_ps, self.tick_ps)
-        self.links = plane.links([name for names in transmitters.resources for name in names])
+        self.links = plane.get_link_ids(
+            [name for names in transmitters.resources for name in names]
+        )
         sizes = np.array([len(names) for names in transmitters.resources])
         self.nonempty_groups = np.flatnonzero(sizes)
         self.group_offsets = (np.cumsum(sizes) - sizes)[self.nonempty_groups]  # Into `links`.
@@ -120,7 +122,7 @@ class LinkLoadRecorder:
 
     def _sample(self, plane: DataPlane) -> None:
         # The columns are the queueing delay (ps), whether the queue is full, and the bytes sent.
-        now_ps, samples = plane.now_ps, plane.look(self.links, self.packet_bytes)
+        now_ps, samples = plane.now_ps, plane.sample_links(self.links, self.packet_bytes)
         # The worst link of a group counts, because a connection stays on one link.
         worst = np.zeros((len(self.delay_steps), 2), np.int64)
         worst[self.nonempty_groups] = np.maximum.reduceat(samples[:, :2], self.group_offsets)

@@ -19,7 +19,7 @@ from netsim.network.model.fabric import (
     site_of,
 )
 from netsim.network.path.routes import link_specs
-from netsim.simulation.dataplane.commands import Change, LinkState, What
+from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand, LinkState
 
 
 class TransmitterGroups:
@@ -99,16 +99,22 @@ class TransmitterGroups:
                 group_bps += np.bincount(groups, node_bps * remote, len(group_bps))
         return group_bps
 
-    def build_background_commands(self, group: int, rate_bps: int, at_ps: int) -> Iterator[Change]:
+    def build_background_commands(
+        self, group: int, rate_bps: int, at_ps: int
+    ) -> Iterator[DataPlaneCommand]:
         """Yield the data plane commands that set the background traffic of a group."""
         if group < 2 * self.node_count:
             link = LinkState(direction="sends" if group < self.node_count else "receives")
             node = self.node_names[group % self.node_count]
-            yield Change(What.BACKGROUND, node, at_ps, value=rate_bps, link=link)
+            yield DataPlaneCommand(
+                CommandKind.BACKGROUND_TRAFFIC, node, at_ps, value=rate_bps, link=link
+            )
             return
         resources = self.resources[group]
         for resource in resources:
-            yield Change(What.BACKGROUND, resource, at_ps, value=rate_bps // len(resources))
+            yield DataPlaneCommand(
+                CommandKind.BACKGROUND_TRAFFIC, resource, at_ps, value=rate_bps // len(resources)
+            )
 
 
 def number_distinct(names: list[str]) -> Ints:

@@ -24,7 +24,12 @@ import numpy as np
 from netsim.core.arrays import Ints
 from netsim.network.model.entities import Model, Task
 from netsim.scenario.call_graph import iter_calls, resolve_endpoint
-from netsim.simulation.dataplane.commands import NEVER_PS, Change, Holder, What
+from netsim.simulation.dataplane.commands import (
+    NEVER_PS,
+    AddressHolder,
+    CommandKind,
+    DataPlaneCommand,
+)
 
 
 @dataclass(slots=True, eq=False)
@@ -46,8 +51,8 @@ class AddressLease:
 
 
 def apply_address_reuse(
-    model: Model, commands: Sequence[Change], start_ps: int
-) -> Iterator[Change]:
+    model: Model, commands: Sequence[DataPlaneCommand], start_ps: int
+) -> Iterator[DataPlaneCommand]:
     """Yield the control plane's commands, adjusted and extended for reused addresses.
 
     Args:
@@ -57,7 +62,7 @@ def apply_address_reuse(
     """
     history = _LeaseHistory(model, commands, start_ps)
     delayed_listings: dict[str, dict[str, Ints]] = {}  # By task and network.
-    extra: list[Change] = []
+    extra: list[DataPlaneCommand] = []
     for network, leases in history.find_reused_addresses():
         for index, lease in enumerate(leases[1:], 1):
             listed_ps = _compute_listing_times(lease, leases[:index])
@@ -68,7 +73,7 @@ def apply_address_reuse(
             extra += _redirect_stale_traffic(old, new, leases, network)
     for command in commands:
         name = command.subject
-        if command.what == What.BACKEND_ADD and name in delayed_listings:
+        if command.kind == CommandKind.BACKEND_ADD and name in delayed_listings:
             networks, related = model.tasks[name].addresses, history.backend_commands[name]
             yield from _delay_addition(command, networks, delayed_listings[name], related)
         else:
@@ -79,17 +84,21 @@ def apply_address_reuse(
 class _LeaseHistory:
     """Reconstructs from the journal which tasks had each address."""
 
-    def __init__(self, model: Model, commands: Sequence[Change], start_ps: int) -> None:
+    def __init__(self, model: Model, commands: Sequence[DataPlaneCommand], start_ps: int) -> None:
         self.model, self.start_ps = model, start_ps
         self._started_at_ps: dict[str, int] = {}
         self._removed_at_ps: dict[str, int] = {}
-        self.backend_commands: dict[str, list[Change]] = {}
+        self.backend_commands: dict[str, list[DataPlaneCommand]] = {}
         for command in commands:
-            if command.what == What.TASK_LISTENS:
+            if command.kind == CommandKind.TASK_LISTENING:
                 self._started_at_ps[command.subject] = command.at_ps
-            elif command.what == What.SANDBOX_GONE:
+            elif command.kind == CommandKind.SANDBOX_REMOVED:
                 self._removed_at_ps.setdefault(command.subject, command.at_ps)
-            elif command.what in (What.BACKEND_ADD, What.BACKEND_WEIGHT, What.BACKEND_REMOVE):
+            elif command.kind in (
+                CommandKind.BACKEND_ADD,
+                CommandKind.BACKEND_WEIGHT,
+                CommandKind.BACKEND_REMOVE,
+            ):
                 self.backend_commands.setdefault(command.subject, []).append(command)
         specs = {id(task.spec): task.spec for task in model.tasks.values()}.values()
         targets = [load.to for load in model.scenario.load.values() if load.dns.cache]
@@ -122,14 +131,14 @@ class _LeaseHistory:
         changed_ps, is_known = learned_ps.copy(), np.full(len(learned_ps), is_initial)
         for command in self.backend_commands.get(task.name, ()):
             times_ps = command.times_ps
-            if times_ps is None or command.what == What.BACKEND_WEIGHT:
+            if times_ps is None or command.kind == CommandKind.BACKEND_WEIGHT:
                 continue
             is_latest = (times_ps < NEVER_PS) & (
                 (changed_ps == NEVER_PS) | (times_ps >= changed_ps)
             )
             changed_ps[is_latest] = times_ps[is_latest]
-            is_known[is_latest] = command.what == What.BACKEND_ADD
-            if command.what == What.BACKEND_ADD:
+            is_known[is_latest] = command.kind == CommandKind.BACKEND_ADD
+            if command.kind == CommandKind.BACKEND_ADD:
                 learned_ps = np.minimum(learned_ps, times_ps)
         return AddressLease(
             task,
@@ -170,22 +179,26 @@ def _compute_reachable_times(lease: AddressLease, earlier: Sequence[AddressLease
 
 def _block_misrouted_traffic(
     lease: AddressLease, earlier: Sequence[AddressLease], listed_ps: Ints, network: str
-) -> Iterator[Change]:
+) -> Iterator[DataPlaneCommand]:
     """Make a task unreachable from the nodes that list it but forward its address elsewhere."""
     reachable_ps = _compute_reachable_times(lease, earlier)
     is_misrouted = (reachable_ps > listed_ps) & (listed_ps < NEVER_PS)
     if is_misrouted.any():
         yield _set_holder(
-            lease, network, Holder.NOBODY, np.where(is_misrouted, lease.start_ps, NEVER_PS)
+            lease, network, AddressHolder.UNUSED, np.where(is_misrouted, lease.start_ps, NEVER_PS)
         )
         yield _set_holder(
-            lease, network, Holder.TASK, np.where(is_misrouted, reachable_ps, NEVER_PS), lease
+            lease,
+            network,
+            AddressHolder.TASK,
+            np.where(is_misrouted, reachable_ps, NEVER_PS),
+            lease,
         )
 
 
 def _redirect_stale_traffic(
     old: AddressLease, new: AddressLease, leases: Sequence[AddressLease], network: str
-) -> Iterator[Change]:
+) -> Iterator[DataPlaneCommand]:
     """Send the old task's traffic to the new task once a node's entry leads to the new host."""
     since_ps = _compute_reachable_times(new, leases[: leases.index(new)])
     if old.task.node.name == new.task.node.name:
@@ -202,32 +215,40 @@ def _redirect_stale_traffic(
         return
     times_ps = np.where(is_affected, since_ps, NEVER_PS)
     if old.task.service == new.task.service:
-        yield _set_holder(old, network, Holder.TASK, times_ps, new)
+        yield _set_holder(old, network, AddressHolder.TASK, times_ps, new)
     else:
-        yield _set_holder(old, network, Holder.STRANGER, times_ps)
+        yield _set_holder(old, network, AddressHolder.OTHER_CONTAINER, times_ps)
         if new.end_ps < NEVER_PS:
             yield _set_holder(
-                old, network, Holder.NOBODY, np.where(is_affected, new.end_ps, NEVER_PS)
+                old, network, AddressHolder.UNUSED, np.where(is_affected, new.end_ps, NEVER_PS)
             )
 
 
 def _set_holder(
     lease: AddressLease,
     network: str,
-    kind: Holder,
+    kind: AddressHolder,
     times_ps: Ints,
     holder: AddressLease | None = None,
-) -> Change:
+) -> DataPlaneCommand:
     """Return the command that sets what each node finds at the address of a lease's task."""
     groups = () if holder is None else ((holder.task.name,),)
-    return Change(
-        What.HOLDER, lease.task.name, value=kind, times_ps=times_ps, network=network, groups=groups
+    return DataPlaneCommand(
+        CommandKind.ADDRESS_REUSED,
+        lease.task.name,
+        value=kind,
+        times_ps=times_ps,
+        network=network,
+        groups=groups,
     )
 
 
 def _delay_addition(
-    command: Change, networks: Iterable[str], listed_ps: dict[str, Ints], related: Sequence[Change]
-) -> Iterator[Change]:
+    command: DataPlaneCommand,
+    networks: Iterable[str],
+    listed_ps: dict[str, Ints],
+    related: Sequence[DataPlaneCommand],
+) -> Iterator[DataPlaneCommand]:
     """Split a backend's addition by network, and hold each back until older entries are gone.
 
     The addition is dropped on nodes where the task is drained or removed before that.
@@ -236,7 +257,7 @@ def _delay_addition(
     assert received_ps is not None
     removed_ps = np.full(len(received_ps), NEVER_PS, np.int64)
     for other in related:
-        if other.what != What.BACKEND_ADD and other.times_ps is not None:
+        if other.kind != CommandKind.BACKEND_ADD and other.times_ps is not None:
             later_ps = np.where(other.times_ps >= received_ps, other.times_ps, NEVER_PS)
             removed_ps = np.minimum(removed_ps, later_ps)
     for network in networks:

@@ -30,8 +30,8 @@ from netsim.simulation.controlplane.simulate import (
 from netsim.simulation.coupling.address_reuse import apply_address_reuse
 from netsim.simulation.coupling.host_ports import build_host_port_commands, build_localhost_commands
 from netsim.simulation.coupling.network_changes import build_network_move_commands
-from netsim.simulation.dataplane.commands import Change, What
-from netsim.simulation.dataplane.engine import DRAIN_PS
+from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
+from netsim.simulation.dataplane.engine import MAX_DRAIN_PS
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,7 +48,7 @@ class ControlPlaneTrace:
     """
 
     model: Model
-    commands: list[Change]
+    commands: list[DataPlaneCommand]
     runtime_tasks: list[RuntimeTask] = field(default_factory=list)
     timeline: list[dict[str, object]] = field(default_factory=list)
     failovers: list[dict[str, str | float | None]] = field(default_factory=list)
@@ -92,7 +92,7 @@ def run_control_plane(
     removal_times, outcomes = collect_removal_times(swarm), evaluate_outcomes(swarm)
     service_counters = collect_service_counters(swarm, reactions)
     # Requests that are in flight at the end still need commands while they drain.
-    swarm.env.run(scenario.duration + DRAIN_PS)
+    swarm.env.run(scenario.duration + MAX_DRAIN_PS)
     journal, runtime_tasks = swarm.journal.commands, swarm.journal.runtime_tasks
     full_model = with_runtime_tasks(model, runtime_tasks)
     runtime_names = {task.name for task in runtime_tasks}
@@ -138,33 +138,37 @@ class ControlPlaneCache:
 
 def _build_initial_commands(
     model: Model, runtime_tasks: Sequence[RuntimeTask], start_ps: int
-) -> Iterator[Change]:
+) -> Iterator[DataPlaneCommand]:
     """Hide the tasks and network endpoints that come into existence only during the run."""
     for task in runtime_tasks:
         times_ps = np.full(len(model.nodes), start_ps, np.int64)
-        yield Change(What.BACKEND_REMOVE, task.name, times_ps=times_ps)
-        yield Change(What.SHOWN_REMOVE, task.name, start_ps)
+        yield DataPlaneCommand(CommandKind.BACKEND_REMOVE, task.name, times_ps=times_ps)
+        yield DataPlaneCommand(CommandKind.DISCOVERY_REMOVE, task.name, start_ps)
     for name, container in model.containers.items():
         for network in model.scenario.container_networks(name):
             if network not in container.spec.networks and network != DEFAULT_BRIDGE:
-                yield Change(What.DETACH, name, network=network, at_ps=start_ps)
-                yield Change(What.NAME_REMOVE, name, network=network, at_ps=start_ps)
+                yield DataPlaneCommand(
+                    CommandKind.NETWORK_DISCONNECT, name, network=network, at_ps=start_ps
+                )
+                yield DataPlaneCommand(
+                    CommandKind.DNS_RECORD_REMOVE, name, network=network, at_ps=start_ps
+                )
 
 
 def _build_vip_commands(
     scenario: Scenario, vip_holders: Sequence[tuple[int, str]], start_ps: int
-) -> Iterator[Change]:
+) -> Iterator[DataPlaneCommand]:
     """Direct external clients to the node that holds the VRRP address.
 
     Clients are half a round trip away, so their target switches that much before the address moves.
     """
     previous = ""
     for at_ps, holder in vip_holders:
-        yield Change(What.ENTRY_ADDRESS, holder, at_ps)
+        yield DataPlaneCommand(CommandKind.FLOATING_VIP_MOVED, holder, at_ps)
         sent_ps = max(start_ps, at_ps - scenario.outside.rtt // 2)
         if holder and holder != previous:
-            yield Change(What.ENTRY_IN, holder, sent_ps)
+            yield DataPlaneCommand(CommandKind.EXTERNAL_LB_ADD, holder, sent_ps)
             for other in [previous] if previous else scenario.node_names():
                 if other != holder:
-                    yield Change(What.ENTRY_OUT, other, sent_ps)
+                    yield DataPlaneCommand(CommandKind.EXTERNAL_LB_REMOVE, other, sent_ps)
             previous = holder

@@ -38,16 +38,21 @@ from netsim.simulation.coupling.control_events import (
     ControlPlaneTrace,
     run_control_plane,
 )
-from netsim.simulation.dataplane.commands import NEVER_PS, Change
-from netsim.simulation.dataplane.engine import DataPlane, Progress, drain, watch
-from netsim.simulation.dataplane.setup.world import World
+from netsim.simulation.dataplane.commands import NEVER_PS, DataPlaneCommand
+from netsim.simulation.dataplane.engine import (
+    DataPlane,
+    StopCallback,
+    combine_callbacks,
+    drain_requests,
+)
+from netsim.simulation.dataplane.setup.topology import Topology
 
 #: After this many repeated passes, the last one is accepted with a warning.
 MAX_PASSES = 12
 
 
 def simulate_with_control_plane(
-    create_plane: Callable[[World, Progress], DataPlane],
+    create_plane: Callable[[Topology, StopCallback], DataPlane],
     scenario: Scenario,
     model: Model,
     seed: int,
@@ -74,7 +79,7 @@ def simulate_with_control_plane(
     Returns:
         The data plane's record, with the timeline and failovers of the control plane.
     """
-    report_progress, latest_ps = watch(on_progress, stop), -scenario.warmup_ps
+    report_progress, latest_ps = combine_callbacks(on_progress, stop), -scenario.warmup_ps
 
     def report_latest(now_ps: int) -> bool:
         nonlocal latest_ps
@@ -97,11 +102,11 @@ class FixedPointIteration:
 
     def __init__(
         self,
-        create_plane: Callable[[World, Progress], DataPlane],
+        create_plane: Callable[[Topology, StopCallback], DataPlane],
         model: Model,
         seed: int,
         replication: int,
-        progress: Progress,
+        progress: StopCallback,
         *,
         keep_requests: bool = False,
         cache: ControlPlaneCache | None = None,
@@ -138,7 +143,9 @@ class FixedPointIteration:
                 break
             self.reactions.append(reaction)
             trace = self.run_control_plane()
-        record = replace(trace, runtime_tasks=applied.runtime_tasks).add_to_record(drain(plane))
+        record = replace(trace, runtime_tasks=applied.runtime_tasks).add_to_record(
+            drain_requests(plane)
+        )
         return replace(record, warnings=[*record.warnings, *self._warn_of_delays(), *self.warnings])
 
     def run_control_plane(self) -> ControlPlaneTrace:
@@ -152,9 +159,18 @@ class FixedPointIteration:
         self, trace: ControlPlaneTrace
     ) -> tuple[DataPlane, LinkLoadTrace, CpuUsageRecorder, LoadReaction | None]:
         """Run a data plane to the end of the measured period, or to the first new reaction."""
-        world = World(self.scenario, trace.model, self.seed, self.replication, self.keep_requests)
+        world = Topology(
+            self.scenario,
+            trace.model,
+            self.seed,
+            self.replication,
+            keep_requests=self.keep_requests,
+        )
         for task in trace.runtime_tasks:
-            world.servers[task.name].listens, world.servers[task.name].awaited = False, True
+            world.servers[task.name].listens_at_start, world.servers[task.name].starts_later = (
+                False,
+                True,
+            )
         plane = self.create_plane(world, self.progress)
         may_pull = self.scenario.has_task_changes and _may_pull_images(self.scenario)
         links = LinkLoadRecorder(plane, self.transmitters, swarm_table(), record_rates=may_pull)
@@ -235,7 +251,10 @@ def _may_pull_images(scenario: Scenario) -> bool:
 
 
 def find_first_difference(
-    first: Sequence[Change], second: Sequence[Change], start_ps: int, until_ps: int
+    first: Sequence[DataPlaneCommand],
+    second: Sequence[DataPlaneCommand],
+    start_ps: int,
+    until_ps: int,
 ) -> int | None:
     """Return the earliest time (ps) before `until_ps` at which two command lists differ, if any.
 
@@ -245,10 +264,12 @@ def find_first_difference(
     return min((at_ps for at_ps, _ in differences if at_ps > start_ps), default=None)
 
 
-def _list_effects(commands: Sequence[Change], until_ps: int) -> Iterator[tuple[int, object]]:
+def _list_effects(
+    commands: Sequence[DataPlaneCommand], until_ps: int
+) -> Iterator[tuple[int, object]]:
     """Yield the time and content of each command, once per node if its time differs by node."""
     for c in commands:
-        content = (c.what, c.subject, c.value, c.link, c.groups, c.network)
+        content = (c.kind, c.subject, c.value, c.link, c.groups, c.network)
         if c.times_ps is not None:
             for node in np.flatnonzero(c.times_ps < min(until_ps, NEVER_PS)).tolist():
                 yield int(c.times_ps[node]), (node, content)

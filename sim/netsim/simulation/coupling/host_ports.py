@@ -25,8 +25,13 @@ from netsim.simulation.controlplane.faults.lb_health_checks import (
     find_ingress_outages,
     run_health_checks,
 )
-from netsim.simulation.dataplane.commands import NEVER_PS, Change, Holder, What
-from netsim.simulation.dataplane.engine import DRAIN_PS
+from netsim.simulation.dataplane.commands import (
+    NEVER_PS,
+    AddressHolder,
+    CommandKind,
+    DataPlaneCommand,
+)
+from netsim.simulation.dataplane.engine import MAX_DRAIN_PS
 
 
 @dataclass(slots=True)
@@ -42,8 +47,8 @@ class HostPortTarget(HealthCheckTarget):
 
 
 def build_host_port_commands(
-    model: Model, runtime_tasks: Collection[str], commands: list[Change], start_ps: int
-) -> Iterator[Change]:
+    model: Model, runtime_tasks: Collection[str], commands: list[DataPlaneCommand], start_ps: int
+) -> Iterator[DataPlaneCommand]:
     """Yield the commands that update the external load balancer's lists of host-mode ports.
 
     Args:
@@ -61,7 +66,7 @@ def build_host_port_commands(
         route, service = resolve_target(model, OUTSIDE, address), address.partition(":")[0]
         if route.kind == "host" and route.balancer is None and service in model.services:
             routes.setdefault(service, route)
-    end_ps = scenario.duration + DRAIN_PS
+    end_ps = scenario.duration + MAX_DRAIN_PS
     for route in routes.values():
         for target in _list_targets(model, route, runtime_tasks, commands, outages, start_ps):
             statuses = (
@@ -74,7 +79,7 @@ def _list_targets(
     model: Model,
     route: Reachability,
     runtime_tasks: Collection[str],
-    commands: Sequence[Change],
+    commands: Sequence[DataPlaneCommand],
     outages: Mapping[str, PeriodsPs],
     start_ps: int,
 ) -> list[HostPortTarget]:
@@ -82,9 +87,13 @@ def _list_targets(
     started_at_ps = dict.fromkeys(route.candidates, start_ps)
     stopped_at_ps: dict[str, int] = {}
     for command in commands:
-        if command.what == What.TASK_LISTENS:
+        if command.kind == CommandKind.TASK_LISTENING:
             started_at_ps[command.subject] = command.at_ps
-        elif command.what in (What.TASK_TERMS, What.TASK_GONE, What.SANDBOX_GONE):
+        elif command.kind in (
+            CommandKind.TASK_STOPPING,
+            CommandKind.TASK_EXITED,
+            CommandKind.SANDBOX_REMOVED,
+        ):
             stopped_at_ps.setdefault(command.subject, command.at_ps)
     is_by_node = uses_node_address(model, route)
     targets: dict[str, HostPortTarget] = {}
@@ -100,27 +109,30 @@ def _list_targets(
 
 def _build_listing_commands(
     target: HostPortTarget, status_changes: Iterable[tuple[int, bool]], start_ps: int
-) -> Iterator[Change]:
+) -> Iterator[DataPlaneCommand]:
     """Keep the target's current owner listed for as long as the target is in rotation."""
     statuses = [(start_ps, target.is_initially_listed), *status_changes]
     listed = target.tasks[0][1] if target.is_initially_listed else None
     for _, name in target.tasks:
         if name != listed:
-            yield Change(What.PORT_REMOVE, name, start_ps)
+            yield DataPlaneCommand(CommandKind.HOST_PORT_REMOVE, name, start_ps)
     for at_ps in sorted({at_ps for at_ps, _ in (*statuses, *target.tasks)}):
         _, is_in_rotation = statuses[bisect_right(statuses, at_ps, key=itemgetter(0)) - 1]
         owner = target.get_owner(at_ps) if is_in_rotation else None
         if owner != listed:
             if listed is not None:
-                yield Change(What.PORT_REMOVE, listed, at_ps)
+                yield DataPlaneCommand(CommandKind.HOST_PORT_REMOVE, listed, at_ps)
             if owner is not None:
-                yield Change(What.PORT_ADD, owner, at_ps, value=1)
+                yield DataPlaneCommand(CommandKind.HOST_PORT_ADD, owner, at_ps, value=1)
             listed = owner
 
 
 def build_localhost_commands(
-    model: Model, runtime_tasks: Collection[str], commands: Sequence[Change], start_ps: int
-) -> Iterator[Change]:
+    model: Model,
+    runtime_tasks: Collection[str],
+    commands: Sequence[DataPlaneCommand],
+    start_ps: int,
+) -> Iterator[DataPlaneCommand]:
     """Yield the commands that point a node's own 127.0.0.1 at the task that has a host-mode port.
 
     The port's userland proxy starts and exits with its task. Between two tasks, the kernel refuses
@@ -139,10 +151,10 @@ def build_localhost_commands(
         for at_ps, name in target.tasks:
             times_ps = np.full(len(model.nodes), NEVER_PS, np.int64)
             times_ps[model.nodes[node].index] = at_ps
-            yield Change(
-                What.HOLDER,
+            yield DataPlaneCommand(
+                CommandKind.ADDRESS_REUSED,
                 route.candidates[0],
-                value=Holder.TASK,
+                value=AddressHolder.TASK,
                 times_ps=times_ps,
                 network=route.network,
                 groups=((name,),),

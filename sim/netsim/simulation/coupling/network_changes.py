@@ -21,15 +21,15 @@ from netsim.network.path.network_choices import (
 )
 from netsim.network.path.reachability import can_publish_ports, strip_tasks_prefix
 from netsim.scenario.call_graph import iter_calls
-from netsim.simulation.dataplane.commands import NEVER_PS, Change, What
+from netsim.simulation.dataplane.commands import NEVER_PS, CommandKind, DataPlaneCommand
 
 #: A time (ps), a network, and the change in a number of endpoints or names on that network.
 CountChange = tuple[int, str, int]
 
 
 def build_network_move_commands(
-    model: Model, commands: Sequence[Change], start_ps: int
-) -> Iterator[Change]:
+    model: Model, commands: Sequence[DataPlaneCommand], start_ps: int
+) -> Iterator[DataPlaneCommand]:
     """Yield a command whenever a client's connections to a target move to another network.
 
     Args:
@@ -52,8 +52,12 @@ def build_network_move_commands(
             is_port = selector == NetworkSelector.PUBLISHED_PORT
             moves = history.follow_default_route(source, target, is_published_port=is_port)
         for at_ps, network in moves:
-            yield Change(
-                What.MOVED, source, max(at_ps, start_ps), network=network, groups=((target,),)
+            yield DataPlaneCommand(
+                CommandKind.SWITCH_NETWORK,
+                source,
+                max(at_ps, start_ps),
+                network=network,
+                groups=((target,),),
             )
 
 
@@ -68,19 +72,23 @@ def _list_sources_and_targets(model: Model) -> Iterator[tuple[str, str]]:
 class _AttachmentHistory:
     """The networks of each container, and the names that each node can resolve, over time."""
 
-    def __init__(self, model: Model, commands: Sequence[Change], start_ps: int) -> None:
+    def __init__(self, model: Model, commands: Sequence[DataPlaneCommand], start_ps: int) -> None:
         self.model = model
         self.start_ps = start_ps
         self._attachments: dict[str, list[CountChange]] = {}
-        self._name_commands: dict[str, list[Change]] = {}
-        self._backend_commands: dict[str, list[Change]] = {}
+        self._name_commands: dict[str, list[DataPlaneCommand]] = {}
+        self._backend_commands: dict[str, list[DataPlaneCommand]] = {}
         for command in commands:
-            if command.what in (What.ATTACH, What.DETACH):
-                change = command.at_ps, command.network, 1 if command.what == What.ATTACH else -1
+            if command.kind in (CommandKind.NETWORK_CONNECT, CommandKind.NETWORK_DISCONNECT):
+                change = (
+                    command.at_ps,
+                    command.network,
+                    1 if command.kind == CommandKind.NETWORK_CONNECT else -1,
+                )
                 self._attachments.setdefault(command.subject, []).append(change)
-            elif command.what in (What.NAME_ADD, What.NAME_REMOVE):
+            elif command.kind in (CommandKind.DNS_RECORD_ADD, CommandKind.DNS_RECORD_REMOVE):
                 self._name_commands.setdefault(command.subject, []).append(command)
-            elif command.what in (What.BACKEND_ADD, What.BACKEND_REMOVE):
+            elif command.kind in (CommandKind.BACKEND_ADD, CommandKind.BACKEND_REMOVE):
                 self._backend_commands.setdefault(command.subject, []).append(command)
 
     def follow_default_route(
@@ -135,11 +143,15 @@ class _AttachmentHistory:
             for command in self._name_commands.get(name, ()):
                 at_ps = command.at_ps if command.times_ps is None else int(command.times_ps[node])
                 if at_ps < NEVER_PS:
-                    yield at_ps, command.network, 1 if command.what == What.NAME_ADD else -1
+                    yield (
+                        at_ps,
+                        command.network,
+                        1 if command.kind == CommandKind.DNS_RECORD_ADD else -1,
+                    )
             return
         for task in [model.tasks[name]] if name in model.tasks else model.tasks_of(name):
             deltas = sorted(
-                (int(command.times_ps[node]), 1 if command.what == What.BACKEND_ADD else -1)
+                (int(command.times_ps[node]), 1 if command.kind == CommandKind.BACKEND_ADD else -1)
                 for command in self._backend_commands.get(task.name, ())
                 if command.times_ps is not None and command.times_ps[node] < NEVER_PS
             )

@@ -1,35 +1,45 @@
-"""Whose an address is by which a node still knows a task, after it was given to another one (`What.HOLDER`): the ways to it are
-looked for anew.
+"""Handles stale addresses: a node still lists a task's IP address, but the address has been reused.
 
-What answers with RST, or not at all, in a task's place is a server's row that never listens.
+If no task answers at the address, a placeholder server that never listens takes its place. It
+either refuses connections or ignores them.
 """
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from netsim.simulation.dataplane.command_registry import handles
-from netsim.simulation.dataplane.commands import Change, Holder, What
-from netsim.simulation.dataplane.handlers.route_cache import ASK
+from netsim.core.jit.records import NO_ROW
+from netsim.simulation.dataplane.command_registry import register_handler
+from netsim.simulation.dataplane.commands import AddressHolder, CommandKind, DataPlaneCommand
+from netsim.simulation.dataplane.handlers.route_cache import ASK_PYTHON
 
 if TYPE_CHECKING:
     from netsim.simulation.dataplane.engine import DataPlane
 
 
-@handles(What.HOLDER)
-def _holder(plane: DataPlane, change: Change) -> None:
-    memory, nodes = plane.memory, plane.told_now(change)
-    builder, kind = memory.builder, Holder(change.value)
-    who = change.groups[0][0] if kind == Holder.TASK else change.subject
-    builder.holders |= {(node, change.network, change.subject): (who, kind) for node in nodes}
-    if kind != Holder.TASK and kind not in builder.elsewhere:
-        builder.elsewhere[kind] = builder.servers.add(
-            newest=-1, free=-1, queued=-1, silent=kind == Holder.NOBODY
+@register_handler(CommandKind.ADDRESS_REUSED)
+def _apply_address_reuse(plane: DataPlane, command: DataPlaneCommand) -> None:
+    """Record who now answers at a task's address, and invalidate the cached routes to it."""
+    memory, nodes = plane.memory, plane.collect_notified_nodes(command)
+    builder, kind = memory.builder, AddressHolder(command.value)
+    holder_name = command.groups[0][0] if kind == AddressHolder.TASK else command.subject
+    builder.address_holders |= {
+        (node, command.network, command.subject): (holder_name, kind) for node in nodes
+    }
+    if kind != AddressHolder.TASK and kind not in builder.placeholder_server_ids:
+        builder.placeholder_server_ids[kind] = builder.servers.add(
+            newest_worker_id=NO_ROW,
+            free_worker_id=NO_ROW,
+            waiting_attempts=NO_ROW,
+            limits_id=NO_ROW,
+            is_unreachable=kind == AddressHolder.UNUSED,
         )
-        memory.add_rows()
-    for row, (client, by) in enumerate(builder.client_list):
-        reach = client.reach(by)
-        if reach.network == change.network and change.subject in reach.candidates:
-            for via, where in enumerate(reach.entry_nodes or (client.node,)):
-                if where in nodes:
-                    memory.note_ways(row, via, reach.candidates.index(change.subject), ASK)
+        memory.sync_from_builder()
+    for row, (client, network) in enumerate(builder.client_and_network_by_row):
+        reach = client.get_reachability(network)
+        if reach.network == command.network and command.subject in reach.candidates:
+            for entry_index, node_name in enumerate(reach.entry_nodes or (client.node,)):
+                if node_name in nodes:
+                    memory.cache_routes(
+                        row, entry_index, reach.candidates.index(command.subject), ASK_PYTHON
+                    )

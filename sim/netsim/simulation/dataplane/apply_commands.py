@@ -1,275 +1,312 @@
-"""What changes while the clock runs, and what each change does to the tables in memory."""
+"""Applies the control plane's commands to the data plane's tables while the clock runs."""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from netsim.simulation.dataplane.command_registry import handles
-from netsim.simulation.dataplane.commands import Change, LinkState, What
+from netsim.core.jit.records import NO_ROW
+from netsim.simulation.dataplane import tables
+from netsim.simulation.dataplane.command_registry import register_handler
+from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand, LinkState
 from netsim.simulation.dataplane.handlers import changes as handlers
-from netsim.simulation.dataplane.handlers import cpu, message_queues
-from netsim.simulation.dataplane.handlers import lazy_units as optional
-from netsim.simulation.dataplane.handlers import rate_changes as speed
-from netsim.simulation.dataplane.keys import Tag, fold, name_key
-from netsim.simulation.dataplane.link_state import MILLION, stolen, used_lanes
+from netsim.simulation.dataplane.handlers import cpu, lazy_units, message_queues, rate_changes
+from netsim.simulation.dataplane.handlers.opcodes import PeerState
+from netsim.simulation.dataplane.keys import KeyTag, derive_key, hash_name
+from netsim.simulation.dataplane.link_state import MILLION, decode_lane_mask, validate_cpu_steal
 from netsim.simulation.dataplane.random_streams import DRAW_STEPS
 from netsim.simulation.dataplane.setup.client import Client
+from netsim.simulation.dataplane.tables import NO_FLOATING_VIP, UNSET, VIP_UNASSIGNED, has_exited
 
 if TYPE_CHECKING:
     from netsim.simulation.dataplane.engine import DataPlane
-    from netsim.simulation.dataplane.memory import Memory
+    from netsim.simulation.dataplane.memory import DataPlaneMemory
 
 
-def server_of(memory: Memory, task: str) -> Any:
-    """A task's row."""
-    return memory.run.servers[memory.builder.server_index[task]]
+def get_server_row(memory: DataPlaneMemory, task: str) -> tables.ServerRow:
+    """Return the server row of a task."""
+    return memory.run.servers[memory.builder.server_ids[task]]
 
 
-def node_of(memory: Memory, name: str) -> Any:
-    """A node's row."""
-    return memory.run.nodes[memory.builder.node_index[name]]
+def get_node_row(memory: DataPlaneMemory, name: str) -> tables.NodeRow:
+    """Return the row of a node."""
+    return memory.run.nodes[memory.builder.node_ids[name]]
 
 
-@handles(What.TASK_LISTENS)
-def _listens(plane: DataPlane, change: Change) -> None:
+@register_handler(CommandKind.TASK_LISTENING)
+def _start_task(plane: DataPlane, command: DataPlaneCommand) -> None:
+    """Let a task accept connections, and start its background threads and workloads."""
     memory = plane.memory
-    server = server_of(memory, change.subject)
-    if not server.life & 1:
-        server.listens = 1
-        memory.world.servers[change.subject].awaited = False
-        memory.compute(change.subject)
-        memory.builder.sources.begin(change.subject)
-        if memory.builder.changes:
-            memory.add_rows()
-        memory.hand_out()
+    server = get_server_row(memory, command.subject)
+    if not has_exited(server.process_epoch):
+        server.is_listening = 1
+        memory.topology.servers[command.subject].starts_later = False
+        memory.start_background_threads(command.subject)
+        memory.builder.workload_sources.activate_task(command.subject)
+        if memory.builder.pending_updates:
+            memory.sync_from_builder()
+        memory.deliver_queued_messages()
 
 
-@handles(What.TASK_AGAIN)
-def _again(plane: DataPlane, change: Change) -> None:
-    memory, task = plane.memory, plane.memory.world.servers[change.subject]
-    server = server_of(memory, change.subject)
-    if not server.life & 1:
+@register_handler(CommandKind.TASK_RESTARTED)
+def _restart_task(plane: DataPlane, command: DataPlaneCommand) -> None:
+    """Restart a standalone container that has exited."""
+    memory, task = plane.memory, plane.memory.topology.servers[command.subject]
+    server = get_server_row(memory, command.subject)
+    if not has_exited(server.process_epoch):
         return
-    task.check_return(plane.now_ps)
-    memory.call(handlers.begin_workers, memory.builder.server_index[change.subject])
-    server.silent, server.listens = 0, 1
-    for client in (*task.clients, *task.sources):
-        _begin_client(memory, client)
-    memory.compute(change.subject)
-    memory.hand_out()
+    task.check_restart_delay(plane.now_ps)
+    memory.call(handlers.restart_workers, memory.builder.server_ids[command.subject])
+    server.is_unreachable, server.is_listening = 0, 1
+    for client in (*task.call_clients, *task.other_clients):
+        _restart_client(memory, client)
+    memory.start_background_threads(command.subject)
+    memory.deliver_queued_messages()
 
 
-@handles(What.TASK_TERMS)
-def _terms(plane: DataPlane, change: Change) -> None:
-    server = server_of(plane.memory, change.subject)
-    if not server.life & 1:
-        server.listens = 0
+@register_handler(CommandKind.TASK_STOPPING)
+def _stop_listening(plane: DataPlane, command: DataPlaneCommand) -> None:
+    """Stop accepting connections after SIGTERM. Open connections are still served."""
+    server = get_server_row(plane.memory, command.subject)
+    if not has_exited(server.process_epoch):
+        server.is_listening = 0
 
 
-@handles(What.TASK_GONE)
-def _gone(plane: DataPlane, change: Change) -> None:
-    """Its process has ended: what it was doing is lost, and its kernel resets what was open. An answer that the kernel has is still sent."""
-    memory, task = plane.memory, change.subject
-    server, ending = memory.builder.server_index[task], memory.world.servers[task]
-    row = server_of(memory, task)
-    if row.life & 1:
+@register_handler(CommandKind.TASK_EXITED)
+def _end_task(plane: DataPlane, command: DataPlaneCommand) -> None:
+    """Drop an exited task's work and reset its connections. Written responses are still sent."""
+    memory, task = plane.memory, command.subject
+    server, exited_task = memory.builder.server_ids[task], memory.topology.servers[task]
+    row = get_server_row(memory, task)
+    if has_exited(row.process_epoch):
         return
-    row.life += 1
-    row.listens = 0
-    ending.ended_ps = memory.run.now
-    memory.call(cpu.kill_threads, memory.builder.node_index[ending.node], server)
-    memory.call(handlers.end_workers, server)
-    if memory.run.datagram_code:
-        memory.repeat(handlers.end_datagrams, server)
-    if memory.run.queue_code:
-        memory.call(message_queues.broker_ended, server)
-    for client in (*ending.clients, *ending.sources):
-        memory.repeat(handlers.end_client, memory.builder.client_rows[client])
-    if not server_of(memory, task).silent:
-        memory.repeat(handlers.tell_clients, server, 0)
+    row.process_epoch += 1
+    row.is_listening = 0
+    exited_task.exited_at_ps = memory.run.now_ps
+    memory.call(cpu.kill_threads, memory.builder.node_ids[exited_task.node], server)
+    memory.call(handlers.stop_workers, server)
+    if memory.run.udp_code_address:
+        memory.call_until_done(handlers.drop_buffered_datagrams, server)
+    if memory.run.queue_code_address:
+        memory.call(message_queues.discard_broker_queues, server)
+    for client in (*exited_task.call_clients, *exited_task.other_clients):
+        memory.call_until_done(handlers.stop_client, memory.builder.client_ids[client])
+    if not get_server_row(memory, task).is_unreachable:
+        memory.call_until_done(handlers.break_server_connections, server, PeerState.RESET)
 
 
-@handles(What.SANDBOX_GONE)
-def _vanished(plane: DataPlane, change: Change) -> None:
-    server_of(plane.memory, change.subject).silent = 1
-    plane.memory.repeat(handlers.tell_clients, plane.memory.builder.server_index[change.subject], 1)
-    _gone(plane, change)
+@register_handler(CommandKind.SANDBOX_REMOVED)
+def _remove_sandbox(plane: DataPlane, command: DataPlaneCommand) -> None:
+    """Make a task's address unreachable, and end its process if that is still running."""
+    get_server_row(plane.memory, command.subject).is_unreachable = 1
+    server_id = plane.memory.builder.server_ids[command.subject]
+    plane.memory.call_until_done(handlers.break_server_connections, server_id, PeerState.SILENT)
+    _end_task(plane, command)
 
 
-def _begin_client(memory: Memory, client: Client) -> None:
-    """Its process runs again."""
-    row = memory.run.clients[memory.builder.client_rows[client]]
-    row.life += row.life & 1
+def _restart_client(memory: DataPlaneMemory, client: Client) -> None:
+    """Mark a client's process as running again."""
+    row = memory.run.clients[memory.builder.client_ids[client]]
+    row.process_epoch += has_exited(row.process_epoch)
 
 
-@handles(What.SLOT_GONE)
-def _slot_gone(plane: DataPlane, change: Change) -> None:
-    plane.memory.builder.sources.end_slot(change.subject, change.value)
-    plane.memory.add_rows()
+@register_handler(CommandKind.SLOT_REMOVED)
+def _remove_slot(plane: DataPlane, command: DataPlaneCommand) -> None:
+    """Redistribute the workloads that come from a service after it has been scaled down."""
+    plane.memory.builder.workload_sources.remove_slot(command.subject, command.value)
+    plane.memory.sync_from_builder()
 
 
-@handles(What.NODE_DOWN)
-def _down(plane: DataPlane, change: Change) -> None:
-    memory, node = plane.memory, change.subject
-    row = memory.builder.node_index[node]
-    if node in plane.wiring.down:
+@register_handler(CommandKind.NODE_DOWN)
+def _power_off_node(plane: DataPlane, command: DataPlaneCommand) -> None:
+    """Cut a node's power: drop its packets, end its tasks and take its links down."""
+    memory, node = plane.memory, command.subject
+    row = memory.builder.node_ids[node]
+    if node in plane.link_conditions.down_nodes:
         return
-    plane.wiring.down.add(node)
-    memory.call(handlers.power_off, row)
-    memory.call(cpu.kill_threads, row, -1)
-    for server in memory.world.servers.values():
-        if server.node == node and not server.awaited:
-            _vanished(plane, Change(What.SANDBOX_GONE, server.name))
-    for client in memory.builder.sources.of_nodes.get(node, ()):
-        memory.repeat(handlers.end_client, memory.builder.client_rows[client])
-    for station in memory.world.model.nodes[node].tx_resources:
-        memory.call(handlers.clear_link, memory.builder.link_index[station])
-    rewire(plane)
+    plane.link_conditions.down_nodes.add(node)
+    memory.call(handlers.power_off_node, row)
+    memory.call(cpu.kill_threads, row, NO_ROW)
+    for server in memory.topology.servers.values():
+        if server.node == node and not server.starts_later:
+            _remove_sandbox(plane, DataPlaneCommand(CommandKind.SANDBOX_REMOVED, server.name))
+    for client in memory.builder.workload_sources.clients_by_node.get(node, ()):
+        memory.call_until_done(handlers.stop_client, memory.builder.client_ids[client])
+    for resource in memory.topology.model.nodes[node].tx_resources:
+        memory.call(handlers.drop_link_backlog, memory.builder.link_ids[resource])
+    update_links(plane)
 
 
-@handles(What.NODE_UP)
-def _up(plane: DataPlane, change: Change) -> None:
-    memory, node = plane.memory, change.subject
-    plane.wiring.down.discard(node)
-    state = memory.world.state
-    memory.call(handlers.forget_connections, state.nodes[node])
-    state.boot(node, plane.now_ps)
-    node_of(memory, node).down = 0
-    for client in memory.builder.sources.of_nodes.get(node, ()):
-        _begin_client(memory, client)
-    rewire(plane)
+@register_handler(CommandKind.NODE_UP)
+def _boot_node(plane: DataPlane, command: DataPlaneCommand) -> None:
+    """Boot a node with empty conntrack and IPVS connection tables."""
+    memory, node = plane.memory, command.subject
+    plane.link_conditions.down_nodes.discard(node)
+    state = memory.topology.flow_tables
+    memory.call(handlers.break_connections_through_node, state.node_ids[node])
+    state.reset_node(node, plane.now_ps)
+    get_node_row(memory, node).is_down = 0
+    for client in memory.builder.workload_sources.clients_by_node.get(node, ()):
+        _restart_client(memory, client)
+    update_links(plane)
 
 
-@handles(What.STEAL)
-def _steal(plane: DataPlane, change: Change) -> None:
-    memory, node = plane.memory, node_of(plane.memory, change.subject)
-    before, after = node.steal, stolen(change)
-    node.steal = plane.wiring.steal[change.subject] = after
+@register_handler(CommandKind.CPU_STEAL)
+def _set_cpu_steal(plane: DataPlane, command: DataPlaneCommand) -> None:
+    """Set a node's CPU steal, and rescale the work in progress."""
+    memory, node = plane.memory, get_node_row(plane.memory, command.subject)
+    before, after = node.cpu_steal_ppm, validate_cpu_steal(command)
+    node.cpu_steal_ppm = plane.link_conditions.cpu_steal_ppm[command.subject] = after
     if before != after:
-        memory.room_for_events()
-        share = (MILLION - before) / (MILLION - after)
-        memory.call(speed.change_speed, memory.builder.node_index[change.subject], share)
-
-
-@handles(What.ENTRY_OUT, What.ENTRY_IN)
-def _entry(plane: DataPlane, change: Change) -> None:
-    memory = plane.memory
-    node, out = node_of(memory, change.subject), int(change.what == What.ENTRY_OUT)
-    memory.run.entries_out += out - node.out
-    node.out = out
-
-
-@handles(What.ENTRY_ADDRESS)
-def _entry_address(plane: DataPlane, change: Change) -> None:
-    memory = plane.memory
-    memory.run.entry_holder = (
-        memory.builder.node_index[change.subject] + 1 if change.subject else -1
-    )
-    rewire(plane)
-
-
-@handles(
-    What.BACKEND_ADD,
-    What.BACKEND_WEIGHT,
-    What.BACKEND_REMOVE,
-    What.PORT_ADD,
-    What.PORT_REMOVE,
-    What.SHOWN_ADD,
-    What.SHOWN_REMOVE,
-)
-def _listed(plane: DataPlane, change: Change) -> None:
-    """Back ends enter the nodes' lists, of IPVS and of DNS, change weight and leave them, each node at its own time; ports in
-    mode host enter the list of the entry and leave it."""
-    plane.world.state.change(change)
-    plane.memory.point()
-
-
-@handles(What.DAEMON_WORK)
-def _works(plane: DataPlane, change: Change) -> None:
-    """What dockerd does about containers takes processor time from everybody else on its node.
-
-    Each work is a thread of its own, which shares cores with all others there. That dockerd is a control group of its own
-    beside the services' does not hold it back: while 20 containers started at once, others' works of 2 ms were late by 4 to
-    46 ms in the mean on a real kernel, 16 so, and 1 if dockerd counted as one thread on each core (docs/validation.md)."""
-    node = change.subject
-    if node not in plane.wiring.down:
-        plane.daemon_works += 1
-        key = fold(name_key(node), Tag.DAEMON, plane.daemon_works)
-        plane.memory.make_room()
-        plane.memory.call(
-            handlers.compute_at, plane.memory.builder.node_index[node], key, change.value
+        memory.reserve_event_copies()
+        time_factor = (MILLION - before) / (MILLION - after)
+        memory.call(
+            rate_changes.change_cpu_speed, memory.builder.node_ids[command.subject], time_factor
         )
 
 
-@handles(What.PART)
-def _parted(plane: DataPlane, change: Change) -> None:
-    plane.wiring.set_groups(change.groups)
-    rewire(plane)
-
-
-@handles(What.CABLE)
-def _cable(plane: DataPlane, change: Change) -> None:
-    unplugged, cable = (
-        plane.wiring.cables,
-        (plane.world.model.nodes[change.subject].name, change.value),
+@register_handler(CommandKind.EXTERNAL_LB_REMOVE, CommandKind.EXTERNAL_LB_ADD)
+def _set_rotation(plane: DataPlane, command: DataPlaneCommand) -> None:
+    """Take a node out of the external load balancer's rotation, or put it back."""
+    memory = plane.memory
+    node, is_out = (
+        get_node_row(memory, command.subject),
+        int(command.kind == CommandKind.EXTERNAL_LB_REMOVE),
     )
-    (unplugged.discard if change.link is None or change.link.up else unplugged.add)(cable)
-    rewire(plane)
+    memory.run.out_of_rotation_count += is_out - node.is_out_of_rotation
+    node.is_out_of_rotation = is_out
 
 
-@handles(What.LINK)
-def _link(plane: DataPlane, change: Change) -> None:
-    memory, node = plane.memory, plane.world.model.nodes[change.subject]
-    links = [
-        memory.builder.link_index[name] for name in (*node.tx_resources, *node.switch_resources)
-    ]
-    before = [memory.run.links[link].rate for link in links]
-    plane.wiring.set_link(change.subject, change.link or LinkState())
-    rewire(plane)
+@register_handler(CommandKind.FLOATING_VIP_MOVED)
+def _move_floating_vip(plane: DataPlane, command: DataPlaneCommand) -> None:
+    """Move the floating VIP to a node, or to none if the subject is empty."""
+    memory = plane.memory
+    memory.run.vip_holder_id = (
+        memory.builder.node_ids[command.subject] if command.subject else VIP_UNASSIGNED
+    )
+    update_links(plane)
+
+
+@register_handler(
+    CommandKind.BACKEND_ADD,
+    CommandKind.BACKEND_WEIGHT,
+    CommandKind.BACKEND_REMOVE,
+    CommandKind.HOST_PORT_ADD,
+    CommandKind.HOST_PORT_REMOVE,
+    CommandKind.DISCOVERY_ADD,
+    CommandKind.DISCOVERY_REMOVE,
+)
+def _change_backend_lists(plane: DataPlane, command: DataPlaneCommand) -> None:
+    """Schedule a change of the backend lists of IPVS, DNS, host ports or API discovery."""
+    plane.topology.flow_tables.apply_backend_command(command)
+    plane.memory.update_addresses()
+
+
+@register_handler(CommandKind.DOCKERD_WORK)
+def _run_dockerd_work(plane: DataPlane, command: DataPlaneCommand) -> None:
+    """Run dockerd's CPU work for a container, which competes with all other threads on the node.
+
+    Each job is a separate thread, although dockerd has its own cgroup. While 20 containers started
+    on a real kernel, other 2 ms jobs were delayed by 4 to 46 ms on average. This model gives 16 ms,
+    and counting dockerd as one thread per core would give 1 ms (docs/validation.md).
+    """
+    node = command.subject
+    if node not in plane.link_conditions.down_nodes:
+        plane.dockerd_job_count += 1
+        key = derive_key(hash_name(node), KeyTag.DOCKERD, plane.dockerd_job_count)
+        plane.memory.reserve_event_and_thread()
+        plane.memory.call(
+            handlers.start_dockerd_work, plane.memory.builder.node_ids[node], key, command.value
+        )
+
+
+@register_handler(CommandKind.PARTITION)
+def _set_partition(plane: DataPlane, command: DataPlaneCommand) -> None:
+    """Partition the nodes into groups, or heal the partition if there are none."""
+    plane.link_conditions.set_partition(command.groups)
+    update_links(plane)
+
+
+@register_handler(CommandKind.BOND_CABLE_STATE)
+def _set_bond_cable(plane: DataPlane, command: DataPlaneCommand) -> None:
+    """Unplug or plug in one cable of a node's bond."""
+    unplugged, cable = (
+        plane.link_conditions.unplugged_cables,
+        (plane.topology.model.nodes[command.subject].name, command.value),
+    )
+    (unplugged.discard if command.link is None or command.link.up else unplugged.add)(cable)
+    update_links(plane)
+
+
+@register_handler(CommandKind.LINK_STATE)
+def _set_link_state(plane: DataPlane, command: DataPlaneCommand) -> None:
+    """Change the state of a node's link, and reschedule queued skbs if its rate changes."""
+    memory, node = plane.memory, plane.topology.model.nodes[command.subject]
+    links = [memory.builder.link_ids[name] for name in (*node.tx_resources, *node.switch_resources)]
+    before = [memory.run.links[link].rate_bps for link in links]
+    plane.link_conditions.set_link(command.subject, command.link or LinkState())
+    update_links(plane)
     for link, old in zip(links, before, strict=True):
-        new = memory.run.links[link].rate
+        new = memory.run.links[link].rate_bps
         if old and new and old != new:
-            memory.room_for_events()
-            memory.call(speed.change_rate, link, old / new)
+            memory.reserve_event_copies()
+            memory.call(rate_changes.change_link_rate, link, old / new)
 
 
-@handles(What.BACKGROUND)
-def _loaded(plane: DataPlane, change: Change) -> None:
-    for station in plane.wiring.take_share(change):
-        _rated(plane, station)
+@register_handler(CommandKind.BACKGROUND_TRAFFIC)
+def _set_background_traffic(plane: DataPlane, command: DataPlaneCommand) -> None:
+    """Reserve part of a link's rate for control traffic, such as image pulls."""
+    for resource in plane.link_conditions.set_background_traffic(command):
+        _update_link_rate(plane, resource)
 
 
-@handles(What.LANES)
-def _lanes(plane: DataPlane, change: Change) -> None:
-    node = plane.world.model.nodes[change.subject]
-    used = used_lanes(change.value, node.link_count)
-    for station in (node.tx_resource, node.switch_resource):
-        links, first = plane.memory.run.links, plane.memory.builder.link_index[f"{station}1"]
-        links[first].lanes = len(used)
-        for place, lane in enumerate(used):
-            links[first + place].lane = lane
+@register_handler(CommandKind.BOND_ACTIVE_CABLES)
+def _set_bond_lanes(plane: DataPlane, command: DataPlaneCommand) -> None:
+    """Set which cables of a node's bond carry traffic."""
+    node = plane.topology.model.nodes[command.subject]
+    used = decode_lane_mask(command.value, node.link_count)
+    for resource in (node.tx_resource, node.switch_resource):
+        links, first = plane.memory.run.links, plane.memory.builder.link_ids[f"{resource}1"]
+        links[first].active_lane_count = len(used)
+        for index, lane in enumerate(used):
+            links[first + index].lane_offset = lane
 
 
-def _rated(plane: DataPlane, station: str) -> Any:
-    """A transmitter's row, with the rate that it has from now on."""
-    link = plane.memory.run.links[plane.memory.builder.link_index[station]]
-    link.rate, link.wire = plane.wiring.rate_bps(station) or 0, -1
+def _update_link_rate(plane: DataPlane, resource: str) -> tables.Transmitter:
+    """Write a link's current rate to its row, and return the row."""
+    link = plane.memory.run.links[plane.memory.builder.link_ids[resource]]
+    link.rate_bps, link.cached_wire_bytes = (
+        plane.link_conditions.get_available_bps(resource) or 0,
+        UNSET,
+    )
     return link
 
 
-def rewire(plane: DataPlane) -> None:
-    """Every link's rate, what is wrong at it, and the nodes that are apart. Only links of nodes are ever in trouble."""
-    memory, wiring, troubles = plane.memory, plane.wiring, 0
-    for name in memory.builder.node_index:
-        node_of(memory, name).group = wiring.groups.get(name, -1)
-    for station, (node, port) in wiring.places.items():
-        link, state = _rated(plane, station), wiring.state(node, port)
-        cable = node, memory.world.stations.links[station].bond_link_number
-        link.cut = node in wiring.down or not state.up or cable in wiring.cables
-        link.loss, link.delay = round(state.loss * DRAW_STEPS), state.delay_ps
-        link.apart = port and node in wiring.nodes and bool(wiring.groups)
-        troubles += bool(link.cut or state.loss or link.delay or link.apart)
+def update_links(plane: DataPlane) -> None:
+    """Write the current rates, faults and partitions to the rows of all links and nodes."""
+    memory, conditions, fault_count = plane.memory, plane.link_conditions, 0
+    for name in memory.builder.node_ids:
+        get_node_row(memory, name).partition_index = conditions.partition_by_node.get(name, NO_ROW)
+    for resource, (node, is_switch_port) in conditions.node_and_side_by_link.items():
+        link, state = (
+            _update_link_rate(plane, resource),
+            conditions.get_state(node, is_switch_port=is_switch_port),
+        )
+        cable = node, memory.topology.resources.links[resource].bond_link_number
+        link.is_down = (
+            node in conditions.down_nodes or not state.up or cable in conditions.unplugged_cables
+        )
+        link.loss_probability, link.fault_delay_ps = round(state.loss * DRAW_STEPS), state.delay_ps
+        link.checks_partition = (
+            is_switch_port and node in conditions.nodes and bool(conditions.partition_by_node)
+        )
+        fault_count += bool(
+            link.is_down or state.loss or link.fault_delay_ps or link.checks_partition
+        )
     run = memory.run
-    run.troubles = troubles + (run.entry_holder != 0) + (run.outside_loss + run.outside_late > 0)
-    if run.troubles:
-        run.trouble_code = memory.address(optional.trouble)
+    run.link_fault_count = (
+        fault_count
+        + (run.vip_holder_id != NO_FLOATING_VIP)
+        + (run.external_loss_probability + run.external_reorder_probability > 0)
+    )
+    if run.link_fault_count:
+        run.link_fault_code_address = memory.get_unit_address(lazy_units.run_faulty_link)

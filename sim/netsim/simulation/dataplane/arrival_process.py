@@ -1,4 +1,4 @@
-"""When requests start: gaps of mean one, stretched by the rate that holds at the time."""
+"""Converts inter-arrival gaps with a mean of 1 into times under a time-varying arrival rate."""
 
 from __future__ import annotations
 
@@ -9,44 +9,64 @@ from itertools import takewhile
 from netsim.core.time_units import PS_PER_S
 
 
-class Line:
-    """A rate that is linear between points: ``times`` (s since the start) and ``rates`` (1/s) of the points, and the
-    segment in which the start lies (the index of the next point)."""
+class PiecewiseLinearRate:
+    """An arrival rate that is linear between points and constant outside them.
+
+    Attributes:
+        times_s: The time of each point, relative to the workload's start.
+        rates_per_s: The arrival rate at each point.
+        first_segment: The index of the first point after the start.
+    """
 
     def __init__(self, points: tuple[tuple[int, float], ...], start_ps: int) -> None:
-        self.times = [(at - start_ps) / PS_PER_S for at, _ in points]
-        self.rates = [float(rate) for _, rate in points]
-        self.segment = sum(1 for _ in takewhile(lambda t: t <= 0, self.times))
+        self.times_s = [(at - start_ps) / PS_PER_S for at, _ in points]
+        self.rates_per_s = [float(rate) for _, rate in points]
+        self.first_segment = sum(1 for _ in takewhile(lambda t: t <= 0, self.times_s))
 
 
-def grow_by(
-    times: Sequence[float], rates: Sequence[float], segment: int, at_s: float, amount: float
+def invert_rate_integral(
+    times_s: Sequence[float], rates_per_s: Sequence[float], segment: int, at_s: float, amount: float
 ) -> tuple[int, float, bool]:
-    """Move from ``at_s`` until the integral of the rate has grown by ``amount``: the new segment and time, and
-    whether it ever does. Every engine runs this function, one of them compiled."""
-    n = len(times)
+    """Find the time at which the integral of the rate, starting at `at_s`, reaches `amount`.
+
+    Args:
+        times_s: The times of the rate profile's points.
+        rates_per_s: The rate at each point.
+        segment: The index of the first point after `at_s`.
+        at_s: The time of the previous arrival.
+        amount: The gap to the next arrival, in expected arrivals.
+
+    Returns:
+        The new segment and time, and False if the integral never grows that much.
+    """
+    point_count = len(times_s)
     while True:
-        last = segment == n
-        end = math.inf if last else times[segment]
+        last = segment == point_count
+        end = math.inf if last else times_s[segment]
         if segment == 0:
-            rate = rates[0]
+            rate = rates_per_s[0]
         elif last:
-            rate = rates[n - 1]
+            rate = rates_per_s[point_count - 1]
         else:
-            t0, t1, r0, r1 = times[segment - 1], times[segment], rates[segment - 1], rates[segment]
+            t0, t1, r0, r1 = (
+                times_s[segment - 1],
+                times_s[segment],
+                rates_per_s[segment - 1],
+                rates_per_s[segment],
+            )
             rate = r1 if t1 <= t0 else r0 + (r1 - r0) * (at_s - t0) / (t1 - t0)
         slope = 0.0
         if not last and segment > 0 and end > at_s:
-            slope = (rates[segment] - rate) / (end - at_s)
-        # The t with rate * t + slope * t^2 / 2 = amount, if there is one.
+            slope = (rates_per_s[segment] - rate) / (end - at_s)
+        # Solve rate * step + slope * step**2 / 2 = amount.
         step = math.inf
         if abs(slope) < 1e-12:
             if rate > 0:
                 step = amount / rate
         else:
-            inside = rate * rate + 2 * slope * amount
-            if inside >= 0 and rate + math.sqrt(inside) > 0:
-                step = 2 * amount / (rate + math.sqrt(inside))
+            discriminant = rate * rate + 2 * slope * amount
+            if discriminant >= 0 and rate + math.sqrt(discriminant) > 0:
+                step = 2 * amount / (rate + math.sqrt(discriminant))
         if step < math.inf and at_s + step <= end:
             return segment, at_s + step, True
         if last:

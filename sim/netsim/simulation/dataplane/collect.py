@@ -1,141 +1,154 @@
-"""What the data plane has counted, as the records that every engine leaves behind."""
+"""Converts the data plane's counters to the records that all engines produce."""
 
 from __future__ import annotations
 
 import numpy as np
 
 from netsim.core.arrays import Ints
-from netsim.core.jit.records import view_rows
+from netsim.core.jit.records import NO_ROW, view_rows
 from netsim.network.linux.shaping import MILLION, refill_credit
 from netsim.results.records.histogram import BUCKET_COUNT
 from netsim.results.records.resource_table import RESOURCE_COUNTERS, ResourceTable
 from netsim.results.records.run_record import QueueRecord, RunRecord, WorkloadRecord
 from netsim.scenario.call_graph import list_workload_routes
 from netsim.simulation.dataplane import tables
-from netsim.simulation.dataplane.handlers.meters import close_books
-from netsim.simulation.dataplane.memory import Memory
-from netsim.simulation.dataplane.request_stats import request_rows
+from netsim.simulation.dataplane.handlers.meters import finalize_counters
+from netsim.simulation.dataplane.memory import DataPlaneMemory
+from netsim.simulation.dataplane.request_stats import IN_FLIGHT, build_request_rows
 
-#: Histograms that are looked at together: more would take memory, fewer time.
-AT_A_TIME = 512
+#: Histograms that are scanned together. A larger batch is faster but needs more memory.
+HISTOGRAM_BATCH_SIZE = 512
 
 
-def run_record(memory: Memory, complete: bool) -> RunRecord:
-    """Close the books at the present time: all that a replication leaves behind."""
-    world = memory.world
+def collect_run_record(memory: DataPlaneMemory, *, complete: bool) -> RunRecord:
+    """Collect all statistics of a run up to now. `complete` is False if it was stopped early."""
+    topology = memory.topology
     return RunRecord(
-        seed=world.seed,
-        replication=world.replication,
-        duration_ps=world.scenario.duration,
+        seed=topology.seed,
+        replication=topology.replication,
+        duration_ps=topology.scenario.duration,
         complete=complete,
-        simulated_ps=memory.run.now + world.scenario.warmup_ps,
-        events=memory.run.visits,
-        slice_ps=world.slice_ps,
-        resources=station_records(memory),
-        workloads=_workloads(memory),
-        conntrack_peak=world.state.peaks(),
-        warnings=world.state.warnings(),
-        queues=queue_records(memory),
+        simulated_ps=memory.run.now_ps + topology.scenario.warmup_ps,
+        events=memory.run.event_count,
+        slice_ps=topology.slice_ps,
+        resources=collect_resource_table(memory),
+        workloads=_collect_workload_records(memory),
+        conntrack_peak=topology.flow_tables.get_conntrack_peaks(),
+        warnings=topology.flow_tables.collect_warnings(),
+        queues=collect_queue_records(memory),
     )
 
 
-def queue_records(memory: Memory) -> dict[str, QueueRecord]:
-    """What became of the messages of each queue, at all tasks that were its broker one after the other."""
-    records = {name: QueueRecord() for name in memory.world.scenario.queues}
-    duration = memory.run.duration
-    for (name, _), number in memory.builder.queue_rows.items():
+def collect_queue_records(memory: DataPlaneMemory) -> dict[str, QueueRecord]:
+    """Return each message queue's statistics, summed over all tasks that were its broker."""
+    records = {name: QueueRecord() for name in memory.topology.scenario.queues}
+    duration = memory.run.duration_ps
+    for (name, _), number in memory.builder.queue_ids.items():
         row, record = memory.run.message_queues[number], records[name]
-        waits, message = [], row.messages.head
-        while message >= 0:
-            one = memory.run.queued[message]
-            waits.append(max(0, duration - max(one.first, 0)))
-            record.oldest_ps = max(record.oldest_ps, duration - one.first)
-            message = one.next
+        waits, entry_id = [], row.messages.head
+        while entry_id != NO_ROW:
+            entry = memory.run.queue_entries[entry_id]
+            waits.append(max(0, duration - max(entry.first, 0)))
+            record.oldest_ps = max(record.oldest_ps, duration - entry.first)
+            entry_id = entry.next_id
         for count in ("published", "done", "failed", "rejected", "dropped", "lost"):
-            setattr(record, count, getattr(record, count) + getattr(row, count))
+            setattr(record, count, getattr(record, count) + getattr(row, f"{count}_count"))
         record.depth_mean += sum(waits) / duration
-        record.depth_max = max(record.depth_max, row.max_depth)  # of one task
+        # The peak at any single broker task.
+        record.depth_max = max(record.depth_max, row.peak_depth)
         record.depth_end += row.depth
-        record.oldest_ps = max(record.oldest_ps, row.oldest)
+        record.oldest_ps = max(record.oldest_ps, row.max_wait_ps)
     for name, record in records.items():
-        station = memory.run.stations[memory.world.stations.all[name].row]
-        record.depth_mean += station.busy / duration
+        resource = memory.run.resources[memory.topology.resources.by_name[name].row_id]
+        record.depth_mean += resource.busy_ps / duration
     return records
 
 
-def station_records(memory: Memory) -> ResourceTable:
-    """Close the books at the present time: every station's counters."""
-    run, stations, count = (
-        memory.run,
-        memory.world.stations.all.values(),
-        len(memory.world.stations.all),
+def collect_resource_table(memory: DataPlaneMemory) -> ResourceTable:
+    """Return the counters and wait histograms of all resources."""
+    run, resources = memory.run, memory.topology.resources.by_name.values()
+    count = len(resources)
+    memory.call(finalize_counters)
+    rows, waits = (
+        memory.view_table("resources", tables.ResourceCounters),
+        _collect_wait_histograms(memory),
     )
-    memory.call(close_books)
-    rows, waits = memory.table("stations", tables.Station), _waits(memory)
     counts = {
-        "servers": [one.servers for one in stations],
-        "busy_ps": rows["busy"],
-        "wait_sum_ps": rows["waited"],
-        "waits": rows["waits"],
-        "drops": rows["drops"],
-        "arrived": rows["arrived"],
-        "served": rows["served"],
-        "dropped": rows["dropped"],
-        "in_progress": rows["arrived"] - rows["served"] - rows["dropped"],
-        "bytes_sent": rows["bytes"],
-        "zero_waits": rows["waits"] - np.bincount(waits[:, 0], waits[:, 2], count).astype(np.int64),
+        "servers": [resource.servers for resource in resources],
+        "busy_ps": rows["busy_ps"],
+        "wait_sum_ps": rows["wait_sum_ps"],
+        "waits": rows["wait_count"],
+        "drops": rows["measured_drop_count"],
+        "arrived": rows["arrival_count"],
+        "served": rows["served_count"],
+        "dropped": rows["total_drop_count"],
+        "in_progress": rows["arrival_count"] - rows["served_count"] - rows["total_drop_count"],
+        "bytes_sent": rows["sent_bytes"],
+        "zero_waits": rows["wait_count"]
+        - np.bincount(waits[:, 0], waits[:, 2], count).astype(np.int64),
     }
     return ResourceTable(
-        list(memory.world.stations.all),
-        [one.kind for one in stations],
-        [one.node for one in stations],
+        list(memory.topology.resources.by_name),
+        [resource.kind for resource in resources],
+        [resource.node for resource in resources],
         np.array([counts[name] for name in RESOURCE_COUNTERS], np.int64),
-        view_rows(memory.M, run.slices_busy, 0, count * run.slices).reshape(count, -1).copy(),
+        view_rows(memory.cells, run.busy_ps_by_slice, 0, count * run.slice_count)
+        .reshape(count, -1)
+        .copy(),
         np.ones(count, np.bool_),
         waits,
-        _credit(memory),
+        _collect_burst_credits(memory),
     )
 
 
-def _waits(memory: Memory) -> Ints:
-    """Station, bucket and how often somebody waited so long there: the histograms, of which nearly all is empty."""
-    some = np.flatnonzero(memory.table("stations", tables.Station)["waited"])
+def _collect_wait_histograms(memory: DataPlaneMemory) -> Ints:
+    """Return the nonzero cells of all wait histograms as rows of resource, bucket and count."""
+    resource_ids = np.flatnonzero(
+        memory.view_table("resources", tables.ResourceCounters)["wait_sum_ps"]
+    )
     waits, histograms = [np.zeros((0, 3), np.int64)], memory.histograms.reshape(-1, BUCKET_COUNT)
-    for first in range(0, len(some), AT_A_TIME):
-        numbers = some[first : first + AT_A_TIME]
-        counts = histograms[numbers]
+    for first in range(0, len(resource_ids), HISTOGRAM_BATCH_SIZE):
+        batch_ids = resource_ids[first : first + HISTOGRAM_BATCH_SIZE]
+        counts = histograms[batch_ids]
         rows, buckets = np.nonzero(counts)
         waits.append(
-            np.column_stack([numbers[rows], buckets, counts[rows, buckets]]).astype(np.int64)
+            np.column_stack([batch_ids[rows], buckets, counts[rows, buckets]]).astype(np.int64)
         )
     return np.vstack(waits)
 
 
-def _credit(memory: Memory) -> dict[str, tuple[int | None, int | None]]:
-    """Of transmitters with burst credit, what is left of it (bytes), and when somebody had to wait for it first."""
+def _collect_burst_credits(memory: DataPlaneMemory) -> dict[str, tuple[int | None, int | None]]:
+    """Return each burstable link's remaining credit in bytes, and when it first ran out."""
     credit: dict[str, tuple[int | None, int | None]] = {}
-    rows = memory.table("links", tables.Link)
-    names = list(memory.builder.link_index)
-    for place in np.flatnonzero(rows["baseline"]).tolist():
-        link = memory.run.links[place]
-        left, _ = refill_credit(
-            link.credit, link.credit_since, memory.run.now, link.baseline, link.max_credit
+    rows = memory.view_table("links", tables.Transmitter)
+    names = list(memory.builder.link_ids)
+    for link_id in np.flatnonzero(rows["baseline_bytes_per_s"]).tolist():
+        link = memory.run.links[link_id]
+        credit_left, _ = refill_credit(
+            link.credit_microbytes,
+            link.credit_updated_at_ps,
+            memory.run.now_ps,
+            link.baseline_bytes_per_s,
+            link.max_credit_microbytes,
         )
-        out = None if link.credit_out == tables.NEVER else link.credit_out
-        credit[names[place]] = max(0, left) // MILLION, out
+        exhausted_at_ps = (
+            None if link.credit_exhausted_at_ps == tables.NEVER else link.credit_exhausted_at_ps
+        )
+        credit[names[link_id]] = max(0, credit_left) // MILLION, exhausted_at_ps
     return credit
 
 
-def _workloads(memory: Memory) -> dict[str, WorkloadRecord]:
-    memory.count()
-    _count_open(memory)
+def _collect_workload_records(memory: DataPlaneMemory) -> dict[str, WorkloadRecord]:
+    """Return the record of each workload, with those of its application routes."""
+    memory.flush_finished_requests()
+    _count_open_requests(memory)
     rows = [memory.run.workloads[number] for number in range(len(memory.builder.workloads.rows))]
-    records = memory.world.tally.records(
-        [row.completed for row in rows],
-        [row.goodput for row in rows],
-        [(row.jitter, row.jitters) for row in rows],
+    records = memory.topology.request_stats.build_records(
+        [row.completed_count for row in rows],
+        [row.goodput_bytes for row in rows],
+        [(row.jitter_sum_ps, row.jitter_sample_count) for row in rows],
     )
-    scenario = memory.world.scenario
+    scenario = memory.topology.scenario
     for name in sorted(scenario.load):
         records[name].routes = {
             route: records.pop(f"{name} {route}") for route in list_workload_routes(scenario, name)
@@ -143,17 +156,27 @@ def _workloads(memory: Memory) -> dict[str, WorkloadRecord]:
     return records
 
 
-def _count_open(memory: Memory) -> None:
-    """Count the measured requests that are still in flight, at the end of a run."""
-    requests, table = memory.run.requests, memory.table("requests", tables.Request)
+def _count_open_requests(memory: DataPlaneMemory) -> None:
+    """Add the measured requests that are still in flight to the statistics."""
+    requests, table = memory.run.requests, memory.view_table("requests", tables.RequestRow)
     if requests.left == requests.rows:
         return
-    used, free, following = np.ones(len(table), bool), requests.free, table["client"].tolist()
+    used, free, next_free_ids = (
+        np.ones(len(table), bool),
+        requests.free,
+        table["client_id"].tolist(),
+    )
     for _ in range(requests.left):
         used[free] = False
-        free = following[free]
-    inside = table[used & (table["parent"] < 0) & (table["counted"] == 1)]
-    routes = memory.table("workloads", tables.Workload)["routes"][inside["workload"]]
-    of_routes = inside[routes >= 0], (routes + inside["route"])[routes >= 0]
-    for rows, workload in ((inside, inside["workload"]), of_routes):
-        memory.world.tally.add(request_rows(workload, rows["serial"], rows["start"], -1, -1))
+        free = next_free_ids[free]
+    open_rows = table[used & (table["parent_attempt_id"] < 0) & (table["is_measured"] == 1)]
+    routes = memory.view_table("workloads", tables.WorkloadRow)["first_route_row_id"][
+        open_rows["workload_id"]
+    ]
+    route_rows = open_rows[routes >= 0], (routes + open_rows["app_route_index"])[routes >= 0]
+    for rows, workload in ((open_rows, open_rows["workload_id"]), route_rows):
+        memory.topology.request_stats.add(
+            build_request_rows(
+                workload, rows["measured_index"], rows["start_ps"], IN_FLIGHT, IN_FLIGHT
+            )
+        )

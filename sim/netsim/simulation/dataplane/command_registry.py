@@ -5,22 +5,22 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TYPE_CHECKING
 
-from netsim.simulation.dataplane.commands import Change, What
+from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 
 if TYPE_CHECKING:
     from netsim.simulation.dataplane.engine import DataPlane
 
-Handler = Callable[["DataPlane", Change], None]
+CommandHandler = Callable[["DataPlane", DataPlaneCommand], None]
 
-HANDLERS: dict[What, Handler] = {}
+COMMAND_HANDLERS: dict[CommandKind, CommandHandler] = {}
 
 
-def handles(*kinds: What) -> Callable[[Handler], Handler]:
+def register_handler(*kinds: CommandKind) -> Callable[[CommandHandler], CommandHandler]:
     """Return a decorator that registers a function as the handler of these kinds of command."""
 
-    def register(handler: Handler) -> Handler:
-        assert not HANDLERS.keys() & kinds, "each kind of command has one handler"
-        HANDLERS.update(dict.fromkeys(kinds, handler))
+    def register(handler: CommandHandler) -> CommandHandler:
+        assert not COMMAND_HANDLERS.keys() & kinds, "each kind of command has one handler"
+        COMMAND_HANDLERS.update(dict.fromkeys(kinds, handler))
         return handler
 
     return register

@@ -1,9 +1,9 @@
-"""The border between the planes: what the control plane (and faults) may ask of a data plane.
+"""The commands with which the control plane and faults change the data plane.
 
-Data events before ``t`` are done when ``advance(t)`` returns; control changes at ``t`` come before data events at
-``t``. A change of a row that every node keeps for itself (a back end in its IPVS tables, a name in its DNS, a
-forwarding entry) carries one effective time per node, possibly in the future; the machinery takes it up when that
-node next uses the row, so that a change costs no event per node.
+A command at time `t` applies before the data plane's events at `t`. Some commands change state that
+each node keeps for itself, such as IPVS backends, DNS records and FDB entries. They carry one
+effective time per node, which may be in the future. A node applies the change when it next uses
+that state, so the command needs no event per node.
 """
 
 from __future__ import annotations
@@ -14,126 +14,118 @@ from enum import IntEnum
 import numpy as np
 import numpy.typing as npt
 
-Times = npt.NDArray[np.int64]
+NodeTimesPs = npt.NDArray[np.int64]
 
-#: An effective time that never comes: this node does not hear of the change.
+#: The effective time for a node that never learns of a change.
 NEVER_PS = 1 << 62
 
 
-class What(IntEnum):
-    """What changes. ``subject`` names a task, a node, or a station, as said."""
+class CommandKind(IntEnum):
+    """The kinds of command. The comments explain the fields of `DataPlaneCommand` for each."""
 
-    # Rows of every node: ``times_ps`` has one effective time per node, in the model's order of nodes. Of back ends: with a
-    # ``network``, in the lists of that one only.
-    BACKEND_ADD = 1  # a task enters the list of its service; value: weight
-    BACKEND_WEIGHT = (
-        2  # value: weight; 0 means that nothing new goes there, and what is open goes on
+    # Per-node state. `subject` is a task or container, and `times_ps` has one time for each node.
+    # If `network` is set, only that network is affected.
+    BACKEND_ADD = 1  # `value` is the IPVS weight.
+    BACKEND_WEIGHT = 2  # With a weight of 0, only existing connections reach the task.
+    BACKEND_REMOVE = 3  # Existing connections are reset at their next request (expire_nodest_conn).
+    DNS_RECORD_ADD = 4  # The DNS record.
+    DNS_RECORD_REMOVE = 5
+    FDB_ENTRY_ADD = 6  # The FDB entry that maps the overlay address to its node.
+    FDB_ENTRY_REMOVE = 7
+    # The task's address has been reused. `value` is an `AddressHolder`, and `groups` names the
+    # new task, if there is one.
+    ADDRESS_REUSED = 15
+
+    # The external load balancer's list of host-mode ports. `at_ps` may be in the future.
+    HOST_PORT_ADD = 8
+    HOST_PORT_REMOVE = 9
+    # The managers' list of running tasks. Callers with API discovery see it at their next poll.
+    DISCOVERY_ADD = 43
+    DISCOVERY_REMOVE = 44
+
+    # Tasks. `subject` is the task.
+    TASK_LISTENING = 10
+    TASK_STOPPING = 11  # After SIGTERM, it stops listening but serves its open connections.
+    TASK_EXITED = 12  # Its kernel resets open connections and refuses new ones.
+    SANDBOX_REMOVED = 13  # Its address no longer responds at all.
+    TASK_RESTARTED = 14  # A standalone container restarts, at least 100 ms after it exited.
+    SLOT_REMOVED = 16  # `subject` is a service that was scaled down, and `value` is the slot.
+
+    # Nodes and links. `subject` is the node.
+    NODE_DOWN = 20
+    NODE_UP = 21  # It has power again, but no tasks.
+    LINK_STATE = 22  # `link` is the new state of the link between its NIC and the switch.
+    PARTITION = 23  # Nodes in different `groups` cannot reach each other. No groups heals it.
+    CPU_STEAL = 24  # `value` is the CPU steal in parts per million.
+    BOND_CABLE_STATE = (
+        25  # `value` is a cable of the bond, counted from 1. `link.up` is its new state.
     )
-    BACKEND_REMOVE = (
-        3  # nothing new goes there; what is open ends with its next request (expire_nodest_conn)
-    )
-    NAME_ADD = 4  # a task enters the DNS answers of its service
-    NAME_REMOVE = 5
-    FORWARD_ADD = (
-        6  # a node knows behind which other one a container's address on an overlay is (FDB)
-    )
-    FORWARD_REMOVE = 7
-    # The same of the one list that the entry in front of the swarm has of ports in mode host: ``at_ps``, possibly to come.
-    PORT_ADD = 8  # new connections go to the port of a task's node, and so to the task
-    PORT_REMOVE = 9
-    # The same of the managers' list of running tasks, for those who ask them (`netsim.scenario.schema.work.CallSpec.discovery`): each
-    # hears of it the next time it asks.
-    SHOWN_ADD = 43
-    SHOWN_REMOVE = 44
-    # Tasks: one time.
-    TASK_LISTENS = 10  # its process accepts connections
-    TASK_TERMS = (
-        11  # SIGTERM: listens no more, and serves on over what is open until its process ends
-    )
-    TASK_GONE = 12  # its process has ended: what is open is reset, SYNs are refused while the sandbox stands
-    SANDBOX_GONE = 13  # its address answers no more: silence
-    # A container outside any service that has ended is started again, with another address, and accepts connections; at least
-    # 100 ms after its end.
-    TASK_AGAIN = 14
-    # Who answers at the address by which a node knows a task on ``network``, a row of every node: it was given to another one
-    # meanwhile, or the node's way to it still leads where another one was. ``value``: a `Holder`; ``groups``: the task.
-    HOLDER = 15
-    # Scaling down has taken a slot away and its last process has ended: loads that come from the service (the subject) are shared
-    # among the other slots from now on. ``value``: the slot.
-    SLOT_GONE = 16
-    # Nodes and their links: one time.
-    NODE_DOWN = 20  # no power: silence, everything in it is lost
-    NODE_UP = 21  # powered again, with nothing running
-    LINK = 22  # subject: a node, the link between its card and the switch, as ``link`` says
-    PART = 23  # ``groups``: nodes of different groups do not reach each other; no groups: all do
-    STEAL = 24  # value: share of processor time taken from the node, in millionths
-    CABLE = 25  # subject: a node with a bond; value: which cable, from 1; ``link``: whether it is plugged
-    LANES = 26  # value: the cables that a bond uses, a bit each, the first of them the lowest
-    # Control traffic (image pulls, gossip) takes ``value`` bit/s of the link of a node, in ``link``'s direction, or of a
-    # transmitter between racks, sites or machines, by its station's name and without ``link``.
-    BACKGROUND = 27
-    # dockerd creates, starts or stops a container on a node, which takes ``value`` ps of processor time.
-    DAEMON_WORK = 28
-    ENTRY_OUT = 30  # the entry in front of the swarm does not use this node for new connections
-    ENTRY_IN = 31
-    # What the outside sends comes to this node from now on, and to no other ("": to none that has the entry's virtual
-    # address, so it is lost): what belongs to another's connection is answered with RST, and a SYN that comes again begins anew.
-    ENTRY_ADDRESS = 32
-    # Endpoints at run time: subject a task or container, ``network`` the network.
-    ATTACH = 40
-    DETACH = 41
-    # New connections of a subject to a target (``groups``: that one name as the scenario writes it) go by ``network`` from now
-    # on, those for which a name is looked up from the next answer on. "": published ports are nowhere, and refused.
-    MOVED = 42
+    BOND_ACTIVE_CABLES = 26  # `value` has one bit for each cable that the bond uses.
+    # Control traffic uses `value` bit/s in the direction of `link`. Without `link`, `subject` is
+    # the name of a link between racks, sites or hypervisors.
+    BACKGROUND_TRAFFIC = 27
+    DOCKERD_WORK = 28  # dockerd uses `value` picoseconds of CPU time.
+    EXTERNAL_LB_REMOVE = 30  # The external load balancer sends no new connections to the node.
+    EXTERNAL_LB_ADD = 31
+    # The floating VIP moves to the node, which resets connections that it does not know. If
+    # `subject` is empty, no node has the VIP and external packets are lost.
+    FLOATING_VIP_MOVED = 32
+
+    # `docker network connect` and `disconnect`. `subject` is a container on `network`.
+    NETWORK_CONNECT = 40
+    NETWORK_DISCONNECT = 41
+    # New connections from `subject` to the target in `groups` use `network`, starting with the
+    # next DNS answer. If `network` is empty, the target's published ports refuse connections.
+    SWITCH_NETWORK = 42
 
 
-class Holder(IntEnum):
-    """Who answers at an address that a node knows a task by."""
+class AddressHolder(IntEnum):
+    """What answers at an address that a node still associates with an old task."""
 
-    TASK = 0  # the task that the change names
-    NOBODY = 1  # silence
-    STRANGER = 2  # somebody who does not listen on the port: RST
+    TASK = 0  # Another task, which the command names.
+    UNUSED = 1  # Nothing answers.
+    OTHER_CONTAINER = 2  # A container that does not listen on the port, and replies with RST.
 
 
 @dataclass(frozen=True, slots=True)
 class LinkState:
-    """A node's link: both directions unless said otherwise. ``rate_bps`` None: the card's own."""
+    """The condition of a node's link. If `rate_bps` is None, the NIC's own rate applies."""
 
     up: bool = True
     loss: float = 0.0
     delay_ps: int = 0
     rate_bps: int | None = None
-    direction: str = "both"  # both | sends | receives
+    direction: str = "both"  # "both", "sends" or "receives".
 
 
 @dataclass(frozen=True, slots=True)
-class Change:
-    """One change. ``at_ps`` is when it takes effect; rows of nodes use ``times_ps`` instead (see `What`)."""
+class DataPlaneCommand:
+    """One change of the data plane, effective at `at_ps`. `CommandKind` explains the fields."""
 
-    what: What
+    kind: CommandKind
     subject: str
     at_ps: int = 0
     value: int = 0
-    times_ps: Times | None = None
+    times_ps: NodeTimesPs | None = None
     link: LinkState | None = None
     groups: tuple[tuple[str, ...], ...] = ()
     network: str = ""
 
 
-#: Changes of rows that every node keeps for itself: handed over at once, with one effective time per node.
-ROWS = frozenset(
+#: The commands that are passed on at once, because they carry their own effective times.
+SELF_TIMED_COMMANDS = frozenset(
     {
-        What.BACKEND_ADD,
-        What.BACKEND_WEIGHT,
-        What.BACKEND_REMOVE,
-        What.NAME_ADD,
-        What.NAME_REMOVE,
-        What.FORWARD_ADD,
-        What.FORWARD_REMOVE,
-        What.PORT_ADD,
-        What.PORT_REMOVE,
-        What.HOLDER,
-        What.SHOWN_ADD,
-        What.SHOWN_REMOVE,
+        CommandKind.BACKEND_ADD,
+        CommandKind.BACKEND_WEIGHT,
+        CommandKind.BACKEND_REMOVE,
+        CommandKind.DNS_RECORD_ADD,
+        CommandKind.DNS_RECORD_REMOVE,
+        CommandKind.FDB_ENTRY_ADD,
+        CommandKind.FDB_ENTRY_REMOVE,
+        CommandKind.HOST_PORT_ADD,
+        CommandKind.HOST_PORT_REMOVE,
+        CommandKind.ADDRESS_REUSED,
+        CommandKind.DISCOVERY_ADD,
+        CommandKind.DISCOVERY_REMOVE,
     }
 )

@@ -1,99 +1,121 @@
-"""Containers that join and leave networks at run time: whose names, packets and connections that means.
+"""Applies `docker network connect` and `disconnect` to the clients that they affect.
 
-A container that leaves has no address there from that moment on: what is open over it hears nothing more, SYNs are
-not answered, and its own resolver knows no names of that network. Each node's engine forgets its name when it hears of
-it (`What.NAME_REMOVE`). What was open stays dead when it comes back, since it comes back with another address.
+A disconnected container loses its address at once. Its open connections stall, SYNs get no reply,
+and it cannot resolve names on that network. Other nodes remove its DNS record when they learn of
+the change. Old connections stay dead after a reconnect, because the address is new.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from netsim.network.path.dns import is_resolved_by_name
 from netsim.network.path.reachability import uses_node_address
-from netsim.simulation.dataplane.command_registry import handles
-from netsim.simulation.dataplane.commands import Change, What
-from netsim.simulation.dataplane.handlers.changes import silence_cut
-from netsim.simulation.dataplane.handlers.opcodes import Cut
+from netsim.simulation.dataplane import tables
+from netsim.simulation.dataplane.command_registry import register_handler
+from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
+from netsim.simulation.dataplane.handlers.changes import break_disconnected_connections
+from netsim.simulation.dataplane.handlers.opcodes import DisconnectFlag
 from netsim.simulation.dataplane.setup.client import Client
 
 if TYPE_CHECKING:
     from netsim.simulation.dataplane.engine import DataPlane
 
-#: Rows of nodes: what a client on the node misses without them.
-ROWS = {
-    What.NAME_ADD: Cut.NAME,
-    What.NAME_REMOVE: Cut.NAME,
-    What.FORWARD_ADD: Cut.FORWARD,
-    What.FORWARD_REMOVE: Cut.FORWARD,
+#: What the clients on a node lack while it does not have the DNS record or FDB entry.
+FLAG_BY_COMMAND = {
+    CommandKind.DNS_RECORD_ADD: DisconnectFlag.DNS_RECORD,
+    CommandKind.DNS_RECORD_REMOVE: DisconnectFlag.DNS_RECORD,
+    CommandKind.FDB_ENTRY_ADD: DisconnectFlag.FDB_ENTRY,
+    CommandKind.FDB_ENTRY_REMOVE: DisconnectFlag.FDB_ENTRY,
 }
-GOING = (What.NAME_REMOVE, What.FORWARD_REMOVE)
+REMOVAL_COMMANDS = (CommandKind.DNS_RECORD_REMOVE, CommandKind.FDB_ENTRY_REMOVE)
 
 
-def _row(plane: DataPlane, client: Client, network: str) -> Any:
-    """A client's row for one of its networks."""
-    return plane.memory.run.clients[plane.memory.builder.network_rows[client, network]]
+def _get_client_row(plane: DataPlane, client: Client, network: str) -> tables.ClientRow:
+    """Return a client's row for one of its networks."""
+    return plane.memory.run.clients[plane.memory.builder.client_ids_by_network[client, network]]
 
 
-def _over(plane: DataPlane, change: Change) -> Iterator[tuple[Client, Any, int]]:
-    """Clients whose connections may go over a container's endpoint, their rows for that network, and what they miss without it. Raises
-    ``ValueError`` for a task of a service, whose networks are those of its service."""
-    if plane.world.model.tasks[change.subject].service is not None:
+def _iter_affected_clients(
+    plane: DataPlane, command: DataPlaneCommand
+) -> Iterator[tuple[Client, tables.ClientRow, int]]:
+    """Yield each client that uses a container's endpoint, its row, and its `DisconnectFlag`.
+
+    Raises:
+        ValueError: If the subject is a task of a service.
+    """
+    if plane.topology.model.tasks[command.subject].service is not None:
         raise ValueError(
-            f"{change.subject} is a task of a service: only containers join and leave networks"
+            f"{command.subject} is a task of a service; only containers can join or leave networks"
         )
-    for client in plane.world.clients:
-        own, theirs = (
-            client.source == change.subject,
-            client.ask.target.partition(":")[0] == change.subject,
-        )
-        for network in client.networks if own or theirs else ():
-            if not change.network or network == change.network:
+    for client in plane.topology.clients:
+        is_source = client.source == command.subject
+        is_target = client.settings.target.partition(":")[0] == command.subject
+        for network in client.networks if is_source or is_target else ():
+            if not command.network or network == command.network:
                 yield (
                     client,
-                    _row(plane, client, network),
-                    Cut.OWN if own else _theirs(client, network),
+                    _get_client_row(plane, client, network),
+                    DisconnectFlag.CLIENT_ENDPOINT
+                    if is_source
+                    else _get_target_flag(client, network),
                 )
 
 
-def _theirs(client: Client, network: str) -> int:
-    """What a client misses when its target's endpoint is gone. Of a port that is published on the node the node is there."""
-    return Cut.PORT if uses_node_address(client.world.model, client.reach(network)) else Cut.TARGET
+def _get_target_flag(client: Client, network: str) -> int:
+    """Return the `DisconnectFlag` for a lost target. With a published port, its node remains."""
+    return (
+        DisconnectFlag.PUBLISHED_PORT
+        if uses_node_address(client.topology.model, client.get_reachability(network))
+        else DisconnectFlag.TARGET_ENDPOINT
+    )
 
 
-@handles(What.ATTACH, What.DETACH)
-def _endpoint(plane: DataPlane, change: Change) -> None:
-    """An endpoint comes or goes."""
-    for _, row, missed in _over(plane, change):
-        row.cut = row.cut | missed if change.what == What.DETACH else row.cut & ~missed
-    if change.what == What.DETACH:
-        plane.memory.call(silence_cut)
+@register_handler(CommandKind.NETWORK_CONNECT, CommandKind.NETWORK_DISCONNECT)
+def _connect_or_disconnect(plane: DataPlane, command: DataPlaneCommand) -> None:
+    """Connect a container to a network, or disconnect it and stall its connections."""
+    for _, row, flag in _iter_affected_clients(plane, command):
+        row.disconnect_flags = (
+            row.disconnect_flags | flag
+            if command.kind == CommandKind.NETWORK_DISCONNECT
+            else row.disconnect_flags & ~flag
+        )
+    if command.kind == CommandKind.NETWORK_DISCONNECT:
+        plane.memory.call(break_disconnected_connections)
 
 
-@handles(What.MOVED)
-def _moved(plane: DataPlane, change: Change) -> None:
-    """New connections go by another network; who looks up the target's name learns that with the next answer."""
-    builder, new = plane.memory.builder, change.network
-    for client in plane.world.clients:
-        if client.source != change.subject or client.ask.target not in change.groups[0]:
+@register_handler(CommandKind.SWITCH_NETWORK)
+def _switch_network(plane: DataPlane, command: DataPlaneCommand) -> None:
+    """Switch new connections to another network, after the next DNS lookup if there is one."""
+    builder, new = plane.memory.builder, command.network
+    for client in plane.topology.clients:
+        if client.source != command.subject or client.settings.target not in command.groups[0]:
             continue
-        row = _row(plane, client, client.networks[0])
-        _, old = builder.client_list[row.answer]
-        port = Cut.PORT if _theirs(client, old) == Cut.PORT else 0
-        _row(plane, client, old).cut |= port
+        row = _get_client_row(plane, client, client.networks[0])
+        _, old = builder.client_and_network_by_row[row.resolved_row_id]
+        port = (
+            DisconnectFlag.PUBLISHED_PORT
+            if _get_target_flag(client, old) == DisconnectFlag.PUBLISHED_PORT
+            else 0
+        )
+        _get_client_row(plane, client, old).disconnect_flags |= port
         if new:
-            _row(plane, client, new).cut &= ~port
-            row.answer = builder.network_rows[client, new]
-            if not is_resolved_by_name(client.reach(new)):
-                row.by = row.answer
-    plane.memory.call(silence_cut)
+            _get_client_row(plane, client, new).disconnect_flags &= ~port
+            row.resolved_row_id = builder.client_ids_by_network[client, new]
+            if not is_resolved_by_name(client.get_reachability(new)):
+                row.active_row_id = row.resolved_row_id
+    plane.memory.call(break_disconnected_connections)
 
 
-@handles(*ROWS)
-def _known(plane: DataPlane, change: Change) -> None:
-    """A container's name, or the way to its address, comes or goes on the nodes: for some clients now, other nodes hear of it later."""
-    told, missed = plane.told_now(change), ROWS[change.what]
-    for client, row, end in _over(plane, change):
-        if end != Cut.OWN and client.node in told:
-            row.cut = row.cut | missed if change.what in GOING else row.cut & ~missed
+@register_handler(*FLAG_BY_COMMAND)
+def _update_name_or_fdb(plane: DataPlane, command: DataPlaneCommand) -> None:
+    """Add or remove a container's DNS record or FDB entry on the nodes that know by now."""
+    notified_nodes, flag = plane.collect_notified_nodes(command), FLAG_BY_COMMAND[command.kind]
+    for client, row, endpoint_flag in _iter_affected_clients(plane, command):
+        if endpoint_flag != DisconnectFlag.CLIENT_ENDPOINT and client.node in notified_nodes:
+            row.disconnect_flags = (
+                row.disconnect_flags | flag
+                if command.kind in REMOVAL_COMMANDS
+                else row.disconnect_flags & ~flag
+            )

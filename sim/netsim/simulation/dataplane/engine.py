@@ -1,7 +1,4 @@
-"""The data plane of one run: it advances to a time, takes up changes when they are due, and closes its books.
-
-Its memory and event loop are in `netsim.simulation.dataplane.memory`; the control plane knows this class alone.
-"""
+"""The data plane's public class, and functions that simulate a run without a control plane."""
 
 from __future__ import annotations
 
@@ -20,145 +17,172 @@ from netsim.scenario.schema.root import Scenario
 
 # Importing these three modules registers their command handlers.
 from netsim.simulation.dataplane import address_holders, apply_commands, endpoints  # noqa: F401
-from netsim.simulation.dataplane.collect import run_record
-from netsim.simulation.dataplane.command_registry import HANDLERS
-from netsim.simulation.dataplane.commands import NEVER_PS, ROWS, Change
+from netsim.simulation.dataplane.collect import collect_run_record
+from netsim.simulation.dataplane.command_registry import COMMAND_HANDLERS
+from netsim.simulation.dataplane.commands import NEVER_PS, SELF_TIMED_COMMANDS, DataPlaneCommand
 from netsim.simulation.dataplane.handlers import meters
-from netsim.simulation.dataplane.link_state import Wiring
-from netsim.simulation.dataplane.memory import Memory
-from netsim.simulation.dataplane.setup.world import World
+from netsim.simulation.dataplane.link_state import LinkConditions
+from netsim.simulation.dataplane.memory import DataPlaneMemory
+from netsim.simulation.dataplane.setup.topology import Topology
 
-DRAIN_PS = 30 * PS_PER_S  # how long requests that started in the measured period may still take
+MAX_DRAIN_PS = 30 * PS_PER_S  # The extra time that measured requests get to finish.
 DRAIN_STEP_PS = PS_PER_S // 10
 
-#: Told the clock (ps) now and then; True stops the run.
-Progress = Callable[[int], bool]
-#: Rows of links: wait (ps), whether there is no room, bytes sent.
-Looks = npt.NDArray[np.int64]
+#: Receives the simulation time in picoseconds, and returns True to stop the run.
+StopCallback = Callable[[int], bool]
+#: Measurements with one row for each link or machine.
+SampleArray = npt.NDArray[np.int64]
 
 
 class DataPlane:
-    """One replication's requests, packets and queues.
+    """Simulates the requests, packets and queues of one run.
 
-    It begins at the warm-up's start with the first requests queued. ``progress(now_ps)`` is called now and then
-    and stops the run by returning True; then ``stopped`` is set and `advance` returns early.
+    The clock starts at the beginning of the warm-up, which is a negative time.
+
+    Args:
+        topology: The resources, servers and clients of the run.
+        progress: Called periodically. It can stop the run.
+        interpreter: Runs the handlers as plain Python. By default they run as machine code.
+
+    Attributes:
+        stopped: Whether `progress` has stopped the run. `advance` then returns early.
     """
 
     def __init__(
-        self, world: World, progress: Progress | None = None, plain: Interpreter | None = None
+        self,
+        topology: Topology,
+        progress: StopCallback | None = None,
+        interpreter: Interpreter | None = None,
     ) -> None:
-        """``plain``: see `Memory`."""
-        self.world = world
-        self.wiring = Wiring(world)
-        self.progress: Progress = progress or (lambda now_ps: False)
+        self.topology = topology
+        self.link_conditions = LinkConditions(topology)
+        self.progress: StopCallback = progress or (lambda now_ps: False)
         self.stopped = False
-        self.daemon_works = 0  # how many works of dockerd there have been
-        self._later: list[tuple[int, int, Change]] = []
-        self._asked = 0
-        self.memory = Memory(world, plain=plain)
-        if world.scenario.outside.has_packet_faults:
-            apply_commands.rewire(self)
-        self.memory.start()
+        self.dockerd_job_count = 0
+        self._pending_commands: list[tuple[int, int, DataPlaneCommand]] = []
+        self._command_count = 0
+        self.memory = DataPlaneMemory(topology, interpreter=interpreter)
+        if topology.scenario.outside.has_packet_faults:
+            apply_commands.update_links(self)
+        self.memory.start_workloads()
 
     def advance(self, until_ps: int) -> int:
-        """Do all data events before ``until_ps`` and the changes that are due; return the time reached."""
-        # Who looks at it often lets it do little at a time, and wants to know and to stop it, too.
+        """Run all events and due commands before `until_ps`, and return the time reached."""
+        # A caller that advances in small steps never completes a batch, so check here too.
         self.stopped = self.stopped or self.progress(self.now_ps)
         while not self.stopped:
-            due = min(until_ps, self._later[0][0]) if self._later else until_ps
-            if due > self.now_ps and not self.memory.advance(due, self.progress):
+            due_ps = (
+                min(until_ps, self._pending_commands[0][0]) if self._pending_commands else until_ps
+            )
+            if due_ps > self.now_ps and not self.memory.advance(due_ps, self.progress):
                 self.stopped = True
                 break
-            while self._later and self._later[0][0] <= self.now_ps:
-                change = heappop(self._later)[2]
-                HANDLERS[change.what](self, change)
+            while self._pending_commands and self._pending_commands[0][0] <= self.now_ps:
+                command = heappop(self._pending_commands)[2]
+                COMMAND_HANDLERS[command.kind](self, command)
             if self.now_ps >= until_ps:
                 break
         return self.now_ps
 
-    def apply(self, changes: Sequence[Change]) -> None:
-        """Take up changes: rows of nodes now, whatever their times; the others at ``at_ps``, or now if that is past.
+    def apply(self, commands: Sequence[DataPlaneCommand]) -> None:
+        """Apply commands at their `at_ps`, or now if that has passed or they carry per-node times.
 
-        Changes of one time are taken up in the order in which they were asked for. Raises
-        ``KeyError`` for a subject that does not exist.
+        Commands for the same time are applied in the order in which they were given.
+
+        Raises:
+            KeyError: If a command's subject does not exist.
         """
-        for change in changes:
-            take_up = HANDLERS[change.what]
-            if change.what in ROWS or change.at_ps <= self.now_ps:
-                take_up(self, change)
+        for command in commands:
+            handler = COMMAND_HANDLERS[command.kind]
+            if command.kind in SELF_TIMED_COMMANDS or command.at_ps <= self.now_ps:
+                handler(self, command)
             else:
-                self.remember(change)
+                self.schedule_command(command)
 
-    def remember(self, change: Change) -> None:
-        """Take up a change at ``at_ps``."""
-        self._asked += 1
-        heappush(self._later, (change.at_ps, self._asked, change))
+    def schedule_command(self, command: DataPlaneCommand) -> None:
+        """Queue a command for its `at_ps`."""
+        self._command_count += 1
+        heappush(self._pending_commands, (command.at_ps, self._command_count, command))
 
-    def told_now(self, change: Change) -> set[str]:
-        """The nodes that have heard of a change of rows by now; for the others it is taken up again when they do."""
-        nodes = self.world.model.nodes
-        times = np.full(len(nodes), change.at_ps) if change.times_ps is None else change.times_ps
-        for at in np.unique(times[(times > self.now_ps) & (times < NEVER_PS)]).tolist():
-            self.remember(replace(change, at_ps=at, times_ps=np.where(times == at, at, NEVER_PS)))
+    def collect_notified_nodes(self, command: DataPlaneCommand) -> set[str]:
+        """Return the nodes that know of a command by now, and requeue it for the rest."""
+        nodes = self.topology.model.nodes
+        times = np.full(len(nodes), command.at_ps) if command.times_ps is None else command.times_ps
+        for at_ps in np.unique(times[(times > self.now_ps) & (times < NEVER_PS)]).tolist():
+            self.schedule_command(
+                replace(command, at_ps=at_ps, times_ps=np.where(times == at_ps, at_ps, NEVER_PS))
+            )
         return {name for name, node in nodes.items() if times[node.index] <= self.now_ps}
 
     @property
     def now_ps(self) -> int:
-        """Picoseconds on the scenario's clock."""
-        return int(self.memory.run.now)
+        """The simulation time. The measured period starts at 0."""
+        return int(self.memory.run.now_ps)
 
-    def links(self, stations: Sequence[str]) -> npt.NDArray[np.int64]:
-        """Where these links stand, for `look`."""
-        index = self.memory.builder.link_index
-        return np.array([index[name] for name in stations], np.int64)
+    def get_link_ids(self, link_names: Sequence[str]) -> npt.NDArray[np.int64]:
+        """Return the IDs of the links with these names, for `sample_links`."""
+        index = self.memory.builder.link_ids
+        return np.array([index[name] for name in link_names], np.int64)
 
-    def look(self, links: npt.NDArray[np.int64], wire_bytes: int) -> Looks:
-        """What a packet of so many bytes would meet now at each of these links."""
-        looks = np.zeros((len(self.memory.builder.link_index), 3), np.int64)
-        self.memory.call(meters.look_at_links, wire_bytes, looks)
-        return looks[links]
+    def sample_links(self, links: npt.NDArray[np.int64], wire_bytes: int) -> npt.NDArray[np.int64]:
+        """Return what a packet of `wire_bytes` would experience now at each of the given links.
 
-    def use(self) -> Looks:
-        """What each machine's cores have done, and for how many requests' threads."""
-        machines = [len(cores) for cores in self.world.stations.cores.values()]
-        looks = np.zeros((sum(machines), 4), np.int64)
-        self.memory.call(meters.look_at_cores, looks)
-        return np.add.reduceat(looks, np.cumsum([0, *machines[:-1]]))
+        Returns:
+            An array of shape (links, 3): the queueing delay in picoseconds, 1 if the packet would
+            be dropped, and the bytes sent so far in the measured period.
+        """
+        samples = np.zeros((len(self.memory.builder.link_ids), 3), np.int64)
+        self.memory.call(meters.sample_links, wire_bytes, samples)
+        return samples[links]
 
-    def open_requests(self) -> int:
-        """Measured requests that have not ended."""
-        return int(self.memory.run.open_requests)
+    def sample_cpu_usage(self) -> npt.NDArray[np.int64]:
+        """Return the CPU usage of each physical machine, summed over its cores.
 
-    def pool(self, task: str) -> tuple[int, int]:
-        """Requests that have come to a task's workers, and how long these were busy (ps)."""
-        row = self.memory.run.stations[self.world.servers[task].station.row]
-        return row.arrived, row.busy
+        Returns:
+            An array of shape (machines, 4): the busy time, the background threads' time and
+            dockerd's time in picoseconds, and the number of other runnable threads.
+        """
+        machines = [len(cores) for cores in self.topology.resources.cores_by_machine.values()]
+        samples = np.zeros((sum(machines), 4), np.int64)
+        self.memory.call(meters.sample_cores, samples)
+        return np.add.reduceat(samples, np.cumsum([0, *machines[:-1]]))
 
-    def record(self, complete: bool) -> RunRecord:
-        """Close the books at the present time."""
-        return run_record(self.memory, complete)
+    def count_open_requests(self) -> int:
+        """Return the number of measured requests that have not finished."""
+        return int(self.memory.run.open_request_count)
+
+    def get_worker_counters(self, task: str) -> tuple[int, int]:
+        """Return the arrivals at a task's workers, and their busy time in picoseconds."""
+        row = self.memory.run.resources[self.topology.servers[task].worker_pool.row_id]
+        return row.arrival_count, row.busy_ps
+
+    def collect_record(self, *, complete: bool) -> RunRecord:
+        """Return all statistics up to now. `complete` is False for a run that was stopped early."""
+        return collect_run_record(self.memory, complete=complete)
 
 
-def run_out(plane: DataPlane) -> RunRecord:
-    """Run to the end of the measured period, then until its requests have ended, at most 30 s more.
+def run_to_completion(plane: DataPlane) -> RunRecord:
+    """Simulate the measured period, let its requests finish, and return the statistics."""
+    plane.advance(plane.topology.scenario.duration)
+    return drain_requests(plane)
 
-    Stations count the measured period alone; what drains after it only completes the requests.
+
+def drain_requests(plane: DataPlane) -> RunRecord:
+    """Continue for up to 30 s until all measured requests have finished, and return the statistics.
+
+    Resource counters cover only the measured period, so this time does not change them.
     """
-    plane.advance(plane.world.scenario.duration)
-    return drain(plane)
-
-
-def drain(plane: DataPlane) -> RunRecord:
-    """What comes after the measured period, and the books."""
-    end = last = plane.world.scenario.duration
-    while not plane.stopped and end < last + DRAIN_PS and plane.open_requests():
+    end = last = plane.topology.scenario.duration
+    while not plane.stopped and end < last + MAX_DRAIN_PS and plane.count_open_requests():
         end += DRAIN_STEP_PS
         plane.advance(end)
-    return plane.record(not plane.stopped)
+    return plane.collect_record(complete=not plane.stopped)
 
 
-def watch(on_progress: Callable[[int], None] | None, stop: Callable[[], bool] | None) -> Progress:
-    """One function of the two that `simulate` is given."""
+def combine_callbacks(
+    on_progress: Callable[[int], None] | None, stop: Callable[[], bool] | None
+) -> StopCallback:
+    """Combine a progress callback and a stop check into the one callback of `DataPlane`."""
 
     def progress(now_ps: int) -> bool:
         if on_progress is not None:
@@ -168,9 +192,9 @@ def watch(on_progress: Callable[[int], None] | None, stop: Callable[[], bool] | 
     return progress
 
 
-def plain_plane(world: World, progress: Progress | None = None) -> DataPlane:
-    """The same functions run as plain Python (`netsim.core.jit.interpreted`): to step through, event by event."""
-    return DataPlane(world, progress, Interpreter())
+def create_interpreted_plane(topology: Topology, progress: StopCallback | None = None) -> DataPlane:
+    """Create a data plane that runs its handlers as plain Python, for use in a debugger."""
+    return DataPlane(topology, progress, Interpreter())
 
 
 def simulate(
@@ -180,14 +204,24 @@ def simulate(
     replication: int,
     on_progress: Callable[[int], None] | None = None,
     stop: Callable[[], bool] | None = None,
+    *,
     keep_requests: bool = False,
-    kind: Callable[[World, Progress | None], DataPlane] = DataPlane,
+    create_plane: Callable[[Topology, StopCallback | None], DataPlane] = DataPlane,
 ) -> RunRecord:
-    """Simulate from the warm-up's start until the measured period is over and its requests have ended.
+    """Simulate one run without a control plane, from the warm-up until its requests have finished.
 
-    ``on_progress(now_ps)`` is called now and then; ``stop()`` ends the run early by returning True
-    (the record then has ``complete`` False). ``keep_requests``: the record has every single request, too.
-    ``kind``: `DataPlane`, or `plain_plane`.
+    Args:
+        scenario: The validated scenario.
+        model: The network model built from it.
+        seed: The random seed.
+        replication: The number of the run, which selects independent random streams.
+        on_progress: Called periodically with the simulation time in picoseconds.
+        stop: Ends the run early by returning True. The record is then marked as incomplete.
+        keep_requests: Also record every individual request.
+        create_plane: `DataPlane`, or `create_interpreted_plane` for the reference engine.
+
+    Returns:
+        The statistics of the run.
     """
-    world = World(scenario, model, seed, replication, keep_requests)
-    return run_out(kind(world, watch(on_progress, stop)))
+    topology = Topology(scenario, model, seed, replication, keep_requests=keep_requests)
+    return run_to_completion(create_plane(topology, combine_callbacks(on_progress, stop)))

@@ -1,32 +1,41 @@
-"""What the nodes' links are like now."""
+"""Tracks the faults, partitions and background traffic that currently affect the links."""
 
 from __future__ import annotations
 
-from netsim.simulation.dataplane.commands import Change, LinkState
-from netsim.simulation.dataplane.setup.world import World
+from netsim.simulation.dataplane.commands import DataPlaneCommand, LinkState
+from netsim.simulation.dataplane.setup.topology import Topology
 
 MILLION = 1_000_000
-_WELL = LinkState()
+_HEALTHY_LINK = LinkState()
 
 
-class Wiring:
-    """Each link's state by node, and who is apart from whom. `netsim.simulation.dataplane.apply_commands.rewire` writes it into the rows of transmitters."""
+class LinkConditions:
+    """The current condition of all links. `apply_commands.update_links` copies it to their rows."""
 
-    def __init__(self, world: World) -> None:
-        self.nodes = world.model.nodes
-        self.states: dict[str, list[LinkState]] = {}  # of the two directions: sends, receives
-        self.groups: dict[str, int] = {}
-        self.down: set[str] = set()
-        self.cables: set[tuple[str, int]] = set()  # those of bonds that are unplugged
-        self.steal: dict[str, int] = {}  # millionths of a node's processor time
-        self.taken: dict[str, int] = {}  # bit/s that control traffic takes, by station
-        links = [world.stations.all[name] for name in world.stations.links]
-        self.places = {link.name: (link.node, link.kind == "switch") for link in links}
-        self.rates = {name: link.rate_bps for name, link in world.stations.links.items()}
+    def __init__(self, topology: Topology) -> None:
+        self.nodes = topology.model.nodes
+        # By node: the sending and the receiving direction.
+        self.states: dict[str, list[LinkState]] = {}
+        self.partition_by_node: dict[str, int] = {}
+        self.down_nodes: set[str] = set()
+        self.unplugged_cables: set[tuple[str, int]] = set()  # Node and cable number.
+        self.cpu_steal_ppm: dict[str, int] = {}  # By node.
+        self.background_bps: dict[str, int] = {}  # By link.
+        links = [topology.resources.by_name[name] for name in topology.resources.links]
+        self.node_and_side_by_link = {
+            link.name: (link.node, link.kind == "switch") for link in links
+        }
+        self.nominal_rates_bps = {
+            name: link.rate_bps for name, link in topology.resources.links.items()
+        }
 
     def set_link(self, node: str, state: LinkState) -> None:
-        """Raises ``KeyError`` for a node and ``ValueError`` for a direction that does not exist, or a loss that is
-        no share."""
+        """Set the state of one or both directions of a node's link.
+
+        Raises:
+            KeyError: If the node does not exist.
+            ValueError: If the direction or the loss probability is invalid.
+        """
         self.nodes[node]
         if state.direction not in ("both", "sends", "receives"):
             raise ValueError(
@@ -34,61 +43,72 @@ class Wiring:
             )
         if not 0 <= state.loss <= 1:
             raise ValueError(f"expected a loss from 0 to 1, got {state.loss}")
-        both = self.states.setdefault(node, [LinkState(), LinkState()])
+        directions = self.states.setdefault(node, [LinkState(), LinkState()])
         for port, name in enumerate(("sends", "receives")):
             if state.direction in ("both", name):
-                both[port] = state
+                directions[port] = state
 
-    def set_groups(self, groups: tuple[tuple[str, ...], ...]) -> None:
-        """Raises ``KeyError`` for a node that does not exist."""
+    def set_partition(self, groups: tuple[tuple[str, ...], ...]) -> None:
+        """Partition the nodes into groups. Raise `KeyError` for an unknown node."""
         for name in (name for group in groups for name in group):
             self.nodes[name]
-        self.groups = {name: number for number, group in enumerate(groups) for name in group}
+        self.partition_by_node = {
+            name: number for number, group in enumerate(groups) for name in group
+        }
 
-    def rate_bps(self, station: str) -> int | None:
-        """What a link's rate is for everything but the background, which leaves a hundredth at least; None: no bottleneck."""
-        node, port = self.places[station]
-        rate, taken = self.rates[station], self.taken.get(station, 0)
-        if node in self.nodes:
-            left = self.state(node, port).rate_bps
-            rate = self.nodes[node].nic.rate if left is None else left
-        return max(rate // 100, rate - taken, 1) if taken and rate is not None else rate
-
-    def take_share(self, change: Change) -> list[str]:
-        """Control traffic takes so much of a link of a node, or of a transmitter that belongs to none, from now on; the
-        stations. Raises ``KeyError`` for what is not there and ``ValueError`` for a direction that does not exist, or less than nothing."""
-        direction = "" if change.link is None else change.link.direction
-        alone = change.subject in self.places and change.link is None
-        if direction not in ("sends", "receives") and not alone:
-            raise ValueError(f"expected the direction sends or receives, got {direction or 'none'}")
-        if change.value < 0:
-            raise ValueError(f"expected at least 0 bit/s of {change.subject}, got {change.value}")
-        stations: tuple[str, ...] = (change.subject,)
-        if not alone:
-            node = self.nodes[change.subject]
-            stations = node.switch_resources if direction == "receives" else node.tx_resources
-        for station in stations:
-            self.taken[station] = change.value // len(
-                stations
-            )  # a bond's cables carry equal shares
-        return list(stations)
-
-    def state(self, node: str, port: bool) -> LinkState:
-        """The state of a card (sends) or of the switch port to it (receives)."""
-        return self.states[node][port] if node in self.states else _WELL
-
-
-def used_lanes(bits: int, cables: int) -> list[int]:
-    """Places of a bond's cables that are used. Raises ``ValueError`` for none, and for one that is not there."""
-    if not 0 < bits < 1 << cables:
-        raise ValueError(f"expected some of {cables} cables as bits, got {bits}")
-    return [place for place in range(cables) if bits >> place & 1]
-
-
-def stolen(change: Change) -> int:
-    """Millionths of a node's processor time. Raises ``ValueError`` for what leaves nothing."""
-    if not 0 <= change.value < MILLION:
-        raise ValueError(
-            f"expected a share of processor time from 0 to 999999 millionths, got {change.value}"
+    def get_available_bps(self, resource: str) -> int | None:
+        """Return the rate that control traffic leaves (at least 1%), or None if unlimited."""
+        node, port = self.node_and_side_by_link[resource]
+        rate, background_bps = (
+            self.nominal_rates_bps[resource],
+            self.background_bps.get(resource, 0),
         )
-    return change.value
+        if node in self.nodes:
+            override_bps = self.get_state(node, is_switch_port=port).rate_bps
+            rate = self.nodes[node].nic.rate if override_bps is None else override_bps
+        return (
+            max(rate // 100, rate - background_bps, 1)
+            if background_bps and rate is not None
+            else rate
+        )
+
+    def set_background_traffic(self, command: DataPlaneCommand) -> list[str]:
+        """Apply a `BACKGROUND_TRAFFIC` command, and return the names of the links that it affects.
+
+        Raises:
+            KeyError: If the subject does not exist.
+            ValueError: If the direction is invalid or the rate is negative.
+        """
+        direction = "" if command.link is None else command.link.direction
+        is_fabric_link = command.subject in self.node_and_side_by_link and command.link is None
+        if direction not in ("sends", "receives") and not is_fabric_link:
+            raise ValueError(f"expected the direction sends or receives, got {direction or 'none'}")
+        if command.value < 0:
+            raise ValueError(f"expected at least 0 bit/s of {command.subject}, got {command.value}")
+        resources: tuple[str, ...] = (command.subject,)
+        if not is_fabric_link:
+            node = self.nodes[command.subject]
+            resources = node.switch_resources if direction == "receives" else node.tx_resources
+        for resource in resources:  # The cables of a bond carry equal shares.
+            self.background_bps[resource] = command.value // len(resources)
+        return list(resources)
+
+    def get_state(self, node: str, *, is_switch_port: bool) -> LinkState:
+        """Return the state of a node's NIC (sending) or of its switch port (receiving)."""
+        return self.states[node][is_switch_port] if node in self.states else _HEALTHY_LINK
+
+
+def decode_lane_mask(mask: int, cable_count: int) -> list[int]:
+    """Return the indexes of a bond's active cables. Raise `ValueError` for an invalid mask."""
+    if not 0 < mask < 1 << cable_count:
+        raise ValueError(f"expected a nonzero bit mask for {cable_count} cables, got {mask}")
+    return [index for index in range(cable_count) if mask >> index & 1]
+
+
+def validate_cpu_steal(command: DataPlaneCommand) -> int:
+    """Return a command's CPU steal in parts per million. Raise `ValueError` if out of range."""
+    if not 0 <= command.value < MILLION:
+        raise ValueError(
+            f"expected a CPU steal from 0 to 999999 parts per million, got {command.value}"
+        )
+    return command.value

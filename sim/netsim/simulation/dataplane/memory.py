@@ -1,4 +1,4 @@
-"""The memory of one run: laid out, grown and added to, and the loop over its events."""
+"""Lays out the data plane's tables in one array, grows them, and drives the event loop."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ import numpy.typing as npt
 from netsim.core.arrays import Ints
 from netsim.core.jit.compiled import LazyUnit
 from netsim.core.jit.interpreted import Interpreter
-from netsim.core.jit.records import CELLS_PER_CACHE_LINE, Row, list_tables, view_rows
+from netsim.core.jit.records import CELLS_PER_CACHE_LINE, NO_ROW, Row, list_tables, view_rows
 from netsim.network.linux.gro import load_poll_budget
 from netsim.network.linux.qdisc import get_nic_ring_skbs
 from netsim.network.model.entities import OUTSIDE
@@ -19,422 +19,517 @@ from netsim.network.path.dns import dns_table
 from netsim.results.records.histogram import BUCKET_COUNT
 from netsim.scenario.call_graph import compute_call_depth_limit
 from netsim.simulation.dataplane import tables
-from netsim.simulation.dataplane.commands import Holder
-from netsim.simulation.dataplane.handlers import changes, loop, message_queues, route_cache
-from netsim.simulation.dataplane.handlers import lazy_units as optional
-from netsim.simulation.dataplane.handlers.arrivals import queue_arrival
-from netsim.simulation.dataplane.handlers.bulk import queue_flow
-from netsim.simulation.dataplane.handlers.opcodes import Entry, Status
-from netsim.simulation.dataplane.handlers.requests import think
-from netsim.simulation.dataplane.random_streams import DRAW_STEPS, stream_key
-from netsim.simulation.dataplane.setup.builder import Builder
-from netsim.simulation.dataplane.setup.datagrams import Datagrams
-from netsim.simulation.dataplane.setup.table import Numbers, numbers
-from netsim.simulation.dataplane.setup.world import World
+from netsim.simulation.dataplane.commands import AddressHolder
+from netsim.simulation.dataplane.handlers import (
+    changes,
+    lazy_units,
+    loop,
+    message_queues,
+    route_cache,
+)
+from netsim.simulation.dataplane.handlers.arrivals import schedule_arrival
+from netsim.simulation.dataplane.handlers.bulk import schedule_bulk_flow
+from netsim.simulation.dataplane.handlers.opcodes import ExternalLbPolicy, LoopStatus
+from netsim.simulation.dataplane.handlers.requests import schedule_user_request
+from netsim.simulation.dataplane.random_streams import DRAW_STEPS, make_stream_key
+from netsim.simulation.dataplane.setup.builder import TableBuilder
+from netsim.simulation.dataplane.setup.packet_stream import PacketStream
+from netsim.simulation.dataplane.setup.row_buffer import RowCells, pack_cells
+from netsim.simulation.dataplane.setup.topology import Topology
 
-BATCH = 2_000_000  # events between two looks at the clock and at Ctrl-C
+EVENTS_PER_BATCH = 2_000_000  # Events between two progress reports and checks for Ctrl-C.
 
-#: Tables whose rows are taken and given back, and at which of a row's numbers the next free one stands.
-FREE_LISTS = {
-    "skbs": 0, "attempts": 0, "requests": 0, "transfers": 0, "connections": 0, "slots": 0, "threads": 0, "workers": 0,
-    "queued": tables.Queued.PLACES["next"], "events": tables.Event.PLACES["next"],
-}  # fmt: skip
-#: The parts of the time of what has a row in another table.
-PARTS = {"skb_parts": "skbs", "attempt_parts": "attempts", "request_parts": "requests"}
-ENDED_ROWS = 4096
-#: Messages that go to consumers between two looks at the room in memory.
-MESSAGES = 16
-#: Numbers that each table of ways has room for at first, at least, and for each node.
-FIRST_ROOM, ROOM_OF_NODE = 1 << 16, 1 << 12
-#: Places of the hash table of what is known of ways, at first: at least, and for each node up to the next power of two.
-FIRST_KNOWN, KNOWN_OF_NODE = 1 << 12, 1 << 8
-#: What stands in the builder's tables for a row that is in memory alone.
-MADE = numbers(())
-#: What the builder knows of a table: rows, or numbers.
-Rows = Sequence[Numbers] | Sequence[int]
-#: The tables in their order, and how many numbers each of their rows has.
-WIDTHS: dict[str, int] = {
-    name: table.ITEM_WIDTH for name, (_, table) in list_tables(tables.Run).items()
+#: The tables whose rows are reused, and the offset of the field that links their free rows.
+FREE_LIST_LINKS = {
+    **dict.fromkeys(("skbs", "attempts", "requests", "transfers", "connections"), 0),
+    **dict.fromkeys(("pool_slots", "threads", "workers"), 0),
+    "queue_entries": tables.QueueEntry.PLACES["next_id"],
+    "events": tables.ScheduledEvent.PLACES["next_id"],
+}
+#: Each table of latency breakdowns, and the table whose row IDs it shares.
+BREAKDOWN_OWNERS = {f"{owner}_breakdowns": f"{owner}s" for owner in ("skb", "attempt", "request")}
+FINISHED_BUFFER_ROWS = 4096
+#: Queue messages that are delivered between two checks for free rows.
+MESSAGES_PER_BATCH = 16
+#: The initial capacity of each route table in cells: the minimum, and the amount per node.
+MIN_ROUTE_CELLS, ROUTE_CELLS_PER_NODE = 1 << 16, 1 << 12
+#: The initial number of route cache entries: the minimum, and the amount per node.
+MIN_CACHE_ENTRIES, CACHE_ENTRIES_PER_NODE = 1 << 12, 1 << 8
+#: Stands in the builder's tables for a row that compiled code has created.
+PLACEHOLDER_ROW = pack_cells(())
+#: The contents of a table in the builder: whole rows, or single integers.
+TableContents = Sequence[RowCells] | Sequence[int]
+#: The row width of each table in cells, in memory order.
+ROW_WIDTHS: dict[str, int] = {
+    name: table.ITEM_WIDTH for name, (_, table) in list_tables(tables.RunState).items()
 }
 
 
-def _joined(rows: Rows) -> Ints:
-    """The numbers of some rows, or these numbers."""
+def _flatten_rows(rows: TableContents) -> Ints:
+    """Concatenate rows or single integers into one flat array."""
     if isinstance(rows[0], int):
         return np.array(rows, np.int64)
-    return np.frombuffer(b"".join(cast("Sequence[Numbers]", rows)), np.int64)
+    return np.frombuffer(b"".join(cast("Sequence[RowCells]", rows)), np.int64)
 
 
-def _aligned(size: int) -> Ints:
-    """So many zeros, the first at the beginning of a cache line."""
+def _allocate_aligned(size: int) -> Ints:
+    """Allocate an array of zeros that starts at a cache line boundary."""
     zeros = np.zeros(size + CELLS_PER_CACHE_LINE, np.int64)
     first = -(zeros.ctypes.data // zeros.itemsize) % CELLS_PER_CACHE_LINE
     return zeros[first : first + size]
 
 
-class Memory:
-    """The memory of one run: ``M``, which begins with ``run``. ``rows`` holds the capacity of tables whose rows are taken and given
-    back. ``plain``: what runs the handlers as plain Python; None: they run compiled."""
+class DataPlaneMemory:
+    """Owns the array that holds all tables of one run, and calls the handlers on it.
+
+    Args:
+        topology: The resources, servers and clients of the run.
+        streams: Constant-rate packet streams, for tests and benchmarks.
+        interpreter: Runs the handlers as plain Python. By default they run as machine code.
+
+    Attributes:
+        cells: The array. It is replaced when a table outgrows its space.
+        run: The root row at the start of the array.
+        reserve_rows: The most rows of any table that one event can allocate.
+        pool_capacities: The capacity in rows of each table in `FREE_LIST_LINKS`.
+    """
 
     def __init__(
-        self, world: World, streams: Sequence[Datagrams] = (), plain: Interpreter | None = None
+        self,
+        topology: Topology,
+        streams: Sequence[PacketStream] = (),
+        interpreter: Interpreter | None = None,
     ) -> None:
-        self.world = world
-        self.plain = plain
-        self.builder = builder = Builder(world, streams)
-        self.room = 256 + 4 * builder.max_calls
-        first = max(1024, 4 * self.room)
-        self.rows = dict.fromkeys(FREE_LISTS, 2 * first)
-        self.max_ended = ENDED_ROWS + self.room
+        self.topology = topology
+        self.interpreter = interpreter
+        self.builder = builder = TableBuilder(topology, streams)
+        self.reserve_rows = 256 + 4 * builder.max_calls_per_request
+        first = max(1024, 4 * self.reserve_rows)
+        self.pool_capacities = dict.fromkeys(FREE_LIST_LINKS, 2 * first)
+        self.max_finished = FINISHED_BUFFER_ROWS + self.reserve_rows
         self.stack_rows = 4 * first
-        #: What ways are made of: added to while the run goes on.
-        self.ways = {
-            "routes": builder.routes.routes,
-            "visit_rows": builder.routes.visits,
-            "stages": builder.routes.stages,
-            "ways": builder.ways,
-            "patterns": builder.patterns.rows,
+        #: The tables that both the builder and compiled code append to during the run.
+        self.route_tables = {
+            "routes": builder.route_tables.routes,
+            "hops": builder.route_tables.hops,
+            "stages": builder.route_tables.stages,
+            "route_sets": builder.route_sets,
+            "route_patterns": builder.patterns.rows,
         }
-        self.max_known = max(FIRST_KNOWN, KNOWN_OF_NODE << len(world.model.nodes).bit_length())
-        self.histograms: npt.NDArray[np.int32] = np.zeros(
-            len(builder.stations.rows) * BUCKET_COUNT, np.int32
+        self.route_cache_size = max(
+            MIN_CACHE_ENTRIES, CACHE_ENTRIES_PER_NODE << len(topology.model.nodes).bit_length()
         )
-        world.state.table.reserve_records(2 * self.room)
-        self.laid: dict[str, int] = {}  # numbers of each table that are in memory,
-        self.spaces: dict[str, int] = {}  # and that it has room for
-        self.M = _aligned(tables.Run.WIDTH)
-        self.run: Any = tables.run_at(self.M)
+        self.histograms: npt.NDArray[np.int32] = np.zeros(
+            len(builder.resources.rows) * BUCKET_COUNT, np.int32
+        )
+        topology.flow_tables.table.reserve_records(2 * self.reserve_rows)
+        self.used_cells: dict[str, int] = {}  # By table.
+        self.capacity_cells: dict[str, int] = {}  # By table.
+        self.cells = _allocate_aligned(tables.RunState.WIDTH)
+        self.run = tables.view_run_state(self.cells)
         self.floats = np.array(builder.floats, np.float64)
-        self._settings()
-        self.add_rows()
+        self._write_settings()
+        self.sync_from_builder()
 
     def call(self, handler: Any, *args: Any) -> Any:
-        """What a handler gives for ``run`` and these arguments."""
-        return (handler if self.plain is None else self.plain(handler))(self.run, *args)
+        """Call a handler with `run` and these arguments, and return its result."""
+        return (handler if self.interpreter is None else self.interpreter(handler))(self.run, *args)
 
-    def repeat(self, handler: Any, *args: Any) -> None:
-        """Call a handler that stops where it finds no room, until it is done."""
-        while not self.call(handler, *args, self.room, self.max_ended):
-            if loop.min_left(self.run) < self.room:
-                self.grow()
+    def call_until_done(self, handler: Any, *args: Any) -> None:
+        """Call a handler that returns False when it needs more rows, until it returns True."""
+        while not self.call(handler, *args, self.reserve_rows, self.max_finished):
+            if loop.count_min_free_rows(self.run) < self.reserve_rows:
+                self.grow_tables()
             else:
-                self.count()
+                self.flush_finished_requests()
 
-    def address(self, unit: LazyUnit) -> int:
-        """By what handlers call optional code; it is compiled now if need be."""
-        return unit.address if self.plain is None else self.plain.address(unit)
+    def get_unit_address(self, unit: LazyUnit) -> int:
+        """Return the address at which handlers call a lazy unit, compiling it if needed."""
+        return unit.address if self.interpreter is None else self.interpreter.address(unit)
 
-    def table(self, name: str, kind: type[Row]) -> Any:
-        """A whole table, with its fields as columns."""
+    def view_table(self, name: str, row_class: type[Row]) -> Any:
+        """Return a whole table as a structured NumPy array, whose columns are its fields."""
         table = getattr(self.run, name)
-        return view_rows(self.M, table, 0, table.rows).ravel().view(kind.DTYPE)
+        return view_rows(self.cells, table, 0, table.rows).ravel().view(row_class.DTYPE)
 
-    def _settings(self) -> None:
-        run, world, tcp, dns = self.run, self.world, self.world.tcp, dns_table()
-        duration = world.scenario.duration
-        run.now = -world.scenario.warmup_ps
-        run.duration, run.slice, run.slices = (
-            duration,
-            world.slice_ps,
-            -(-duration // world.slice_ps),
+    def _write_settings(self) -> None:
+        run, topology, tcp, dns = self.run, self.topology, self.topology.tcp, dns_table()
+        duration = topology.scenario.duration
+        run.now_ps = -topology.scenario.warmup_ps
+        run.duration_ps, run.slice_ps = duration, topology.slice_ps
+        run.slice_count = -(-duration // topology.slice_ps)
+        run.slice_end_ps = run.tie_time_ps = -tables.NEVER  # The first event then finds its slice.
+        run.vip_holder_id = tables.NO_FLOATING_VIP
+        run.random_key = make_stream_key(topology.seed, topology.replication, "", "draws") >> 2
+        run.external_lb_policy = getattr(
+            ExternalLbPolicy,
+            topology.model.outside.load_balancer.effective_algorithm.upper().replace("-", "_"),
         )
-        run.slice_to = run.tied_time = -tables.NEVER  # to be found first of all
-        run.chance = stream_key(world.seed, world.replication, "", "draws") >> 2
-        run.entry_kind = getattr(
-            Entry, world.model.outside.load_balancer.effective_algorithm.upper().replace("-", "_")
+        run.external_lb_random_key = topology.make_stream_key(OUTSIDE, "entry")
+        run.external_loss_probability = round(topology.scenario.outside.loss * DRAW_STEPS)
+        run.external_reorder_probability = round(topology.scenario.outside.reorder * DRAW_STEPS)
+        run.initial_cwnd_packets, run.max_skb_bytes = tcp.initial_window_packets, tcp.unit_bytes
+        run.receive_window_bytes, run.send_buffer_bytes = (
+            tcp.window_limit_bytes,
+            tcp.send_buffer_bytes,
         )
-        run.entry_key = world.stream(OUTSIDE, "entry")
-        run.outside_loss = round(world.scenario.outside.loss * DRAW_STEPS)
-        run.outside_late = round(world.scenario.outside.reorder * DRAW_STEPS)
-        run.initial_window, run.unit_bytes = tcp.initial_window_packets, tcp.unit_bytes
-        run.window_bytes, run.send_buffer_bytes = tcp.window_limit_bytes, tcp.send_buffer_bytes
-        run.rto_min, run.rto_max, run.tlp_min = tcp.rto_min_ps, tcp.rto_max_ps, tcp.tlp_least_ps
-        run.syn_timeout, run.syn_retries = tcp.syn_timeout_ps, tcp.syn_retries
-        run.retries2 = tcp.retries2
-        run.tls_hello_bytes, run.tls_answer_bytes = tcp.tls_hello_bytes, tcp.tls_answer_bytes
-        run.poll_packets, run.card_units = load_poll_budget(), get_nic_ring_skbs()
-        run.closing = any(
-            node.profile.cost("tcp.socket").has_cost for node in world.model.nodes.values()
+        run.rto_min_ps, run.rto_max_ps, run.tlp_min_ps = (
+            tcp.rto_min_ps,
+            tcp.rto_max_ps,
+            tcp.tlp_least_ps,
         )
-        run.dns_ttl, run.dns_retry, run.dns_tries = dns.ttl_ps, dns.retry_ps, dns.tries
-        run.deepest = compute_call_depth_limit(world.scenario)
-        for field, unit in optional.from_the_start(world.scenario).items():
-            setattr(run, field, self.address(unit))
-        run.looked_until = (
-            -tables.NEVER if run.lookahead_code and self.plain is None else tables.NEVER
+        run.syn_timeout_ps, run.max_syn_retries = tcp.syn_timeout_ps, tcp.syn_retries
+        run.tcp_retries2 = tcp.retries2
+        run.tls_client_hello_bytes, run.tls_server_hello_bytes = (
+            tcp.tls_hello_bytes,
+            tcp.tls_answer_bytes,
+        )
+        run.napi_budget_packets, run.nic_ring_skbs = load_poll_budget(), get_nic_ring_skbs()
+        run.sends_fins = any(
+            node.profile.cost("tcp.socket").has_cost for node in topology.model.nodes.values()
+        )
+        run.dns_ttl_ps, run.dns_retry_ps, run.max_dns_attempts = dns.ttl_ps, dns.retry_ps, dns.tries
+        run.max_call_depth = compute_call_depth_limit(topology.scenario)
+        for field, unit in lazy_units.select_initial_units(topology.scenario).items():
+            setattr(run, field, self.get_unit_address(unit))
+        run.prefetched_until_ps = (
+            -tables.NEVER
+            if run.prefetch_code_address and self.interpreter is None
+            else tables.NEVER
         )
 
-    def _known(self) -> dict[str, Rows]:
-        """What the builder knows of each table: rows, or numbers."""
-        b = self.builder
+    def _get_builder_contents(self) -> dict[str, TableContents]:
+        """Return the builder's contents of each table that it fills."""
+        builder = self.builder
         return {
-            "stations": b.stations.rows,
-            "links": b.links.rows,
-            "cores": b.cores.rows,
-            "nodes": b.nodes.rows,
-            "rings": b.rings.rows,
-            "clients": b.clients.rows,
-            "manners": b.manners.rows,
-            "servers": b.servers.rows,
-            "bounds": b.bounds.rows,
-            "works": b.works.rows,
-            "message_queues": b.message_queues.rows,
-            "lookups": b.lookups.rows,
-            "quotas": b.quotas.rows,
-            "workloads": b.workloads.rows,
-            "streams": b.streams.rows,
-            "sockets": b.sockets.rows,
-            "shared": b.shared.rows,
-            "turns": b.turns,
-            "fair": b.fair,
-            "lists": b.lists,
-            "fifos": [numbers((-1, -1, tables.NEVER, 0))] * len(b.time_outs),
-            **{name: table.rows for name, table in self.ways.items()},
+            "resources": builder.resources.rows,
+            "links": builder.links.rows,
+            "cores": builder.cores.rows,
+            "nodes": builder.nodes.rows,
+            "rings": builder.rings.rows,
+            "clients": builder.clients.rows,
+            "backend_policies": builder.backend_policies.rows,
+            "servers": builder.servers.rows,
+            "task_limits": builder.task_limits.rows,
+            "route_works": builder.route_works.rows,
+            "message_queues": builder.message_queues.rows,
+            "dns_costs": builder.dns_costs.rows,
+            "cpu_quotas": builder.cpu_quotas.rows,
+            "workloads": builder.workloads.rows,
+            "packet_streams": builder.packet_streams.rows,
+            "udp_sockets": builder.udp_sockets.rows,
+            "switch_buffers": builder.switch_buffers.rows,
+            "flow_departures_ps": builder.flow_departures_ps,
+            "fq_departures_ps": builder.fq_departures_ps,
+            "int_lists": builder.int_lists,
+            "timeout_queues": [pack_cells((NO_ROW, NO_ROW, tables.NEVER, 0))]
+            * len(builder.timeout_queue_ids),
+            **{name: table.rows for name, table in self.route_tables.items()},
         }
 
-    def _counts(self, known: dict[str, Rows]) -> dict[str, int]:
-        """How many rows each table needs."""
+    def _count_required_rows(self, contents: dict[str, TableContents]) -> dict[str, int]:
+        """Return the number of rows that each table needs now."""
         return {
-            **{name: len(rows) for name, rows in known.items()},
-            **self.rows,
-            **{name: self.rows[whose] for name, whose in PARTS.items()},
-            "slices_busy": len(self.builder.stations.rows) * self.run.slices,
-            "heap": self.rows["events"],
-            "buckets": tables.NEAR,
-            "bits": tables.NEAR >> 6,
-            "ties": 4 * tables.TIES + 3 * tables.VECTOR,
-            "upcoming": tables.AHEAD,
-            "ended": self.max_ended,
-            "stack": self.stack_rows,
-            "known": self.max_known,
+            **{name: len(rows) for name, rows in contents.items()},
+            **self.pool_capacities,
+            **{name: self.pool_capacities[owner] for name, owner in BREAKDOWN_OWNERS.items()},
+            "busy_ps_by_slice": len(self.builder.resources.rows) * self.run.slice_count,
+            "event_heap": self.pool_capacities["events"],
+            "wheel_buckets": tables.WHEEL_BUCKET_COUNT,
+            "bucket_bitmap": tables.WHEEL_BUCKET_COUNT >> 6,
+            "tie_buffer": 4 * tables.MAX_TIES + 3 * tables.SIMD_WIDTH,
+            "prefetch_queue": tables.MAX_PREFETCH_ITEMS,
+            "finished_requests": self.max_finished,
+            "operation_stack": self.stack_rows,
+            "route_cache": self.route_cache_size,
         }
 
-    def _lay_out(self, move: bool = False) -> None:
-        """See that every table has the rows that it needs now; what the run has changed so far is kept. ``move``: ways need more room."""
-        self._catch_up()
-        laid, known = self.laid, self._known()
-        counts = self._counts(known)
-        self.laid = {name: counts[name] * width for name, width in WIDTHS.items()}
-        if move or any(size > self.spaces.get(name, 0) for name, size in self.laid.items()):
-            self._move(laid)
-        for name, width in WIDTHS.items():
-            table, had, size = getattr(self.run, name), laid.get(name, 0), self.laid[name]
+    def _resize_tables(self, *, move: bool = False) -> None:
+        """Resize all tables and copy in the builder's new rows. `move` forces a reallocation."""
+        self._pad_builder_routes()
+        used_cells, contents = self.used_cells, self._get_builder_contents()
+        counts = self._count_required_rows(contents)
+        self.used_cells = {name: counts[name] * width for name, width in ROW_WIDTHS.items()}
+        if move or any(
+            size > self.capacity_cells.get(name, 0) for name, size in self.used_cells.items()
+        ):
+            self._reallocate(used_cells)
+        for name, width in ROW_WIDTHS.items():
+            table, old_cells, size = (
+                getattr(self.run, name),
+                used_cells.get(name, 0),
+                self.used_cells[name],
+            )
             table.rows, table.width = counts[name], width
-            if name in known and size > had:  # rows that the builder has added since
-                view_rows(self.M, table, had // width, table.rows).ravel()[:] = _joined(
-                    known[name][had // width :]
+            if name in contents and size > old_cells:  # The builder has added rows.
+                view_rows(self.cells, table, old_cells // width, table.rows).ravel()[:] = (
+                    _flatten_rows(contents[name][old_cells // width :])
                 )
-            if name in self.ways:
+            if name in self.route_tables:
                 table.free, table.left = (
                     table.rows,
-                    self.spaces[name] // width - table.rows,
+                    self.capacity_cells[name] // width - table.rows,
                 )
-        for name, link in FREE_LISTS.items():
-            self._link_free(name, link, laid.get(name, 0) // WIDTHS[name])
-        self.point()
+        for name, link_offset in FREE_LIST_LINKS.items():
+            self._extend_free_list(name, link_offset, used_cells.get(name, 0) // ROW_WIDTHS[name])
+        self.update_addresses()
 
-    def _space(self, name: str) -> int:
-        """Numbers that a table has room for, in whole cache lines: what nobody writes takes no memory, but a move copies all."""
-        size = self.laid[name]
-        if name in self.ways:
-            size = max(FIRST_ROOM, ROOM_OF_NODE * len(self.world.model.nodes), 3 * size)
-        elif name != "known":  # that one is made anew when it has another size
-            size *= 2 if name in self._known() else 4
+    def _compute_capacity_cells(self, name: str) -> int:
+        """Return a table's capacity in cells. Spare cells are free until they are written."""
+        size = self.used_cells[name]
+        if name in self.route_tables:
+            size = max(
+                MIN_ROUTE_CELLS, ROUTE_CELLS_PER_NODE * len(self.topology.model.nodes), 3 * size
+            )
+        elif name != "route_cache":  # The hash table is rebuilt when its size changes.
+            size *= 2 if name in self._get_builder_contents() else 4
         return -(-size // CELLS_PER_CACHE_LINE) * CELLS_PER_CACHE_LINE
 
-    def _move(self, laid: dict[str, int]) -> None:
-        """All tables into a new array; ``laid``: how many numbers of each were in the old one."""
-        old, rows = self.M, {name: size // WIDTHS[name] for name, size in laid.items() if size}
-        before = {
+    def _reallocate(self, used_cells: dict[str, int]) -> None:
+        """Copy all tables to a new array. `used_cells` is the size of each in the old one."""
+        old, rows = (
+            self.cells,
+            {name: size // ROW_WIDTHS[name] for name, size in used_cells.items() if size},
+        )
+        old_rows = {
             name: view_rows(old, getattr(self.run, name), 0, count) for name, count in rows.items()
         }
-        self.spaces = {name: self._space(name) for name in WIDTHS}
-        self.M = _aligned(tables.Run.WIDTH + sum(self.spaces.values()))
-        self.M[: tables.Run.WIDTH] = old[: tables.Run.WIDTH]
-        run = tables.run_at(self.M)
-        first, known = tables.Run.WIDTH, run.known
-        for name, space in self.spaces.items():
+        self.capacity_cells = {name: self._compute_capacity_cells(name) for name in ROW_WIDTHS}
+        self.cells = _allocate_aligned(tables.RunState.WIDTH + sum(self.capacity_cells.values()))
+        self.cells[: tables.RunState.WIDTH] = old[: tables.RunState.WIDTH]
+        run = tables.view_run_state(self.cells)
+        first, route_cache_table = tables.RunState.WIDTH, run.route_cache
+        for name, space in self.capacity_cells.items():
             getattr(run, name).first = first
-            if name in before and (name != "known" or laid[name] == space):
-                view_rows(self.M, getattr(run, name), 0, len(before[name]))[:] = before[name]
+            if name in old_rows and (name != "route_cache" or used_cells[name] == space):
+                view_rows(self.cells, getattr(run, name), 0, len(old_rows[name]))[:] = old_rows[
+                    name
+                ]
             first += space
-        self.run = tables.run_at(self.M)  # which knows now where its tables begin
-        had = laid.get("known", 0)
-        if had != self.spaces["known"]:
-            known.rows, known.width, known.left = (
-                self.max_known,
-                tables.Known.WIDTH,
-                self.max_known // 2,
+        # Refreshes the views now that the tables have their offsets.
+        self.run = tables.view_run_state(self.cells)
+        old_cells = used_cells.get("route_cache", 0)
+        if old_cells != self.capacity_cells["route_cache"]:
+            route_cache_table.rows, route_cache_table.width, route_cache_table.left = (
+                self.route_cache_size,
+                tables.RouteCacheEntry.WIDTH,
+                self.route_cache_size // 2,
             )
-            if had:
-                self.call(route_cache.note_again, before["known"].ravel())
+            if old_cells:
+                self.call(route_cache.rehash_cache, old_rows["route_cache"].ravel())
 
-    def _link_free(self, name: str, link: int, first: int) -> None:
-        """Rows from ``first`` on are new, and free."""
+    def _extend_free_list(self, name: str, link_offset: int, first: int) -> None:
+        """Add the new rows of a table, from `first` on, to its free list."""
         table = getattr(self.run, name)
         count = table.rows
         if count > first:
             following = np.arange(first + 1, count + 1)
-            following[-1] = table.free if first else -1
-            view_rows(self.M, table, first, count)[:, link] = following
+            following[-1] = table.free if first else NO_ROW
+            view_rows(self.cells, table, first, count)[:, link_offset] = following
             table.free = first
             table.left += count - first
 
-    def hand_out(self) -> None:
-        """Consumers have begun: messages that wait go to them."""
-        while self.run.queue_code and self.call(message_queues.go_on, MESSAGES):
-            self.make_room()
+    def deliver_queued_messages(self) -> None:
+        """Deliver waiting queue messages after a consumer has started."""
+        while self.run.queue_code_address and self.call(
+            message_queues.deliver_pending_messages, MESSAGES_PER_BATCH
+        ):
+            self.reserve_event_and_thread()
 
-    def add_rows(self) -> None:
-        """Put into memory what the builder has added to its tables, or changed in them."""
+    def sync_from_builder(self) -> None:
+        """Copy the builder's new rows and pending updates into memory."""
         builder = self.builder
-        self.room = max(self.room, 256 + 4 * builder.max_calls)
-        self.max_ended = max(self.max_ended, ENDED_ROWS + self.room)
+        self.reserve_rows = max(self.reserve_rows, 256 + 4 * builder.max_calls_per_request)
+        self.max_finished = max(self.max_finished, FINISHED_BUFFER_ROWS + self.reserve_rows)
         if len(builder.floats) > len(self.floats):
             self.floats = np.concatenate([self.floats, builder.floats[len(self.floats) :]])
-        if more := len(builder.stations.rows) * BUCKET_COUNT - len(self.histograms):
-            self.histograms = np.concatenate([self.histograms, np.zeros(more, np.int32)])
-        self._lay_out()
-        for table, row, fields in builder.changes:
+        if missing_cells := len(builder.resources.rows) * BUCKET_COUNT - len(self.histograms):
+            self.histograms = np.concatenate([self.histograms, np.zeros(missing_cells, np.int32)])
+        self._resize_tables()
+        for table, row, fields in builder.pending_updates:
             for name, value in fields.items():
                 setattr(getattr(self.run, table)[row], name, value)
-        builder.changes.clear()
+        builder.pending_updates.clear()
 
-    def _catch_up(self) -> None:
-        """Rows that compiled code has made stand in memory alone; the builder counts on behind them."""
-        for name, table in self.ways.items():
-            made = getattr(self.run, name).free - len(table.rows)
-            if made > 0:
-                table.rows += [MADE] * made
-                self.laid[name] = len(table.rows) * table.kind.WIDTH
+    def _pad_builder_routes(self) -> None:
+        """Pad the builder's route tables for the rows that compiled code has created."""
+        for name, table in self.route_tables.items():
+            created_count = getattr(self.run, name).free - len(table.rows)
+            if created_count > 0:
+                table.rows += [PLACEHOLDER_ROW] * created_count
+                self.used_cells[name] = len(table.rows) * table.row_class.WIDTH
 
-    def _add_ways(self) -> None:
-        """Put what the builder has just made of ways into memory; new memory if the room is used up."""
-        for name, table in self.ways.items():
-            rows, width = getattr(self.run, name), table.kind.WIDTH
+    def _copy_new_routes(self) -> None:
+        """Copy the builder's new route rows into memory, reallocating if they do not fit."""
+        for name, table in self.route_tables.items():
+            rows, width = getattr(self.run, name), table.row_class.WIDTH
             new = table.rows[rows.free :]
             if len(new) > rows.left:
-                self._lay_out()
+                self._resize_tables()
                 return
             if new:
-                view_rows(self.M, rows, rows.free, rows.free + len(new)).ravel()[:] = _joined(new)
+                view_rows(self.cells, rows, rows.free, rows.free + len(new)).ravel()[:] = (
+                    _flatten_rows(new)
+                )
                 rows.free += len(new)
                 rows.left -= len(new)
-                self.laid[name] = rows.free * width
+                self.used_cells[name] = rows.free * width
 
-    def make_ways(self, client: int, via: int, cand: int) -> None:
-        """Ways that compiled code could not make: there was no room, no pattern of such ways yet, or the candidate's address is another's."""
-        b = self.builder
-        asker, network = b.client_list[client]
-        reach = asker.reach(network)
-        entry, name = reach.entry_nodes[via] if reach.entry_nodes else None, reach.candidates[cand]
-        name, holder = b.holders.get(
-            (entry or asker.node, reach.network, name), (name, Holder.TASK)
+    def build_routes(self, client_id: int, entry_index: int, candidate_index: int) -> None:
+        """Build and cache the route set that the event loop could not create by itself.
+
+        That happens if the pattern is not known yet, the route tables are full, or the candidate's
+        address has been reused.
+        """
+        builder = self.builder
+        requester, network = builder.client_and_network_by_row[client_id]
+        reach = requester.get_reachability(network)
+        entry, name = (
+            reach.entry_nodes[entry_index] if reach.entry_nodes else None,
+            reach.candidates[candidate_index],
         )
-        target = b.target(name)
-        while (way := self.call(route_cache.make_ways, client, via, target)) < 0:
-            self._catch_up()
-            if not self._room_for_ways():
-                pattern, alone = b.patterns.learn(asker, reach, entry, name)
-                self._add_ways()
+        name, holder = builder.address_holders.get(
+            (entry or requester.node, reach.network, name), (name, AddressHolder.TASK)
+        )
+        target = builder.encode_target(name)
+        while (
+            route_set_id := self.call(route_cache.create_route_set, client_id, entry_index, target)
+        ) < 0:
+            self._pad_builder_routes()
+            if not self._grow_route_tables():
+                pattern, is_node_specific = builder.patterns.build_pattern(
+                    requester, reach, entry, name
+                )
+                self._copy_new_routes()
                 self.call(
-                    route_cache.note_ways,
-                    client,
-                    via,
+                    route_cache.cache_route_entry,
+                    client_id,
+                    entry_index,
                     target,
-                    route_cache.ALONE if alone else route_cache.PATTERN,
+                    route_cache.NODE_PATTERN if is_node_specific else route_cache.CLASS_PATTERN,
                     pattern,
                 )
-        if holder != Holder.TASK:  # nobody is there, or a stranger
-            self._catch_up()
-            row = numbers(view_rows(self.M, self.run.ways, way, way + 1)[0].tolist())
-            way = b.ways.add(row, server=b.elsewhere[holder])
-            self._add_ways()
-        self.note_ways(client, via, cand, way)
+        if holder != AddressHolder.TASK:  # No task answers at the address.
+            self._pad_builder_routes()
+            row = pack_cells(
+                view_rows(self.cells, self.run.route_sets, route_set_id, route_set_id + 1)[
+                    0
+                ].tolist()
+            )
+            route_set_id = builder.route_sets.add(
+                row, server_id=builder.placeholder_server_ids[holder]
+            )
+            self._copy_new_routes()
+        self.cache_routes(client_id, entry_index, candidate_index, route_set_id)
 
-    def note_ways(self, client: int, via: int, cand: int, way: int) -> None:
-        """From now on these are a client's ways to a candidate; `ASK`: `make_ways` is asked for them each time."""
-        self._room_for_ways()
-        asker, network = self.builder.client_list[client]
-        target = self.builder.target(asker.reach(network).candidates[cand])
-        self.call(route_cache.note_ways, client, via, target, route_cache.TO, way)
+    def cache_routes(
+        self, client_id: int, entry_index: int, candidate_index: int, route_set_id: int
+    ) -> None:
+        """Cache a client's route set to a candidate. `ASK_PYTHON` invalidates the entry."""
+        self._grow_route_tables()
+        requester, network = self.builder.client_and_network_by_row[client_id]
+        target = self.builder.encode_target(
+            requester.get_reachability(network).candidates[candidate_index]
+        )
+        self.call(
+            route_cache.cache_route_entry,
+            client_id,
+            entry_index,
+            target,
+            route_cache.TARGET_ROUTES,
+            route_set_id,
+        )
 
-    def _room_for_ways(self) -> bool:
-        """See that new ways find room. Whether memory had to be laid out anew for that."""
-        if not route_cache.cramped(self.run):
+    def _grow_route_tables(self) -> bool:
+        """Grow the route tables if they are nearly full, and return whether they were."""
+        if not route_cache.are_route_tables_full(self.run):
             return False
-        if self.run.known.left < route_cache.MAX_KNOWN:
-            self.max_known *= 4
-        self._lay_out(move=True)
+        if self.run.route_cache.left < route_cache.MIN_FREE_CACHE_ENTRIES:
+            self.route_cache_size *= 4
+        self._resize_tables(move=True)
         return True
 
-    def grow(self) -> None:
-        """Double what is nearly full."""
-        for name in FREE_LISTS:
-            left = getattr(self.run, name).left if name != "events" else loop.events_left(self.run)
-            if left < 2 * self.room:
-                self.rows[name] *= 2
-        self.world.state.table.reserve_records(2 * self.room)
-        self._lay_out()
+    def grow_tables(self) -> None:
+        """Double every table that has few free rows left."""
+        for name in FREE_LIST_LINKS:
+            left = (
+                getattr(self.run, name).left
+                if name != "events"
+                else loop.count_free_events(self.run)
+            )
+            if left < 2 * self.reserve_rows:
+                self.pool_capacities[name] *= 2
+        self.topology.flow_tables.table.reserve_records(2 * self.reserve_rows)
+        self._resize_tables()
 
-    def room_for_events(self) -> None:
-        """For as many more as there are."""
+    def reserve_event_copies(self) -> None:
+        """Make sure that the event table can hold a second copy of every event."""
         events = self.run.events
-        if events.left < events.rows - events.left + self.room:
-            self.rows["events"] *= 2
-            self._lay_out()
+        if events.left < events.rows - events.left + self.reserve_rows:
+            self.pool_capacities["events"] *= 2
+            self._resize_tables()
 
-    def point(self) -> None:
-        """Tell the compiled code where the tables of flows, the histograms and the floats are now."""
-        self.run.flow_table = self.world.state.table.memory.ctypes.data
-        self.run.histograms = self.histograms.ctypes.data
-        self.run.floats = self.floats.ctypes.data
+    def update_addresses(self) -> None:
+        """Store the current addresses of the flow tables, histograms and floats in `run`."""
+        self.run.flow_tables_address = self.topology.flow_tables.table.memory.ctypes.data
+        self.run.histograms_address = self.histograms.ctypes.data
+        self.run.floats_address = self.floats.ctypes.data
 
-    def start(self) -> None:
-        """Threads that compute, and the first requests of every workload."""
-        for server in self.world.servers.values():
-            if server.work.background_threads and not server.awaited:
-                self.compute(server.name)
-        for number, name in enumerate(sorted(self.world.scenario.load)):
-            load = self.world.scenario.load[name]
+    def start_workloads(self) -> None:
+        """Start the tasks' background threads, and schedule each workload's first requests."""
+        for server in self.topology.servers.values():
+            if server.work.background_threads and not server.starts_later:
+                self.start_background_threads(server.name)
+        for number, name in enumerate(sorted(self.topology.scenario.load)):
+            load = self.topology.scenario.load[name]
             if load.rate is not None:
-                self.call(queue_arrival, number, 0)
+                self.call(schedule_arrival, number, 0)
             else:
                 for user in range(load.users or 0):
-                    self.make_room()
-                    self.call(think, number, user, 0, 0)
+                    self.reserve_event_and_thread()
+                    self.call(schedule_user_request, number, user, 0, 0)
                 for flow in range(load.flows if load.bulk is not None else 0):
-                    self.make_room()
-                    self.call(queue_flow, number, flow, load.start)
+                    self.reserve_event_and_thread()
+                    self.call(schedule_bulk_flow, number, flow, load.start)
 
-    def compute(self, task: str) -> None:
-        """A task's process begins: threads of it compute until it ends, or the measured time does."""
-        server = self.world.servers[task]
-        for _ in range(server.work.background_threads if self.run.now < self.run.duration else 0):
-            self.make_room()
-            self.call(changes.compute, self.builder.server_index[task])
+    def start_background_threads(self, task: str) -> None:
+        """Start the background threads of a task whose process has just started."""
+        server = self.topology.servers[task]
+        for _ in range(
+            server.work.background_threads if self.run.now_ps < self.run.duration_ps else 0
+        ):
+            self.reserve_event_and_thread()
+            self.call(changes.start_background_thread, self.builder.server_ids[task])
 
-    def make_room(self) -> None:
-        """For one more event, and one more thread."""
-        while min(self.run.events.left, self.run.threads.left) < self.room:
-            self.grow()
+    def reserve_event_and_thread(self) -> None:
+        """Make sure that a handler called from Python can allocate events and threads."""
+        while min(self.run.events.left, self.run.threads.left) < self.reserve_rows:
+            self.grow_tables()
 
-    def count(self) -> None:
-        """Count the requests that have ended."""
-        self.world.tally.add(view_rows(self.M, self.run.ended, 0, self.run.ended_count))
-        self.run.ended_count = 0
+    def flush_finished_requests(self) -> None:
+        """Move the finished requests from memory to the statistics."""
+        self.topology.request_stats.add(
+            view_rows(self.cells, self.run.finished_requests, 0, self.run.finished_request_count)
+        )
+        self.run.finished_request_count = 0
 
-    def advance(self, until: int, progress: Callable[[int], bool]) -> bool:
-        """All events before ``until``; False if ``progress`` asked to stop."""
+    def advance(self, until_ps: int, progress: Callable[[int], bool]) -> bool:
+        """Run all events before `until_ps`. Return False if `progress` stops the run."""
         while True:
-            status = self.call(loop.advance, until, self.room, BATCH, self.max_ended)
-            if status == Status.DONE:
+            status = self.call(
+                loop.advance, until_ps, self.reserve_rows, EVENTS_PER_BATCH, self.max_finished
+            )
+            if status == LoopStatus.DONE:
                 return True
-            if status == Status.NEED_WAYS:
-                self.make_ways(self.run.need_client, self.run.need_via, self.run.need_candidate)
-            elif status == Status.GROW:
-                self.grow()
-            elif status == Status.FULL:
-                self.count()
-            elif progress(self.run.now):
+            if status == LoopStatus.NEEDS_ROUTES:
+                self.build_routes(
+                    self.run.missing_client_id,
+                    self.run.missing_entry_index,
+                    self.run.missing_candidate_index,
+                )
+            elif status == LoopStatus.NEEDS_ROWS:
+                self.grow_tables()
+            elif status == LoopStatus.NEEDS_FLUSH:
+                self.flush_finished_requests()
+            elif progress(self.run.now_ps):
                 return False

@@ -1,10 +1,10 @@
 # mypy: disable-error-code="no-any-return"
-"""Chance that belongs to names: counter-based streams.
+"""Counter-based random streams, which are identified by name.
 
-The value of a draw depends on (seed, replication, entity name, purpose, draw index) and on nothing
-else, so that adding a container changes nobody else's draws. The mixing function is SplitMix64's
-finaliser (Steele, Lea, Flood, OOPSLA 2014) applied twice to key + index * odd constant.
-Logarithm and exponential are taken in one compiled function, so that every machinery gets the same bits.
+A draw depends only on the seed, the replication, the entity's name, the purpose and the draw's
+index, so adding a container changes no other entity's draws. The mixing function is the SplitMix64
+finalizer (Steele, Lea and Flood, OOPSLA 2014), applied twice. All engines share the compiled
+sampling function, so they get the same bits from `log` and `exp`.
 """
 
 from __future__ import annotations
@@ -23,14 +23,16 @@ from netsim.core.jit.splitmix import mix64
 if TYPE_CHECKING:
     from netsim.scenario.schema.load import ArrivalRate
 
-#: Uniform draws are odd halves of so many steps; shares and losses are told in whole ones.
+#: The resolution of uniform draws. Probabilities in tables are integer multiples of its inverse.
 DRAW_STEPS = 1 << 52
 DRAW_STEP = 1.0 / DRAW_STEPS
-LONGEST_PS = 100 * 86_400 * 10**12  # a draw beyond 100 days never happens
+MAX_DRAWN_DURATION_PS = (
+    100 * 86_400 * 10**12
+)  # A drawn duration of more than 100 days is treated as never.
 
 
-class Kind(IntEnum):
-    """Distributions that a scenario can name."""
+class DistributionKind(IntEnum):
+    """The probability distributions that a scenario can use."""
 
     CONSTANT = 0
     EXPONENTIAL = 1
@@ -38,8 +40,8 @@ class Kind(IntEnum):
     UNIFORM = 3
 
 
-def stream_key(seed: int, replication: int, name: str, purpose: str) -> int:
-    """The 64-bit key of one stream."""
+def make_stream_key(seed: int, replication: int, name: str, purpose: str) -> int:
+    """Return the 64-bit key of the random stream for one entity and purpose."""
     text = f"{seed}\x1f{replication}\x1f{name}\x1f{purpose}".encode()
     return int.from_bytes(hashlib.blake2b(text, digest_size=8).digest(), "little")
 
@@ -53,22 +55,32 @@ def _uniform(key: int, index: int) -> float:
     return (np.float64(z >> np.uint64(12)) + 0.5) * DRAW_STEP
 
 
-#: A number strictly between 0 and 1 (52 bits), by a stream's key and an index.
+#: Returns draw `index` of the stream with this key: a 52-bit number strictly between 0 and 1.
 uniform: Callable[[int, int], float] = entry_point(_uniform)
 
 
 @entry_point
 @wraps_at_64_bits
-def sample(
+def sample_distribution(
     kind: int, mean: float, cv: float, low: float, high: float, key: int, index: int
 ) -> float:
-    """A number of a distribution of this `Kind`."""
-    if kind == Kind.CONSTANT:
+    """Return draw `index` of a stream from a distribution.
+
+    Args:
+        kind: A `DistributionKind`.
+        mean: The mean. A uniform distribution ignores it.
+        cv: The coefficient of variation of a lognormal distribution.
+        low: The minimum of a uniform distribution.
+        high: The maximum of a uniform distribution.
+        key: The key of the stream.
+        index: The position in the stream.
+    """
+    if kind == DistributionKind.CONSTANT:
         return mean
     u = uniform(key, 2 * index)
-    if kind == Kind.EXPONENTIAL:
+    if kind == DistributionKind.EXPONENTIAL:
         return -mean * math.log(u)
-    if kind == Kind.UNIFORM:
+    if kind == DistributionKind.UNIFORM:
         return low + (high - low) * u
     v = uniform(key, 2 * index + 1)
     sigma2 = math.log1p(cv * cv)
@@ -76,12 +88,19 @@ def sample(
     return mean * math.exp(math.sqrt(sigma2) * normal - 0.5 * sigma2)
 
 
-GAPS = {"poisson": Kind.EXPONENTIAL, "constant": Kind.CONSTANT, "lognormal": Kind.LOGNORMAL}
+GAP_DISTRIBUTIONS = {
+    "poisson": DistributionKind.EXPONENTIAL,
+    "constant": DistributionKind.CONSTANT,
+    "lognormal": DistributionKind.LOGNORMAL,
+}
 
 
-def gaps(
+def make_gap_sampler(
     arrivals: ArrivalRate, seed: int, replication: int, workload: str
 ) -> Callable[[int], float]:
-    """The gaps of a workload's arrivals, of mean one, from the stream of its name."""
-    key, kind = stream_key(seed, replication, workload, "arrivals"), GAPS[arrivals.kind]
-    return lambda index: sample(int(kind), 1.0, arrivals.cv, 0.0, 0.0, key, index)
+    """Return a function from a request's index to the gap before it. The gaps have a mean of 1."""
+    key, kind = (
+        make_stream_key(seed, replication, workload, "arrivals"),
+        GAP_DISTRIBUTIONS[arrivals.kind],
+    )
+    return lambda index: sample_distribution(int(kind), 1.0, arrivals.cv, 0.0, 0.0, key, index)

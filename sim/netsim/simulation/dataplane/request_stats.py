@@ -1,7 +1,8 @@
-"""Statistics that grow with nothing: requests are counted as they end, into histograms and time slices.
+"""Aggregates finished requests into histograms and time slices, in constant memory.
 
-Each ended request is one row of numbers (E_ columns, then the parts of its time); `Tally` counts blocks of rows, in
-compiled code, for every machinery. A block is forgotten after that, unless single requests are asked for.
+Each finished request is one row of integers: the `COLUMN_*` fields, then its latency breakdown.
+`RequestAggregator` counts blocks of rows in compiled code and then discards them, unless individual
+requests are to be kept.
 """
 
 from __future__ import annotations
@@ -9,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 import numpy as np
+import numpy.typing as npt
 from numpy.typing import ArrayLike
 
 from netsim.core.arrays import Ints
@@ -19,17 +21,27 @@ from netsim.results.records.latency_components import COMPONENT_COUNT
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog, WorkloadRecord
 
 MAX_SLICES = 64
-OUTAGE_PS = PS_PER_S // 10
+MIN_OUTAGE_BUCKET_PS = PS_PER_S // 10
 MAX_OUTAGE_BUCKETS = 65_536
 
-#: Columns of an ended request; fate and finish are -1 for one that is still in flight when the run ends.
-E_WL, E_SERIAL, E_START, E_FINISH, E_FATE, E_TRIES, E_BYTES = range(7)
-W_ENDED = 7
-W_ROW = W_ENDED + COMPONENT_COUNT
+#: The outcome and finish time of a request that is still in flight when the run ends.
+IN_FLIGHT = -1
+#: The columns of a finished request.
+(
+    COLUMN_WORKLOAD,
+    COLUMN_INDEX,
+    COLUMN_START_PS,
+    COLUMN_FINISH_PS,
+    COLUMN_OUTCOME,
+    COLUMN_ATTEMPTS,
+    COLUMN_BYTES,
+) = range(7)
+FIRST_BREAKDOWN_COLUMN = 7
+REQUEST_ROW_CELLS = FIRST_BREAKDOWN_COLUMN + COMPONENT_COUNT
 
 
-def slice_ps(duration_ps: int) -> int:
-    """Length of the equal slices that the measured period is cut into: 1, 2 or 5 times a power of ten, at most 64."""
+def choose_slice_ps(duration_ps: int) -> int:
+    """Return the shortest time slice of 1, 2 or 5 times a power of ten that gives at most 64."""
     unit = 1
     while True:
         for width in (unit, 2 * unit, 5 * unit):
@@ -38,144 +50,177 @@ def slice_ps(duration_ps: int) -> int:
         unit *= 10
 
 
-def outage_bucket_ps(duration_ps: int) -> int:
-    """Length of the buckets in which outages are seen: 100 ms, doubled until 65,536 are enough."""
-    width = OUTAGE_PS
+def choose_outage_bucket_ps(duration_ps: int) -> int:
+    """Return the resolution of outages: 100 ms, doubled until 65,536 buckets suffice."""
+    width = MIN_OUTAGE_BUCKET_PS
     while -(-duration_ps // width) > MAX_OUTAGE_BUCKETS:
         width *= 2
     return width
 
 
-def request_rows(
+def build_request_rows(
     workload: ArrayLike,
-    serial: ArrayLike,
+    measured_index: ArrayLike,
     start_ps: ArrayLike,
     finish_ps: ArrayLike,
-    fate: ArrayLike,
-    tries: ArrayLike = 0,
+    outcome: ArrayLike,
+    attempts: ArrayLike = 0,
     size_bytes: ArrayLike = 0,
 ) -> Ints:
-    """Rows of requests for `Tally.add`, whose parts of time are still 0: a number for each of them, or one for all."""
-    columns = np.broadcast_arrays(workload, serial, start_ps, finish_ps, fate, tries, size_bytes)
-    rows = np.zeros((len(columns[E_SERIAL]), W_ROW), np.int64)
+    """Build rows for `RequestAggregator.add` with empty breakdowns. Scalars are broadcast."""
+    columns = np.broadcast_arrays(
+        workload, measured_index, start_ps, finish_ps, outcome, attempts, size_bytes
+    )
+    rows = np.zeros((len(columns[COLUMN_INDEX]), REQUEST_ROW_CELLS), np.int64)
     for column, values in enumerate(columns):
         rows[:, column] = values
     return rows
 
 
-class Tally:
-    """The statistics of all workloads of one replication; workloads are known by their place in ``names``."""
+class RequestAggregator:
+    """The request statistics of all workloads in one run.
 
-    def __init__(self, names: Sequence[str], duration_ps: int, keep: bool = False) -> None:
+    `WorkloadRecord` documents the arrays. Here they have an extra first axis for the workload.
+
+    Args:
+        names: The workloads. A row's workload ID is an index into them.
+        duration_ps: The length of the measured period.
+        keep: Also keep every individual request.
+    """
+
+    def __init__(self, names: Sequence[str], duration_ps: int, *, keep: bool = False) -> None:
         self.names = list(names)
         self.duration_ps = duration_ps
-        self.slice_ps, self.outage_ps = slice_ps(duration_ps), outage_bucket_ps(duration_ps)
+        self.slice_ps, self.outage_ps = (
+            choose_slice_ps(duration_ps),
+            choose_outage_bucket_ps(duration_ps),
+        )
         count, slices = len(self.names), -(-duration_ps // self.slice_ps)
-        self.fates = np.zeros((count, slices, len(REQUEST_OUTCOMES) + 1), np.int64)
-        self.ended = np.zeros((count, slices, 3), np.int64)
+        self.outcomes = np.zeros((count, slices, len(REQUEST_OUTCOMES) + 1), np.int64)
+        self.finished = np.zeros((count, slices, 3), np.int64)
         self.latency = np.zeros((count, slices, 3), np.int64)
         self.histogram = np.zeros((count, slices, BUCKET_COUNT), np.int32)
-        self.parts = np.zeros((count, BUCKET_COUNT, COMPONENT_COUNT), np.float64)
+        self.breakdowns = np.zeros((count, BUCKET_COUNT, COMPONENT_COUNT), np.float64)
         self.outage = np.zeros((count, -(-duration_ps // self.outage_ps), 2), np.int64)
-        self.kept: list[Ints] | None = [] if keep else None
+        self.kept_rows: list[Ints] | None = [] if keep else None
 
     def add(self, rows: Ints) -> None:
-        """Count requests: an array of (n, W_ROW) numbers."""
+        """Count finished requests, given as an array of shape (requests, `REQUEST_ROW_CELLS`)."""
         if not len(rows):
             return
-        if self.kept is not None:
-            self.kept.append(rows.copy())
-        tally(
+        if self.kept_rows is not None:
+            self.kept_rows.append(rows.copy())
+        aggregate_requests(
             rows,
             self.duration_ps,
             self.slice_ps,
             self.outage_ps,
-            self.fates,
-            self.ended,
+            self.outcomes,
+            self.finished,
             self.latency,
             self.histogram,
-            self.parts,
+            self.breakdowns,
             self.outage,
         )
 
-    def times(self, each: int) -> None:
-        """What was counted so far stands for so many requests each."""
-        for counts in (self.fates, self.ended, self.histogram, self.parts, self.outage):
-            counts *= each
-        whole, rest = self.latency[:, :, 0], self.latency[:, :, 1]
-        whole *= each
-        rest *= each
-        whole += rest // PS_PER_S
-        rest %= PS_PER_S
+    def scale_counts(self, factor: int) -> None:
+        """Scale all counts so far, so that each request stands for `factor` requests."""
+        for counts in (self.outcomes, self.finished, self.histogram, self.breakdowns, self.outage):
+            counts *= factor
+        seconds, picoseconds = self.latency[:, :, 0], self.latency[:, :, 1]
+        seconds *= factor
+        picoseconds *= factor
+        seconds += picoseconds // PS_PER_S
+        picoseconds %= PS_PER_S
 
-    def records(
+    def build_records(
         self,
         completed: Sequence[int],
         goodput_bytes: Sequence[int],
         jitters: Sequence[tuple[int, int]] = (),
     ) -> dict[str, WorkloadRecord]:
-        """One record for each workload; what completed in the measured period is counted by its machinery, and the ``jitters``
-        of datagrams: their sum (ps) and how many."""
+        """Return the record of each workload, by name.
+
+        Args:
+            completed: For each workload, the requests that completed during the measured period.
+            goodput_bytes: For each workload, the payload delivered during the measured period.
+            jitters: For each workload, the sum of its jitter samples in picoseconds and their
+                count.
+        """
         return {
             name: WorkloadRecord(
                 name,
                 self.slice_ps,
                 self.outage_ps,
-                self.fates[i],
-                self.ended[i],
+                self.outcomes[i],
+                self.finished[i],
                 self.latency[i],
                 self.histogram[i],
-                self.parts[i],
+                self.breakdowns[i],
                 self.outage[i],
                 int(completed[i]),
                 int(goodput_bytes[i]),
-                self._log(i),
+                self._build_request_log(i),
                 *(jitters[i] if jitters else ()),
             )
             for i, name in enumerate(self.names)
         }
 
-    def _log(self, workload: int) -> RequestLog | None:
-        if self.kept is None:
+    def _build_request_log(self, workload: int) -> RequestLog | None:
+        if self.kept_rows is None:
             return None
-        rows = np.concatenate([np.zeros((0, W_ROW), np.int64), *self.kept])
-        rows = rows[rows[:, E_WL] == workload]
-        rows = rows[np.argsort(rows[:, E_SERIAL], kind="stable")]
+        rows = np.concatenate([np.zeros((0, REQUEST_ROW_CELLS), np.int64), *self.kept_rows])
+        rows = rows[rows[:, COLUMN_WORKLOAD] == workload]
+        rows = rows[np.argsort(rows[:, COLUMN_INDEX], kind="stable")]
         return RequestLog(
-            rows[:, E_START].copy(),
-            rows[:, E_FINISH].copy(),
-            rows[:, E_FATE].astype(np.int8),
-            rows[:, E_BYTES].copy(),
-            rows[:, E_TRIES].astype(np.int32),
-            rows[:, W_ENDED:],
+            rows[:, COLUMN_START_PS].copy(),
+            rows[:, COLUMN_FINISH_PS].copy(),
+            rows[:, COLUMN_OUTCOME].astype(np.int8),
+            rows[:, COLUMN_BYTES].copy(),
+            rows[:, COLUMN_ATTEMPTS].astype(np.int32),
+            rows[:, FIRST_BREAKDOWN_COLUMN:],
         )
 
 
 @entry_point
-def tally(requests, duration, width, outage_width, fates, ended, latency, histogram, parts, outage):  # type: ignore[no-untyped-def]
-    """Count ended requests (see `Tally.add`); one that begins outside of the measured time has no slice."""
+def aggregate_requests(
+    requests: Ints,
+    duration_ps: int,
+    slice_width_ps: int,
+    outage_width_ps: int,
+    outcomes: Ints,
+    finished: Ints,
+    latency: Ints,
+    histogram: npt.NDArray[np.int32],
+    breakdowns: npt.NDArray[np.float64],
+    outage: Ints,
+) -> None:
+    """Add the requests that started in the measured period to a `RequestAggregator`'s arrays."""
     for i in range(requests.shape[0]):
-        w, start, finish, fate = requests[i, 0], requests[i, 2], requests[i, 3], requests[i, 4]
-        if start < 0 or start >= duration:
+        workload, outcome = requests[i, COLUMN_WORKLOAD], requests[i, COLUMN_OUTCOME]
+        start_ps, finish_ps = requests[i, COLUMN_START_PS], requests[i, COLUMN_FINISH_PS]
+        if start_ps < 0 or start_ps >= duration_ps:
             continue
-        s = start // width
-        fates[w, s, fate] += 1  # in flight: -1, the last column
-        outage[w, start // outage_width, 0] += 1
-        if fate > 0:
-            outage[w, start // outage_width, 1] += 1
-        if fate >= 0 and finish < duration:
-            f = finish // width
-            ended[w, f, 0 if fate == 0 else 1] += 1
-            ended[w, f, 2] += requests[i, 6]
-        if fate != 0:
+        start_slice = start_ps // slice_width_ps
+        outcomes[workload, start_slice, outcome] += 1  # `IN_FLIGHT` selects the last column.
+        outage[workload, start_ps // outage_width_ps, 0] += 1
+        if outcome > 0:
+            outage[workload, start_ps // outage_width_ps, 1] += 1
+        if outcome != IN_FLIGHT and finish_ps < duration_ps:
+            finish_slice = finish_ps // slice_width_ps
+            finished[workload, finish_slice, 0 if outcome == 0 else 1] += 1
+            finished[workload, finish_slice, 2] += requests[i, COLUMN_BYTES]
+        if outcome != 0:
             continue
-        took = finish - start
-        latency[w, s, 0] += took // 1_000_000_000_000
-        latency[w, s, 1] += took % 1_000_000_000_000
-        latency[w, s, 0] += latency[w, s, 1] // 1_000_000_000_000
-        latency[w, s, 1] %= 1_000_000_000_000
-        latency[w, s, 2] = max(latency[w, s, 2], took)
-        b = get_bucket_index(took)
-        histogram[w, s, b] += 1
-        for k in range(COMPONENT_COUNT):
-            parts[w, b, k] += requests[i, W_ENDED + k]
+        # The sum is kept as seconds and picoseconds, because one 64-bit integer could overflow.
+        latency_ps = finish_ps - start_ps
+        sum_ps = latency[workload, start_slice, 1] + latency_ps
+        latency[workload, start_slice, 0] += sum_ps // PS_PER_S
+        latency[workload, start_slice, 1] = sum_ps % PS_PER_S
+        latency[workload, start_slice, 2] = max(latency[workload, start_slice, 2], latency_ps)
+        bucket = get_bucket_index(latency_ps)
+        histogram[workload, start_slice, bucket] += 1
+        for component in range(COMPONENT_COUNT):
+            breakdowns[workload, bucket, component] += requests[
+                i, FIRST_BREAKDOWN_COLUMN + component
+            ]

@@ -33,8 +33,8 @@ from netsim.simulation.dataplane.handlers import (
     route_cache,
     skb,
 )
-from netsim.simulation.dataplane.request_stats import tally
-from netsim.simulation.dataplane.tables import Run
+from netsim.simulation.dataplane.request_stats import aggregate_requests
+from netsim.simulation.dataplane.tables import RunState
 
 #: A scenario that uses every compiled function of the control plane.
 NODE_CRASH_SCENARIO = """netsim: 1
@@ -48,26 +48,26 @@ faults: [{at: 1s, crash: node-3}]
 #: The entry points that every simulation calls.
 CORE_ENTRY_POINTS = (
     loop.advance,
-    tally,
-    requests.think,
-    arrivals.queue_arrival,
-    meters.close_books,
+    aggregate_requests,
+    requests.schedule_user_request,
+    arrivals.schedule_arrival,
+    meters.finalize_counters,
 )
 #: The entry points that most scenarios call, including the simulated node failure.
 COMMON_ENTRY_POINTS = (
     table._schedule_changes,
     table._rehash,
-    meters.look_at_links,
-    meters.look_at_cores,
-    changes.power_off,
+    meters.sample_links,
+    meters.sample_cores,
+    changes.power_off_node,
     cpu.kill_threads,
-    changes.tell_clients,
-    changes.end_workers,
-    changes.end_client,
-    changes.clear_link,
-    changes.compute_at,
-    route_cache.make_ways,
-    route_cache.note_ways,
+    changes.break_server_connections,
+    changes.stop_workers,
+    changes.stop_client,
+    changes.drop_link_backlog,
+    changes.start_dockerd_work,
+    route_cache.create_route_set,
+    route_cache.cache_route_entry,
 )
 #: The modules of the data plane that have entry points.
 ENTRY_POINT_MODULES = (
@@ -86,16 +86,18 @@ ENTRY_POINT_MODULES = (
 )
 #: The argument types of entry points, by parameter name. All other parameters are integers.
 TYPE_BY_PARAMETER: dict[str, jit_types.JitType] = {
-    "run": jit_types.get_record_type(Run),
-    "share": jit_types.FLOAT,
+    "run": jit_types.get_record_type(RunState),
+    "time_factor": jit_types.FLOAT,
     **dict.fromkeys(
-        ("memory", "known", "table", "chunks", "balancers", "dues", "weights"),
+        ("memory", "old_entries", "table", "chunks", "balancers", "dues", "weights"),
         jit_types.get_array_type("i64", 1),
     ),
-    **dict.fromkeys(("requests", "looks"), jit_types.get_array_type("i64", 2)),
-    **dict.fromkeys(("fates", "ended", "latency", "outage"), jit_types.get_array_type("i64", 3)),
+    **dict.fromkeys(("requests", "samples"), jit_types.get_array_type("i64", 2)),
+    **dict.fromkeys(
+        ("outcomes", "finished", "latency", "outage"), jit_types.get_array_type("i64", 3)
+    ),
     "histogram": jit_types.get_array_type("i32", 3),
-    "parts": jit_types.get_array_type("double", 3),
+    "breakdowns": jit_types.get_array_type("double", 3),
 }
 
 #: Receives the fraction that is compiled and the estimated seconds left.
@@ -122,11 +124,11 @@ def precompile_engine(
     functions, units = list(CORE_ENTRY_POINTS), []
     if everything:
         functions += _list_entry_points(*ENTRY_POINT_MODULES)
-        units = list(lazy_units.ALL)
+        units = list(lazy_units.ALL_UNITS)
     elif scenario is not None:
         functions += COMMON_ENTRY_POINTS
         functions += _list_entry_points(message_queues) if scenario.queues else []
-        units = lazy_units.needed(scenario)
+        units = lazy_units.list_needed_units(scenario)
     jobs = [*map(_create_job, dict.fromkeys(functions)), *(unit.job for unit in units)]
     compile_ahead(jobs, on_progress)
     if everything:

@@ -22,7 +22,7 @@ from netsim.simulation.analytic.supported_keys import find_unsupported_key
 from netsim.simulation.controlplane.simulate import simulate_control_plane as simulate_control_plane
 from netsim.simulation.coupling.control_events import ControlPlaneCache
 from netsim.simulation.coupling.fixed_point import simulate_with_control_plane as simulate_coupled
-from netsim.simulation.dataplane.engine import DataPlane, plain_plane, simulate
+from netsim.simulation.dataplane.engine import DataPlane, create_interpreted_plane, simulate
 from netsim.simulation.runner.cost_model import RunCost, check_memory, estimate_cost
 from netsim.simulation.runner.executor import WorkerPool, worker_channel
 from netsim.simulation.runner.precompile import precompile_engine
@@ -117,10 +117,10 @@ def get_simulator(engine: str, control_plane_cache: ControlPlaneCache | None = N
         return simulate_control_plane
     if engine == "flow":
         return simulate_fluid
-    create_plane = plain_plane if engine.startswith("reference") else DataPlane
+    create_plane = create_interpreted_plane if engine.startswith("reference") else DataPlane
     if engine.endswith("-swarm"):
         return partial(simulate_coupled, create_plane, cache=control_plane_cache)
-    return partial(simulate, kind=create_plane)
+    return partial(simulate, create_plane=create_plane)
 
 
 def prepare_runs(

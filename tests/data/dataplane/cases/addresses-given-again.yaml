@@ -22,15 +22,15 @@ load:
   bulk: {from: a, to: tasks.db, bulk: 3MB, flows: 2, start: 700ms}
 ---
 steps:
-- {at: -50ms, HOLDER: rr.1, times: [300ms, 350ms], value: 2, network: net}
-- {at: -50ms, HOLDER: db.2, times: [100ms, 400ms], network: net, groups: [[db.1]]}
-- {at: 100ms, SANDBOX_GONE: rr.1}
-- {at: 150ms, SANDBOX_GONE: db.2}
-- {at: 200ms, HOLDER: rr.2, times: [210ms, 0s], value: 1, network: net}
-- {at: 300ms, HOLDER: rr.2, times: [0s, 600ms], network: net, groups: [[rr.2]]}
-- {at: 350ms, SANDBOX_GONE: sink.1}
-- {at: 400ms, HOLDER: sink.1, times: [0s, 500ms], network: ingress, groups: [[sink.2]]}
-- {at: 400ms, HOLDER: sink.1, times: [0s, 450ms], value: 2, network: net}
+- {at: -50ms, ADDRESS_REUSED: rr.1, times: [300ms, 350ms], value: 2, network: net}
+- {at: -50ms, ADDRESS_REUSED: db.2, times: [100ms, 400ms], network: net, groups: [[db.1]]}
+- {at: 100ms, SANDBOX_REMOVED: rr.1}
+- {at: 150ms, SANDBOX_REMOVED: db.2}
+- {at: 200ms, ADDRESS_REUSED: rr.2, times: [210ms, 0s], value: 1, network: net}
+- {at: 300ms, ADDRESS_REUSED: rr.2, times: [0s, 600ms], network: net, groups: [[rr.2]]}
+- {at: 350ms, SANDBOX_REMOVED: sink.1}
+- {at: 400ms, ADDRESS_REUSED: sink.1, times: [0s, 500ms], network: ingress, groups: [[sink.2]]}
+- {at: 400ms, ADDRESS_REUSED: sink.1, times: [0s, 450ms], value: 2, network: net}
 - {at: 500ms, BACKEND_REMOVE: sink.2, times: [600ms, 520ms]}
-- {at: 600ms, HOLDER: rr.1, times: [700ms, 650ms], network: net, groups: [[rr.3]]}
-- {at: 800ms, HOLDER: rr.1, times: [850ms, 900ms], value: 1, network: net}
+- {at: 600ms, ADDRESS_REUSED: rr.1, times: [700ms, 650ms], network: net, groups: [[rr.3]]}
+- {at: 800ms, ADDRESS_REUSED: rr.1, times: [850ms, 900ms], value: 1, network: net}

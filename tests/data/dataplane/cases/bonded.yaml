@@ -14,10 +14,10 @@ load:
   up: {from: outside, to: 'web:8080', bulk: 3MB, flows: 4}
 ---
 steps:
-- {at: 200ms, CABLE: m-1, value: 2, link: {up: false}}
-- {at: 201ms, CABLE: w-1, value: 1, link: {up: false}}
-- {at: 250ms, LANES: m-1, value: 1}
-- {at: 280ms, LANES: w-1, value: 4}
-- {at: 400ms, CABLE: m-1, value: 2}
-- {at: 450ms, LANES: m-1, value: 3}
+- {at: 200ms, BOND_CABLE_STATE: m-1, value: 2, link: {up: false}}
+- {at: 201ms, BOND_CABLE_STATE: w-1, value: 1, link: {up: false}}
+- {at: 250ms, BOND_ACTIVE_CABLES: m-1, value: 1}
+- {at: 280ms, BOND_ACTIVE_CABLES: w-1, value: 4}
+- {at: 400ms, BOND_CABLE_STATE: m-1, value: 2}
+- {at: 450ms, BOND_ACTIVE_CABLES: m-1, value: 3}
 - {at: 460ms, NODE_DOWN: w-2}

@@ -16,4 +16,4 @@ load:
   down: {from: web, to: outside, bulk: 1MB, flows: 2}
 ---
 steps:
-- {at: 250ms, LINK: m-1, link: {loss: 0.03}}
+- {at: 250ms, LINK_STATE: m-1, link: {loss: 0.03}}

@@ -15,13 +15,13 @@ load:
 ---
 steps:
 - {at: 50ms, begin: db.1}
-- {at: 55ms, DAEMON_WORK: m-2, value: 30000000000}
-- {at: 55ms, DAEMON_WORK: m-2, value: 7000000000}
-- {at: 60ms, TASK_LISTENS: db.1x}
-- {at: 100ms, TASK_GONE: box}
-- {at: 150ms, STEAL: m-1, value: 300000}
-- {at: 205ms, TASK_AGAIN: box}
-- {at: 250ms, TASK_GONE: db.2}
-- {at: 290ms, DAEMON_WORK: m-2, value: 50000000000}
+- {at: 55ms, DOCKERD_WORK: m-2, value: 30000000000}
+- {at: 55ms, DOCKERD_WORK: m-2, value: 7000000000}
+- {at: 60ms, TASK_LISTENING: db.1x}
+- {at: 100ms, TASK_EXITED: box}
+- {at: 150ms, CPU_STEAL: m-1, value: 300000}
+- {at: 205ms, TASK_RESTARTED: box}
+- {at: 250ms, TASK_EXITED: db.2}
+- {at: 290ms, DOCKERD_WORK: m-2, value: 50000000000}
 - {at: 300ms, NODE_DOWN: m-2}
 - {at: 500ms, NODE_UP: m-2}

@@ -19,4 +19,4 @@ load:
   asks: {from: src, to: dst, users: 2, think: 300ms, request: 300KiB, response: 300KiB, connection: {pool: 2, congestion: reno}}
 ---
 steps:
-- {at: 1500ms, LINK: m-1, link: {loss: 0.002}}
+- {at: 1500ms, LINK_STATE: m-1, link: {loss: 0.002}}

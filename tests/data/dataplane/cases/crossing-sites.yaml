@@ -15,8 +15,8 @@ load:
   copy: {from: db, to: web, bulk: 20MB, flows: 4}
 ---
 steps:
-- {at: 200ms, PART: '', groups: [[m-1, m-3], [m-2, m-4]]}
-- {at: 260ms, PART: ''}
-- {at: 300ms, LINK: m-1, link: {loss: 0.05, delay_ps: 100000000}}
+- {at: 200ms, PARTITION: '', groups: [[m-1, m-3], [m-2, m-4]]}
+- {at: 260ms, PARTITION: ''}
+- {at: 300ms, LINK_STATE: m-1, link: {loss: 0.05, delay_ps: 100000000}}
 - {at: 500ms, NODE_DOWN: m-2}
 - {at: 700ms, NODE_UP: m-2}

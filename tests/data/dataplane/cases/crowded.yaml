@@ -14,5 +14,5 @@ load:
   own: {from: outside, to: 'box:9090', arrivals: {poisson: 800/s}, timeout: 100ms, connection: {pool: 400}}
 ---
 steps:
-- {at: 100ms, TASK_GONE: box}
-- {at: 205ms, TASK_AGAIN: box}
+- {at: 100ms, TASK_EXITED: box}
+- {at: 205ms, TASK_RESTARTED: box}

@@ -24,4 +24,4 @@ load:
   up: {from: box, to: bulk, bulk: 5MB}
 ---
 steps:
-- {at: 125ms, LINK: w-1, link: {loss: 0.003}}
+- {at: 125ms, LINK_STATE: w-1, link: {loss: 0.003}}

@@ -14,4 +14,4 @@ load:
   bulk: {from: a, to: b, bulk: 5MB}
 ---
 steps:
-- {at: 50ms, LINK: m-2, link: {loss: 0.02, direction: receives}}
+- {at: 50ms, LINK_STATE: m-2, link: {loss: 0.02, direction: receives}}

@@ -14,12 +14,12 @@ load:
 ---
 variants: [{}, {outside.entry.choose: source-hash}]
 steps:
-- {at: 0s, PORT_REMOVE: web.1, due: 100ms}
-- {at: 0s, PORT_ADD: web.1, due: 300ms, value: 1}
-- {at: 200ms, TASK_GONE: web.2}
-- {at: 210ms, SANDBOX_GONE: web.2}
-- {at: 400ms, PORT_REMOVE: web.2, due: 450ms}
+- {at: 0s, HOST_PORT_REMOVE: web.1, due: 100ms}
+- {at: 0s, HOST_PORT_ADD: web.1, due: 300ms, value: 1}
+- {at: 200ms, TASK_EXITED: web.2}
+- {at: 210ms, SANDBOX_REMOVED: web.2}
+- {at: 400ms, HOST_PORT_REMOVE: web.2, due: 450ms}
 - {at: 500ms, NODE_DOWN: m-3}
-- {at: 600ms, ENTRY_OUT: m-3}
-- {at: 700ms, PORT_REMOVE: web.1, due: 800ms}
-- {at: 900ms, ENTRY_IN: m-3}
+- {at: 600ms, EXTERNAL_LB_REMOVE: m-3}
+- {at: 700ms, HOST_PORT_REMOVE: web.1, due: 800ms}
+- {at: 900ms, EXTERNAL_LB_ADD: m-3}

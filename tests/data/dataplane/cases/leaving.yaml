@@ -12,7 +12,7 @@ load:
   leaver: {from: box, to: web, arrivals: {constant: 100/s}, request: 600B, response: 600B, connection: new, timeout: 100ms}
 ---
 steps:
-- {at: 500ms, DETACH: box, network: net}
-- {at: 501ms, NAME_REMOVE: box, times: [500ms, 700ms]}
-- {at: 1s, ATTACH: box, network: net}
-- {at: 1001ms, NAME_ADD: box, times: [1s, 1200ms]}
+- {at: 500ms, NETWORK_DISCONNECT: box, network: net}
+- {at: 501ms, DNS_RECORD_REMOVE: box, times: [500ms, 700ms]}
+- {at: 1s, NETWORK_CONNECT: box, network: net}
+- {at: 1001ms, DNS_RECORD_ADD: box, times: [1s, 1200ms]}

@@ -26,5 +26,5 @@ steps:
 - {at: 280ms, BACKEND_REMOVE: db.2, times: [450ms, 500ms]}
 - {at: 600ms, BACKEND_ADD: rr.1, times: [610ms, 640ms], value: 1}
 - {at: 600ms, BACKEND_ADD: db.1, times: [650ms, 620ms], value: 1}
-- {at: 650ms, SANDBOX_GONE: rr.1}
+- {at: 650ms, SANDBOX_REMOVED: rr.1}
 - {at: 900ms, NODE_DOWN: m-2}

@@ -25,7 +25,7 @@ load:
 ---
 variants: [{}, {nodes.m.nic.qdisc: fq_codel, nodes.w.nic.qdisc: fq_codel}]
 steps:
-- {at: 30ms, LINK: m-1, link: {loss: 0.01}}
-- {at: 60ms, LINK: m-1, link: {}}
+- {at: 30ms, LINK_STATE: m-1, link: {loss: 0.01}}
+- {at: 60ms, LINK_STATE: m-1, link: {}}
 - {at: 80ms, NODE_DOWN: m-1}
 - {at: 120ms, NODE_UP: m-1}

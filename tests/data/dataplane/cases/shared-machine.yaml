@@ -14,6 +14,6 @@ load:
   up: {from: outside, to: 'web:8080', bulk: 20MB, flows: 3}
 ---
 steps:
-- {at: 200ms, STEAL: m-3, value: 300000}
+- {at: 200ms, CPU_STEAL: m-3, value: 300000}
 - {at: 400ms, NODE_DOWN: m-2}
 - {at: 600ms, NODE_UP: m-2}

@@ -14,7 +14,7 @@ load:
   w1: {from: web, to: 'box', arrivals: 50/s, response: 1MiB, connection: new, timeout: 20ms}
 ---
 steps:
-- {at: 12ms, DETACH: box, network: net}
+- {at: 12ms, NETWORK_DISCONNECT: box, network: net}
 - {at: 13ms, begin: web.1}
-- {at: 60ms, ATTACH: box, network: net}
-- {at: 90ms, DETACH: box, network: net}
+- {at: 60ms, NETWORK_CONNECT: box, network: net}
+- {at: 90ms, NETWORK_DISCONNECT: box, network: net}

@@ -16,6 +16,6 @@ load:
 ---
 steps:
 - {at: 400ms, BACKEND_WEIGHT: web.1}
-- {at: 600ms, TASK_TERMS: api.2}
+- {at: 600ms, TASK_STOPPING: api.2}
 - {at: 900ms, BACKEND_REMOVE: api.2}
 - {at: 1500ms, BACKEND_WEIGHT: web.1, value: 1}

@@ -29,34 +29,34 @@ variants:
 - {outside.entry.choose: first, nodes.m.profile: lasting.yaml}
 steps:
 - {at: 40ms, BACKEND_WEIGHT: web.1, times: [40ms, 50ms, 60ms]}
-- {at: 50ms, TASK_TERMS: web.1}
-- {at: 60ms, TASK_GONE: web.1}
+- {at: 50ms, TASK_STOPPING: web.1}
+- {at: 60ms, TASK_EXITED: web.1}
 - {at: 70ms, BACKEND_REMOVE: web.1, times: [75ms, 80ms, 90ms]}
 - {at: 72ms, begin: web.1}
-- {at: 74ms, TASK_LISTENS: web.1x}
-- {at: 85ms, SANDBOX_GONE: web.1}
-- {at: 95ms, TASK_GONE: rr.2}
-- {at: 97ms, SLOT_GONE: rr, value: 2}
-- {at: 100ms, TASK_GONE: own.1}
-- {at: 110ms, PORT_REMOVE: own.1, due: 115ms}
-- {at: 120ms, SANDBOX_GONE: own.1}
-- {at: 130ms, ENTRY_OUT: m-2}
-- {at: 140ms, DETACH: box, network: net}
-- {at: 160ms, ATTACH: box, network: net}
-- {at: 170ms, LINK: m-2, link: {up: false}}
-- {at: 180ms, LINK: m-2, link: {loss: 0.2}}
-- {at: 200ms, LINK: m-2, link: {}}
+- {at: 74ms, TASK_LISTENING: web.1x}
+- {at: 85ms, SANDBOX_REMOVED: web.1}
+- {at: 95ms, TASK_EXITED: rr.2}
+- {at: 97ms, SLOT_REMOVED: rr, value: 2}
+- {at: 100ms, TASK_EXITED: own.1}
+- {at: 110ms, HOST_PORT_REMOVE: own.1, due: 115ms}
+- {at: 120ms, SANDBOX_REMOVED: own.1}
+- {at: 130ms, EXTERNAL_LB_REMOVE: m-2}
+- {at: 140ms, NETWORK_DISCONNECT: box, network: net}
+- {at: 160ms, NETWORK_CONNECT: box, network: net}
+- {at: 170ms, LINK_STATE: m-2, link: {up: false}}
+- {at: 180ms, LINK_STATE: m-2, link: {loss: 0.2}}
+- {at: 200ms, LINK_STATE: m-2, link: {}}
 - {at: 220ms, NODE_DOWN: m-3}
 - {at: 240ms, BACKEND_REMOVE: web.3, times: [250ms, 260ms, 270ms]}
 - {at: 250ms, BACKEND_REMOVE: web.2, times: [251ms, 300ms, 300ms]}
 - {at: 280ms, NODE_UP: m-3}
 - {at: 300ms, BACKEND_ADD: web.2, times: [305ms, 310ms, 320ms], value: 1}
-- {at: 330ms, ENTRY_IN: m-2}
-- {at: 340ms, ENTRY_OUT: m-1}
-- {at: 350ms, ENTRY_OUT: m-2}
-- {at: 360ms, ENTRY_IN: m-2}
+- {at: 330ms, EXTERNAL_LB_ADD: m-2}
+- {at: 340ms, EXTERNAL_LB_REMOVE: m-1}
+- {at: 350ms, EXTERNAL_LB_REMOVE: m-2}
+- {at: 360ms, EXTERNAL_LB_ADD: m-2}
 - {at: 400ms, NODE_DOWN: m-2}
 - {at: 450ms, NODE_UP: m-2}
-- {at: 470ms, SLOT_GONE: web, value: 1}
-- {at: 470ms, SLOT_GONE: web, value: 2}
-- {at: 470ms, SLOT_GONE: web, value: 3}
+- {at: 470ms, SLOT_REMOVED: web, value: 1}
+- {at: 470ms, SLOT_REMOVED: web, value: 2}
+- {at: 470ms, SLOT_REMOVED: web, value: 3}

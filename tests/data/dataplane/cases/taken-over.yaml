@@ -18,16 +18,16 @@ load:
   out: {from: web, to: outside, arrivals: {poisson: 100/s}, request: 600B, response: 70KiB, connection: {pool: 4}}
 ---
 steps:
-- {at: 0s, ENTRY_ADDRESS: m-1}
-- {at: 0s, ENTRY_OUT: m-2}
-- {at: 0s, ENTRY_OUT: m-3}
+- {at: 0s, FLOATING_VIP_MOVED: m-1}
+- {at: 0s, EXTERNAL_LB_REMOVE: m-2}
+- {at: 0s, EXTERNAL_LB_REMOVE: m-3}
 - {at: 1s, NODE_DOWN: m-1}
-- {at: 1s, ENTRY_ADDRESS: ''}
-- {at: 1790ms, ENTRY_IN: m-2}
-- {at: 1790ms, ENTRY_OUT: m-1}
-- {at: 1800ms, ENTRY_ADDRESS: m-2}
+- {at: 1s, FLOATING_VIP_MOVED: ''}
+- {at: 1790ms, EXTERNAL_LB_ADD: m-2}
+- {at: 1790ms, EXTERNAL_LB_REMOVE: m-1}
+- {at: 1800ms, FLOATING_VIP_MOVED: m-2}
 - {at: 2200ms, NODE_UP: m-1}
-- {at: 2500ms, ENTRY_IN: m-1}
-- {at: 2500ms, ENTRY_OUT: m-2}
-- {at: 2510ms, ENTRY_ADDRESS: m-1}
-- {at: 3s, ENTRY_ADDRESS: m-3}
+- {at: 2500ms, EXTERNAL_LB_ADD: m-1}
+- {at: 2500ms, EXTERNAL_LB_REMOVE: m-2}
+- {at: 2510ms, FLOATING_VIP_MOVED: m-1}
+- {at: 3s, FLOATING_VIP_MOVED: m-3}

@@ -26,4 +26,4 @@ load:
   asks: {from: three, to: src, arrivals: {poisson: 300/s}, request: 600B, response: 70KiB, connection: {pool: 4}, timeout: 30ms}
 ---
 steps:
-- {at: 25ms, LINK: w-1, link: {loss: 0.003}}
+- {at: 25ms, LINK_STATE: w-1, link: {loss: 0.003}}

@@ -10,4 +10,4 @@ load:
   kept: {from: box, to: web, arrivals: {constant: 200/s}, request: 600B, response: 70KiB, connection: {pool: 8}, timeout: 100ms}
 ---
 steps:
-- {at: 500ms, SANDBOX_GONE: web.1}
+- {at: 500ms, SANDBOX_REMOVED: web.1}

@@ -22,4 +22,4 @@ load:
   out: {from: b, to: outside, bulk: 1GB, write: 128KiB}
 ---
 steps:
-- {at: 8ms, LINK: m-2, link: {loss: 0.001}}
+- {at: 8ms, LINK_STATE: m-2, link: {loss: 0.001}}

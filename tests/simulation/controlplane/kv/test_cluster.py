@@ -14,7 +14,7 @@ from netsim.scenario.problems import ScenarioError
 from netsim.simulation.controlplane.outcomes import evaluate_outcomes
 from netsim.simulation.controlplane.simulate import build_swarm, simulate_control_plane
 from netsim.simulation.coupling.fixed_point import simulate_with_control_plane as loaded
-from netsim.simulation.dataplane.commands import NEVER_PS, What
+from netsim.simulation.dataplane.commands import NEVER_PS, CommandKind
 from netsim.simulation.dataplane.engine import DataPlane
 from tests.helpers import S, scenario_from
 from tests.simulation.controlplane.swarms import samples
@@ -208,7 +208,9 @@ operations: [{at: 40s, connect: {late: shop}}]"""
     )
     world.env.run(until=60 * S)
     (change,) = [
-        c for c in world.journal.commands if c.what == What.NAME_ADD and c.subject == "late"
+        c
+        for c in world.journal.commands
+        if c.kind == CommandKind.DNS_RECORD_ADD and c.subject == "late"
     ]
     heard = [change.times_ps[world.underlay.index[f"host-{k}"]] / S for k in (1, 2, 3, 4)]
     assert heard == pytest.approx([50, 40.25, 50, 50], abs=0.05)
@@ -242,7 +244,9 @@ def test_a_dead_hosts_address_is_not_reached_elsewhere(
     world = build_swarm(build_model(scenario_from(fixed(text) if asked else text, tmp_path)), 1, 0)
     world.env.run(until=75 * S)
     (change,) = [
-        c for c in world.journal.commands if c.what == What.FORWARD_ADD and c.subject == "late"
+        c
+        for c in world.journal.commands
+        if c.kind == CommandKind.FDB_ENTRY_ADD and c.subject == "late"
     ]
     reached = {
         k for k in (2, 3, 4) if change.times_ps[world.underlay.index[f"host-{k}"]] != NEVER_PS

@@ -21,7 +21,7 @@ def hash_pair(a: int, b: int) -> int:
     both = (
         np.uint64(a) * np.uint64(0x9E3779B97F4A7C15) + np.uint64(b) + np.uint64(0x632BE59BD9B4E019)
     )
-    return np.int64(mix64(both) >> np.uint64(2)) | 1
+    return np.int64(mix64(both) >> np.uint64(2)) | 1  # type: ignore[return-value]
 
 
 def draw_random(tables: ConntrackState, key: int) -> int:

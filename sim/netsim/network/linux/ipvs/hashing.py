@@ -53,4 +53,4 @@ def hsiphash(value: int, key: int) -> int:
     v0, v1, v2, v3 = _sip_round(v0, v1, v2, v3)
     v0, v1, v2, v3 = _sip_round(v0, v1, v2, v3)
     v0, v1, v2, v3 = _sip_round(v0, v1, v2, v3)
-    return np.int64((v0 ^ v1 ^ v2 ^ v3) & np.uint64(MASK_32))
+    return np.int64((v0 ^ v1 ^ v2 ^ v3) & np.uint64(MASK_32))  # type: ignore[return-value]

@@ -19,7 +19,7 @@ from netsim.simulation.controlplane.environment import ProcessSteps
 from netsim.simulation.controlplane.gossip.networkdb import NetworkDB
 from netsim.simulation.controlplane.managers.store import StoredTask, TaskState
 from netsim.simulation.controlplane.managers.tasks import TaskLifecycle
-from netsim.simulation.dataplane.commands import What
+from netsim.simulation.dataplane.commands import CommandKind
 
 
 class Agents(SwarmComponent):
@@ -198,7 +198,7 @@ class Agents(SwarmComponent):
 
     def _on_process_exit(self, container: TaskContainer) -> None:
         self._release_resources(container)
-        self.journal.record_task_event(What.TASK_GONE, container.task)
+        self.journal.record_task_event(CommandKind.TASK_EXITED, container.task)
 
     def _release_resources(self, container: TaskContainer) -> None:
         container.is_alive = False
@@ -322,7 +322,7 @@ class Agents(SwarmComponent):
         task = container.task
         grace_ps, shutdown_ps = task.spec.stop_grace_period, task.spec.image.shutdown_time
         if shutdown_ps is not None:  # Otherwise the process ignores SIGTERM.
-            self.journal.record_task_event(What.TASK_TERMS, task)
+            self.journal.record_task_event(CommandKind.TASK_STOPPING, task)
             if shutdown_ps > grace_ps:
                 self.blockers.report_forced_kill(task)
         yield self.env.timeout(
@@ -349,5 +349,5 @@ class Agents(SwarmComponent):
 
     def _remove_sandbox(self, task: StoredTask) -> None:
         """Delete a container's network namespace, after which its addresses stop responding."""
-        self.journal.record_task_event(What.SANDBOX_GONE, task)
+        self.journal.record_task_event(CommandKind.SANDBOX_REMOVED, task)
         self.allocator.release_local(task)

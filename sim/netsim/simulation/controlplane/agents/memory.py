@@ -169,7 +169,7 @@ class MemoryUsageMonitor:
                 memory, concurrency = process.spec.memory, 0.0
                 if memory.per_request:
                     # By Little's law, busy time per elapsed time is the mean concurrency.
-                    _, busy_ps = plane.pool(process.name)
+                    _, busy_ps = plane.get_worker_counters(process.name)
                     previous_ps = self._previous_busy_ps.get(process.name, busy_ps)
                     concurrency = (busy_ps - previous_ps) / MEMORY_SAMPLE_INTERVAL_PS
                     self._previous_busy_ps[process.name] = busy_ps

@@ -10,7 +10,7 @@ from netsim.simulation.controlplane.agents.dockerd_cpu import BackgroundThreads,
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
 from netsim.simulation.controlplane.cpu_feedback import CpuUsageTrace, SpareCpu
 from netsim.simulation.controlplane.environment import ProcessSteps
-from netsim.simulation.dataplane.commands import What
+from netsim.simulation.dataplane.commands import CommandKind
 
 
 class NodeCpus(SwarmComponent):
@@ -73,7 +73,7 @@ class NodeCpus(SwarmComponent):
 
     def consume(self, node: int, work_ps: int, max_cores: float = 1.0) -> ProcessSteps:
         """Wait until a node's dockerd has used the given CPU time, which requests then lack."""
-        self.journal.record_node_event(What.DAEMON_WORK, node, work_ps)
+        self.journal.record_node_event(CommandKind.DOCKERD_WORK, node, work_ps)
         yield from self.dockerd[node].run_work(node, work_ps, max_cores)
 
     def run_work(

@@ -18,7 +18,7 @@ from netsim.simulation.controlplane.agents.memory import ContainerProcess, OomKi
 from netsim.simulation.controlplane.agents.node_cpus import NodeCpus
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
 from netsim.simulation.controlplane.environment import ProcessSteps
-from netsim.simulation.dataplane.commands import What
+from netsim.simulation.dataplane.commands import CommandKind
 
 #: The policies that start a container with dockerd. They differ only after a manual stop, which a
 #: scenario cannot express.
@@ -130,7 +130,7 @@ class StandaloneContainers(SwarmComponent):
         container.epoch += 1
         wait_ps, shutdown_ps = self.constants.stop_timeout_ps, container.spec.image.shutdown_time
         if shutdown_ps is not None:  # Otherwise the process ignores SIGTERM.
-            self.journal.record_container_event(What.TASK_TERMS, container.name)
+            self.journal.record_container_event(CommandKind.TASK_STOPPING, container.name)
             wait_ps = min(wait_ps, shutdown_ps)
         yield self.env.timeout(max(1, wait_ps))
         if container.is_running:
@@ -185,9 +185,9 @@ class StandaloneContainers(SwarmComponent):
         """Remove an exited container's endpoints. Its node refuses its published ports."""
         self._release_resources(container)
         self.log("exited", container.name)
-        self.journal.record_container_event(What.TASK_GONE, container.name)
+        self.journal.record_container_event(CommandKind.TASK_EXITED, container.name)
         if not container.spec.ports:
-            self.journal.record_container_event(What.SANDBOX_GONE, container.name)
+            self.journal.record_container_event(CommandKind.SANDBOX_REMOVED, container.name)
         if container.spec.restart != "no":
             container.withdrawn_networks = sorted(container.networks & self.overlays)
             for network in container.withdrawn_networks:
@@ -209,5 +209,5 @@ class StandaloneContainers(SwarmComponent):
             self._announce_endpoint(container.name, network, attached=True)
         container.withdrawn_networks = []
         startup_ps = container.spec.image.startup_time
-        self.journal.record_container_event(What.TASK_AGAIN, container.name, startup_ps)
+        self.journal.record_container_event(CommandKind.TASK_RESTARTED, container.name, startup_ps)
         self._on_process_start(container)

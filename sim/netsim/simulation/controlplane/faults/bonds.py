@@ -11,7 +11,7 @@ from collections.abc import Callable
 from netsim.core.messages import message
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
 from netsim.simulation.controlplane.environment import ProcessSteps
-from netsim.simulation.dataplane.commands import LinkState, What
+from netsim.simulation.dataplane.commands import CommandKind, LinkState
 
 
 class BondDrivers(SwarmComponent):
@@ -31,7 +31,7 @@ class BondDrivers(SwarmComponent):
         """Bring one link of a bond up or down. A node without any link is cut off."""
         down_links = self.down_links[node]
         (down_links.discard if up else down_links.add)(link)
-        self.journal.record_node_event(What.CABLE, node, link, LinkState(up))
+        self.journal.record_node_event(CommandKind.BOND_CABLE_STATE, node, link, LinkState(up))
         # Connectivity changes when the last link goes down or the first one comes back.
         if len(down_links) == self.bonds[node].links - up:
             self.underlay.tx_up[node] = self.underlay.rx_up[node] = up
@@ -47,5 +47,7 @@ class BondDrivers(SwarmComponent):
             links = self.active_links[node] if self.active_links[node][0] in links else links[:1]
         if links and links != self.active_links[node]:
             self.active_links[node] = links
-            self.journal.record_node_event(What.LANES, node, sum(1 << (link - 1) for link in links))
+            self.journal.record_node_event(
+                CommandKind.BOND_ACTIVE_CABLES, node, sum(1 << (link - 1) for link in links)
+            )
             self.log("bond", name, message("swarm.bond_links", links=links))

@@ -9,8 +9,8 @@ from dataclasses import dataclass, field
 from netsim.network.model.entities import Model
 from netsim.network.model.swarm_constants import swarm_table
 from netsim.scenario.schema.ingress import LoadBalancerHealthcheck
-from netsim.simulation.dataplane.commands import NEVER_PS, Change, What
-from netsim.simulation.dataplane.engine import DRAIN_PS
+from netsim.simulation.dataplane.commands import NEVER_PS, CommandKind, DataPlaneCommand
+from netsim.simulation.dataplane.engine import MAX_DRAIN_PS
 
 #: Periods of time, each as its start and end (ps).
 PeriodsPs = list[tuple[int, int]]
@@ -66,7 +66,9 @@ def run_health_checks(
         at_ps += intervals * check.interval
 
 
-def build_node_check_commands(model: Model, commands: list[Change]) -> Iterator[Change]:
+def build_node_check_commands(
+    model: Model, commands: list[DataPlaneCommand]
+) -> Iterator[DataPlaneCommand]:
     """Yield the commands that take ingress nodes out of rotation and put them back.
 
     A check fails while its node has an outage. Packet loss and delay do not affect checks.
@@ -75,35 +77,39 @@ def build_node_check_commands(model: Model, commands: list[Change]) -> Iterator[
     check, start_ps = scenario.outside.load_balancer.healthcheck, -scenario.warmup_ps
     if check is None or scenario.outside.load_balancer.vrrp is not None:
         return
-    end_ps = scenario.duration + DRAIN_PS
+    end_ps = scenario.duration + MAX_DRAIN_PS
     for name, outages in find_ingress_outages(model, commands).items():
         node = HealthCheckTarget([(start_ps, NEVER_PS)], outages, is_initially_listed=True)
         for at_ps, is_listed in run_health_checks(
             node, check, scenario.outside.rtt, start_ps, end_ps
         ):
-            yield Change(What.ENTRY_IN if is_listed else What.ENTRY_OUT, name, at_ps)
+            yield DataPlaneCommand(
+                CommandKind.EXTERNAL_LB_ADD if is_listed else CommandKind.EXTERNAL_LB_REMOVE,
+                name,
+                at_ps,
+            )
 
 
-def find_ingress_outages(model: Model, commands: list[Change]) -> dict[str, PeriodsPs]:
+def find_ingress_outages(model: Model, commands: list[DataPlaneCommand]) -> dict[str, PeriodsPs]:
     """Return the periods in which external clients cannot reach each ingress node."""
-    by_node: dict[str, list[Change]] = {name: [] for name in model.entry_nodes()}
+    by_node: dict[str, list[DataPlaneCommand]] = {name: [] for name in model.entry_nodes()}
     for command in commands:
         if command.subject in by_node:
             by_node[command.subject].append(command)
     return {name: list(_find_outages(node_commands)) for name, node_commands in by_node.items()}
 
 
-def _find_outages(commands: list[Change]) -> Iterator[tuple[int, int]]:
+def _find_outages(commands: list[DataPlaneCommand]) -> Iterator[tuple[int, int]]:
     """Yield the periods in which a node is off, is frozen or has a link direction down."""
     is_broken: dict[str, bool] = {}
     start_ps = 0
     for command in commands:
         was_down = any(is_broken.values())
-        if command.what in (What.NODE_DOWN, What.NODE_UP):
-            is_broken["power"] = command.what == What.NODE_DOWN
-        elif command.what == What.STEAL:
+        if command.kind in (CommandKind.NODE_DOWN, CommandKind.NODE_UP):
+            is_broken["power"] = command.kind == CommandKind.NODE_DOWN
+        elif command.kind == CommandKind.CPU_STEAL:
             is_broken["cpu"] = swarm_table().stands_still(command.value / 1e6)
-        elif command.what == What.LINK and command.link is not None:
+        elif command.kind == CommandKind.LINK_STATE and command.link is not None:
             is_broken[command.link.direction] = not command.link.up
         is_down = any(is_broken.values())
         if is_down and not was_down:

@@ -21,7 +21,7 @@ from netsim.simulation.controlplane.gossip.memberlist import Memberlist
 from netsim.simulation.controlplane.gossip.views import is_attached
 from netsim.simulation.controlplane.managers.store import StoredTask
 from netsim.simulation.controlplane.reachability import Bools
-from netsim.simulation.dataplane.commands import NEVER_PS, Change, What
+from netsim.simulation.dataplane.commands import NEVER_PS, CommandKind, DataPlaneCommand
 
 
 class BackendTable(NamedTuple):
@@ -121,9 +121,11 @@ class BackendViews(SwarmComponent):
         self.on_backend_removed: list[Callable[[int, StoredTask], None]] = []
         self._tasks: dict[int, StoredTask] = {}
         self._draining_tasks: set[StoredTask] = set()
-        self._latest_entries: dict[int, tuple[What, Ints]] = {}  # Kind and delivery times, by ID.
+        self._latest_entries: dict[
+            int, tuple[CommandKind, Ints]
+        ] = {}  # Kind and delivery times, by ID.
         self._event_delays_ps: dict[int, int] = {}
-        self._local_changes: dict[tuple[What, StoredTask], Ints] = {}
+        self._local_changes: dict[tuple[CommandKind, StoredTask], Ints] = {}
 
     def add_tasks(self, tasks: Sequence[StoredTask]) -> None:
         """Register started tasks of one service. All nodes know those already published."""
@@ -137,14 +139,14 @@ class BackendViews(SwarmComponent):
         self._table.backend_counts_address[task_ids] = counts.ctypes.data
         self._table.is_missing[[task.id for task in tasks if not task.is_published]] = True
 
-    def write_task(self, kind: What, task: StoredTask) -> None:
+    def write_task(self, kind: CommandKind, task: StoredTask) -> None:
         """Record a new entry for a started task, which takes effect on its own node at once."""
         assert task.node is not None
         times_ps = self._add_backend_command(kind, task)
         self._latest_entries[task.id] = kind, times_ps
-        if kind == What.BACKEND_WEIGHT:
+        if kind == CommandKind.BACKEND_WEIGHT:
             self._draining_tasks.add(task)
-        self._table.is_added[task.id] = kind == What.BACKEND_ADD
+        self._table.is_added[task.id] = kind == CommandKind.BACKEND_ADD
         self._table.delivery_times_address[task.id] = times_ps.ctypes.data
         self.deliver(task.id, [task.node])
 
@@ -152,10 +154,15 @@ class BackendViews(SwarmComponent):
         self, container: str, network: str, node: int, entry_id: int, *, attached: bool
     ) -> None:
         """Record that a container on `node` joins or leaves a network, and start its name entry."""
-        kind = What.ATTACH if attached else What.DETACH
-        self.journal.commands.append(Change(kind, container, self.env.now, network=network))
+        kind = CommandKind.NETWORK_CONNECT if attached else CommandKind.NETWORK_DISCONNECT
+        self.journal.commands.append(
+            DataPlaneCommand(kind, container, self.env.now, network=network)
+        )
         self._start_entry(
-            What.NAME_ADD if attached else What.NAME_REMOVE, container, network, entry_id
+            CommandKind.DNS_RECORD_ADD if attached else CommandKind.DNS_RECORD_REMOVE,
+            container,
+            network,
+            entry_id,
         )
         self.deliver(entry_id, [node])
 
@@ -170,15 +177,19 @@ class BackendViews(SwarmComponent):
         times_ps = np.full(self._node_count, self.env.now, np.int64)
         times_ps[node] = NEVER_PS
         self.journal.commands.append(
-            Change(What.FORWARD_REMOVE, container, times_ps=times_ps, network=network)
+            DataPlaneCommand(
+                CommandKind.FDB_ENTRY_REMOVE, container, times_ps=times_ps, network=network
+            )
         )
         self._event_delays_ps[entry_id] = event_delay_ps
-        self._start_entry(What.FORWARD_ADD, container, network, entry_id)
+        self._start_entry(CommandKind.FDB_ENTRY_ADD, container, network, entry_id)
 
-    def _start_entry(self, kind: What, container: str, network: str, entry_id: int) -> None:
+    def _start_entry(self, kind: CommandKind, container: str, network: str, entry_id: int) -> None:
         times_ps = np.full(self._node_count, NEVER_PS, np.int64)
         self._latest_entries[entry_id] = kind, times_ps
-        self.journal.commands.append(Change(kind, container, times_ps=times_ps, network=network))
+        self.journal.commands.append(
+            DataPlaneCommand(kind, container, times_ps=times_ps, network=network)
+        )
 
     def deliver_batch(self, entry_ids: Ints, nodes: Ints) -> None:
         """Deliver pairs of an entry and a node. The pairs of one entry must be adjacent."""
@@ -202,7 +213,7 @@ class BackendViews(SwarmComponent):
         """
         kind, times_ps = self._latest_entries[entry_id]
         task, receivers = self._tasks.get(entry_id), np.asarray(nodes, np.int64)
-        if task is not None and kind == What.BACKEND_ADD:
+        if task is not None and kind == CommandKind.BACKEND_ADD:
             assert task.node is not None
             state = self.members.state
             accepts = np.array(
@@ -216,9 +227,9 @@ class BackendViews(SwarmComponent):
                 self._table.is_irregular[entry_id] = True
         delay_ps = 0 if is_query_reply else self._event_delays_ps.get(entry_id, 0)
         times_ps[receivers] = np.minimum(times_ps[receivers], self.env.now + delay_ps)
-        if task is not None and kind != What.BACKEND_WEIGHT:
+        if task is not None and kind != CommandKind.BACKEND_WEIGHT:
             self._update_views(kind, task, receivers)
-            if kind == What.BACKEND_REMOVE:
+            if kind == CommandKind.BACKEND_REMOVE:
                 for node in receivers.tolist():
                     for callback in self.on_backend_removed:
                         callback(node, task)
@@ -226,9 +237,9 @@ class BackendViews(SwarmComponent):
     def _is_delivered(self, entry_id: int, nodes: list[int]) -> bool:
         """Return whether delivering an entry to these nodes again would change nothing."""
         (kind, times_ps), now_ps = self._latest_entries[entry_id], self.env.now
-        if entry_id not in self._tasks or kind == What.BACKEND_WEIGHT:
+        if entry_id not in self._tasks or kind == CommandKind.BACKEND_WEIGHT:
             return all(times_ps[node] <= now_ps for node in nodes)
-        is_missing, is_added = self._table.is_missing[entry_id], kind == What.BACKEND_ADD
+        is_missing, is_added = self._table.is_missing[entry_id], kind == CommandKind.BACKEND_ADD
         return all(times_ps[node] <= now_ps and is_missing[node] != is_added for node in nodes)
 
     def find_irregular(self, entry_ids: Ints) -> Bools:
@@ -249,14 +260,14 @@ class BackendViews(SwarmComponent):
             start := remove_backends(self._table, task_ids, observers, start, self.env.now)
         ) < len(tasks):
             holders = observers[~self._table.is_missing[task_ids[start], observers]]
-            self._apply_locally(What.BACKEND_REMOVE, tasks[start], holders)
+            self._apply_locally(CommandKind.BACKEND_REMOVE, tasks[start], holders)
             start += 1
 
     def restore_node_tasks(self, observer: int, owner: int) -> None:
         """Give an observer back the backends on a node that it had declared dead."""
         for task in self.journal.tasks_by_node.get(owner, ()):
             if self._table.is_missing[task.id, observer] and self._is_serving(task):
-                self._apply_locally(What.BACKEND_ADD, task, observer)
+                self._apply_locally(CommandKind.BACKEND_ADD, task, observer)
 
     def on_daemon_start(self, node: int) -> None:
         """Give a restarted node all current backends, and remove its old tasks everywhere.
@@ -267,28 +278,30 @@ class BackendViews(SwarmComponent):
         for task in self._tasks.values():
             is_missing = self._table.is_missing[task.id]
             if task.node == node and not task.is_published:
-                if self._latest_entries.get(task.id, (None,))[0] != What.BACKEND_REMOVE:
+                if self._latest_entries.get(task.id, (None,))[0] != CommandKind.BACKEND_REMOVE:
                     for observer in np.flatnonzero(~is_missing).tolist():
-                        self._apply_locally(What.BACKEND_REMOVE, task, observer)
+                        self._apply_locally(CommandKind.BACKEND_REMOVE, task, observer)
             elif self._is_serving(task) == is_missing[node]:
                 self._apply_locally(
-                    What.BACKEND_ADD if is_missing[node] else What.BACKEND_REMOVE, task, node
+                    CommandKind.BACKEND_ADD if is_missing[node] else CommandKind.BACKEND_REMOVE,
+                    task,
+                    node,
                 )
 
     def hold_backend(self, node: int, task: StoredTask) -> None:
         """Make a backend unusable on a node until `release_backend` is called."""
-        self._apply_locally(What.BACKEND_REMOVE, task, node)
+        self._apply_locally(CommandKind.BACKEND_REMOVE, task, node)
 
     def release_backend(self, node: int, task: StoredTask) -> None:
         """Let a node use a backend that was held back, if the task is still serving."""
         if not self._table.is_missing[task.id, node] or not self._is_serving(task):
             return
         kind, times_ps = self._latest_entries.get(task.id, (None, None))
-        if kind == What.BACKEND_ADD and times_ps is not None and times_ps[node] == NEVER_PS:
+        if kind == CommandKind.BACKEND_ADD and times_ps is not None and times_ps[node] == NEVER_PS:
             times_ps[node] = self.env.now
-            self._update_views(What.BACKEND_ADD, task, node)
+            self._update_views(CommandKind.BACKEND_ADD, task, node)
         else:
-            self._apply_locally(What.BACKEND_ADD, task, node)
+            self._apply_locally(CommandKind.BACKEND_ADD, task, node)
 
     def has_serving_tasks(self, node: int) -> bool:
         """Return whether a node runs any task that other nodes should have as a backend."""
@@ -299,26 +312,26 @@ class BackendViews(SwarmComponent):
             return False
         return self.underlay.is_live(task.node)
 
-    def _apply_locally(self, kind: What, task: StoredTask, nodes: int | Ints) -> None:
+    def _apply_locally(self, kind: CommandKind, task: StoredTask, nodes: int | Ints) -> None:
         """Add or remove a backend on nodes now, reusing the last command unless they are in it."""
         times_ps = self._local_changes.get((kind, task))
         if times_ps is None or (times_ps[nodes] != NEVER_PS).any():
             times_ps = self._local_changes[kind, task] = self._add_backend_command(kind, task)
-            if kind == What.BACKEND_REMOVE:
+            if kind == CommandKind.BACKEND_REMOVE:
                 self._table.removal_times_address[task.id] = times_ps.ctypes.data
         times_ps[nodes] = self.env.now
         self._table.is_irregular[task.id] = True
         self._update_views(kind, task, nodes)
 
-    def _add_backend_command(self, kind: What, task: StoredTask) -> Ints:
+    def _add_backend_command(self, kind: CommandKind, task: StoredTask) -> Ints:
         """Add a command that no node has applied yet, and return its array of times."""
         times_ps = np.full(self._node_count, NEVER_PS, np.int64)
-        name, weight = self.journal.task_names[task], int(kind == What.BACKEND_ADD)
-        self.journal.commands.append(Change(kind, name, value=weight, times_ps=times_ps))
+        name, weight = self.journal.task_names[task], int(kind == CommandKind.BACKEND_ADD)
+        self.journal.commands.append(DataPlaneCommand(kind, name, value=weight, times_ps=times_ps))
         return times_ps
 
-    def _update_views(self, kind: What, task: StoredTask, nodes: int | Ints) -> None:
-        is_missing, is_added = self._table.is_missing[task.id], kind == What.BACKEND_ADD
+    def _update_views(self, kind: CommandKind, task: StoredTask, nodes: int | Ints) -> None:
+        is_missing, is_added = self._table.is_missing[task.id], kind == CommandKind.BACKEND_ADD
         indices = np.asarray(nodes, np.int64)
         changed = indices[is_missing[indices] == is_added]
         is_missing[changed] = not is_added

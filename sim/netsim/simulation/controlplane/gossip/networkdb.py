@@ -26,7 +26,7 @@ from netsim.simulation.controlplane.gossip.traffic import GossipTraffic
 from netsim.simulation.controlplane.gossip.views import ATTACHED_MEMBERS, NO_NODE
 from netsim.simulation.controlplane.managers.store import StoredTask
 from netsim.simulation.controlplane.reachability import Bools, get_delay_ps
-from netsim.simulation.dataplane.commands import What
+from netsim.simulation.dataplane.commands import CommandKind
 
 #: Returned by `step_table` if it has done nothing because its arrays are too small.
 NEEDS_CAPACITY = -1
@@ -184,7 +184,7 @@ class NetworkDB(SwarmComponent):
     def publish_task(self, task: StoredTask) -> None:
         """Announce a task as a backend of its service, if it is on any network."""
         if task.has_service_binding:
-            self._write_task(What.BACKEND_ADD, task)
+            self._write_task(CommandKind.BACKEND_ADD, task)
             task.is_published = True
 
     def drain_task(self, task: StoredTask) -> None:
@@ -192,15 +192,17 @@ class NetworkDB(SwarmComponent):
         if task.is_published:
             assert task.node is not None
             cuts_connections = self.context.engines[task.node].closes_connections_at_stop
-            self._write_task(What.BACKEND_REMOVE if cuts_connections else What.BACKEND_WEIGHT, task)
+            self._write_task(
+                CommandKind.BACKEND_REMOVE if cuts_connections else CommandKind.BACKEND_WEIGHT, task
+            )
 
     def unpublish_task(self, task: StoredTask) -> None:
         """Delete a task's entry, if it has one."""
         if task.is_published:
-            self._write_task(What.BACKEND_REMOVE, task)
+            self._write_task(CommandKind.BACKEND_REMOVE, task)
             task.is_published = False
 
-    def _write_task(self, kind: What, task: StoredTask) -> None:
+    def _write_task(self, kind: CommandKind, task: StoredTask) -> None:
         assert task.node is not None
         self.views.write_task(kind, task)
         self.write_entry(task.id, task.node)

@@ -19,12 +19,12 @@ from netsim.network.model.swarm_constants import SwarmTable
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
 from netsim.simulation.controlplane.environment import ProcessSteps
 from netsim.simulation.controlplane.transmitters import TransmitterGroups
-from netsim.simulation.dataplane.commands import Change
+from netsim.simulation.dataplane.commands import DataPlaneCommand
 
 
 def build_idle_gossip_commands(
     model: Model, transmitters: TransmitterGroups, constants: SwarmTable, at_ps: int
-) -> Iterator[Change]:
+) -> Iterator[DataPlaneCommand]:
     """Yield the commands that set the gossip traffic of a swarm in which nothing changes."""
     node_bps = steady_gossip_bps(model, constants)
     group_bps = np.rint(transmitters.compute_group_rates(node_bps, node_bps)).astype(np.int64)

@@ -111,7 +111,7 @@ class LoadReactionFinder:
     def _evaluate_rule(self, plane: DataPlane, at_ps: int, name: str) -> ScalingDecision | None:
         """Apply a service's rule to the interval since the previous sample."""
         rule, replicas = self.rules[name], self.replicas[name]
-        counters = [plane.pool(task.name) for task in self.model.services[name]]
+        counters = [plane.get_worker_counters(task.name) for task in self.model.services[name]]
         arrivals, busy_ps = sum(n for n, _ in counters), sum(ps for _, ps in counters)
         previous = self._previous_counters.get(name)
         self._previous_counters[name] = arrivals, busy_ps

@@ -1,2 +1,5 @@
-"""The queue of events, in the order of (time, phase, key): `queue` is a wheel of buckets for what is near, `ties` sorts those of one
-picosecond, `heap` keeps the rest."""
+"""The event queue. Events run in the order of time, then phase, then key.
+
+Read `queue` first: it holds the timing wheel for near events and the public functions. `heap` keeps
+the distant events, and `ties` sorts the events that fall on the same picosecond.
+"""

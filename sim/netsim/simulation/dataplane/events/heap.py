@@ -1,54 +1,60 @@
-"""A heap of events by (time, phase and key) with four children a node: what the wheel and the ties have no room for."""
+"""A 4-ary min-heap for the events that fit neither the timing wheel nor the batch of ties."""
 
 from netsim.core.jit.records import view_ints
-from netsim.simulation.dataplane.tables import W_HEAP
+from netsim.simulation.dataplane.tables import HEAP_ENTRY_CELLS, RunState
 
 
-def rise(run, time, k, e):
-    """Put an event at the heap's end, and up to where it belongs."""
+def heap_push(run: RunState, time_ps: int, sort_order: int, event_id: int) -> None:
+    """Add an event to the heap. Each entry holds the time, the sort order and the event ID."""
     memory = view_ints(run)
-    heap = run.heap.first
-    i = run.in_heap
-    run.in_heap = i + 1
-    while i > 0:
-        p = (i - 1) >> 2
-        q = heap + p * W_HEAP
-        if memory[q] < time or (memory[q] == time and memory[q + 1] <= k):
+    heap = run.event_heap.first
+    index = run.heap_size
+    run.heap_size = index + 1
+    while index > 0:
+        parent_index = (index - 1) >> 2
+        other_cell = heap + parent_index * HEAP_ENTRY_CELLS
+        if memory[other_cell] < time_ps or (
+            memory[other_cell] == time_ps and memory[other_cell + 1] <= sort_order
+        ):
             break
-        o = heap + i * W_HEAP
-        memory[o] = memory[q]
-        memory[o + 1] = memory[q + 1]
-        memory[o + 2] = memory[q + 2]
-        i = p
-    o = heap + i * W_HEAP
-    memory[o] = time
-    memory[o + 1] = k
-    memory[o + 2] = e
+        cell = heap + index * HEAP_ENTRY_CELLS
+        memory[cell] = memory[other_cell]
+        memory[cell + 1] = memory[other_cell + 1]
+        memory[cell + 2] = memory[other_cell + 2]
+        index = parent_index
+    cell = heap + index * HEAP_ENTRY_CELLS
+    memory[cell] = time_ps
+    memory[cell + 1] = sort_order
+    memory[cell + 2] = event_id
 
 
-def sink(run, n, time, k, e):
-    """Put an event at the top of a heap of n, and down to where it belongs. The heap has four children per node."""
+def heap_replace_root(
+    run: RunState, size: int, time_ps: int, sort_order: int, event_id: int
+) -> None:
+    """Replace the root of a heap of `size` entries with an event, and restore the heap order."""
     memory = view_ints(run)
-    heap = run.heap.first
-    i = 0
+    heap = run.event_heap.first
+    index = 0
     while True:
-        child = 4 * i + 1
-        if child >= n:
+        child = 4 * index + 1
+        if child >= size:
             break
-        q = heap + child * W_HEAP
-        best, to, tk = child, memory[q], memory[q + 1]
-        for j in range(child + 1, min(child + 4, n)):
-            q += W_HEAP
-            if memory[q] < to or (memory[q] == to and memory[q + 1] < tk):
-                best, to, tk = j, memory[q], memory[q + 1]
-        if to > time or (to == time and tk >= k):
+        other_cell = heap + child * HEAP_ENTRY_CELLS
+        best, best_time_ps, best_order = child, memory[other_cell], memory[other_cell + 1]
+        for sibling in range(child + 1, min(child + 4, size)):
+            other_cell += HEAP_ENTRY_CELLS
+            if memory[other_cell] < best_time_ps or (
+                memory[other_cell] == best_time_ps and memory[other_cell + 1] < best_order
+            ):
+                best, best_time_ps, best_order = sibling, memory[other_cell], memory[other_cell + 1]
+        if best_time_ps > time_ps or (best_time_ps == time_ps and best_order >= sort_order):
             break
-        o = heap + i * W_HEAP
-        memory[o] = to
-        memory[o + 1] = tk
-        memory[o + 2] = memory[heap + best * W_HEAP + 2]
-        i = best
-    o = heap + i * W_HEAP
-    memory[o] = time
-    memory[o + 1] = k
-    memory[o + 2] = e
+        cell = heap + index * HEAP_ENTRY_CELLS
+        memory[cell] = best_time_ps
+        memory[cell + 1] = best_order
+        memory[cell + 2] = memory[heap + best * HEAP_ENTRY_CELLS + 2]
+        index = best
+    cell = heap + index * HEAP_ENTRY_CELLS
+    memory[cell] = time_ps
+    memory[cell + 1] = sort_order
+    memory[cell + 2] = event_id

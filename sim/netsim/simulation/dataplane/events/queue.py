@@ -1,196 +1,229 @@
-"""The queue of events by (time, phase, key): a wheel of sorted buckets for what is near, a heap for the rest.
+"""The event queue: a timing wheel for near events, backed by a heap for all others.
 
-A bucket of the wheel is some power of two of picosecond wide, about the mean time between two events, so that it holds one
-event or two; bits say which buckets hold any. The wheel spans `NEAR` buckets from the present one. Events beyond it,
-and those that find a long row in their bucket, wait in a heap with four children a node; the first of both is next, so the
-order is exact whatever the width. (Calendar queue: Brown, CACM 31 (10), 1988; here without overflow years.)
-A bucket's row is sorted by time alone: who of one picosecond is first is found when it comes (netsim.simulation.dataplane.events.ties).
+The width of a wheel bucket is a power of two close to the mean time between events, so a bucket
+holds one or two events. A bitmap marks the occupied buckets. Events beyond the `WHEEL_BUCKET_COUNT`
+buckets, and events whose bucket is crowded, go to the heap. The next event is the earlier of the
+two heads, so the order is exact for any width. This is a calendar queue (Brown, CACM 31(10), 1988)
+without overflow years.
+
+A bucket is sorted by time only. `ties` orders simultaneous events when their time comes.
 """
 
 import numpy as np
 
 from netsim.core.jit.compiled import always_inline, find_lowest_set_bit
-from netsim.core.jit.records import view_ints
-from netsim.simulation.dataplane.events.heap import rise, sink
-from netsim.simulation.dataplane.events.ties import gather, join, take_tied, tied, untie
-from netsim.simulation.dataplane.tables import HEAP, NEAR, NOWHERE, TIE, W_HEAP, WHEEL
+from netsim.core.jit.records import NO_ROW, view_ints
+from netsim.simulation.dataplane.events.heap import heap_push, heap_replace_root
+from netsim.simulation.dataplane.events.ties import (
+    collect_ties,
+    drain_ties,
+    peek_tie,
+    pop_tie,
+    try_insert_tie,
+)
+from netsim.simulation.dataplane.tables import (
+    HEAP_ENTRY_CELLS,
+    IN_HEAP,
+    IN_TIES,
+    IN_WHEEL,
+    NOT_QUEUED,
+    WHEEL_BUCKET_COUNT,
+    RunState,
+    ScheduledEvent,
+)
 
-WALK = 8  # how far an event looks for its place in a bucket's row
-TUNE = 4096  # events between two looks at the width
-WIDEST = 50
+MAX_BUCKET_WALK = 8  # An event that would be further down its bucket goes to the heap.
+TUNING_INTERVAL_EVENTS = 4096  # Events between two adjustments of the bucket width.
+MAX_BUCKET_WIDTH_LOG2 = 50
 
 
-def order(phase, key):
-    """Phase and key (62 bits) in one number that is compared with its sign."""
+def make_sort_order(phase: int, key: int) -> int:
+    """Pack a phase and a 62-bit key into one signed integer that sorts by phase first."""
     return ((phase - 2) << 62) + key
 
 
 @always_inline
-def queue(run, time, k, op, a, b, c):
-    """Queue an event; ``k``: its phase and key as `order` makes it of them."""
+def enqueue_event(
+    run: RunState,
+    time_ps: int,
+    sort_order: int,
+    op: int,
+    subject_id: int,
+    first_operand: int,
+    second_operand: int,
+) -> None:
+    """Allocate an event and add it to the queue. `sort_order` comes from `make_sort_order`."""
     event_id = run.events.free
     event = run.events[event_id]
-    run.events.free = event.next
+    run.events.free = event.next_id
     run.events.left -= 1
-    event.operation = op
-    event.a = a
-    event.b = b
-    event.c = c
-    event.time = time
-    event.order = k
-    place(run, event_id, event)
+    event.opcode = op
+    event.subject_id = subject_id
+    event.first_operand = first_operand
+    event.second_operand = second_operand
+    event.time_ps = time_ps
+    event.sort_order = sort_order
+    insert_event(run, event_id, event)
 
 
-def place(run, event_id, event):
-    """Put an event whose row is filled into the wheel or the heap."""
-    time, k = event.time, event.order
-    event.where = WHEEL
-    if not turn_in(run, event_id, event, time, k):
-        event.where = HEAP
-        rise(run, time, k, event_id)
+def insert_event(run: RunState, event_id: int, event: ScheduledEvent) -> None:
+    """Insert a filled event row into the wheel, or into the heap if the wheel cannot take it."""
+    time_ps, sort_order = event.time_ps, event.sort_order
+    event.location = IN_WHEEL
+    if not try_insert_in_wheel(run, event_id, event, time_ps, sort_order):
+        event.location = IN_HEAP
+        heap_push(run, time_ps, sort_order, event_id)
 
 
-def turn_in(run, e, o, time, k):
-    """Into the wheel, if it spans that time and the bucket's row is short. Whether it was taken."""
+def try_insert_in_wheel(
+    run: RunState, event_id: int, event: ScheduledEvent, time_ps: int, sort_order: int
+) -> bool:
+    """Insert an event into its wheel bucket. Return False if it is too far ahead or crowded."""
     memory = view_ints(run)
-    if time <= run.tied_time:
-        return time == run.tied_time and join(run, e, o, k)
-    bucket = time >> run.bucket_shift
-    if np.uint64(bucket - (run.now >> run.bucket_shift)) >= np.uint64(NEAR):
+    if time_ps <= run.tie_time_ps:
+        return time_ps == run.tie_time_ps and try_insert_tie(run, event_id, event, sort_order)
+    bucket = time_ps >> run.bucket_width_log2
+    if np.uint64(bucket - (run.now_ps >> run.bucket_width_log2)) >= np.uint64(WHEEL_BUCKET_COUNT):
         return False
-    slot = bucket & (NEAR - 1)
-    head, w = run.buckets.first + slot, run.bits.first + (slot >> 6)
-    word, bit = memory[w], np.int64(1 << (slot & 63))
+    slot = bucket & (WHEEL_BUCKET_COUNT - 1)
+    head, word_cell = run.wheel_buckets.first + slot, run.bucket_bitmap.first + (slot >> 6)
+    word, bit = memory[word_cell], np.int64(1 << (slot & 63))
     if (word & bit) == 0:
-        memory[w] = word | bit
-        run.words |= np.int64(1 << (slot >> 6))
-        memory[head] = e
-        o.next = -1
+        memory[word_cell] = word | bit
+        run.occupied_word_mask |= np.int64(1 << (slot >> 6))  # type: ignore[assignment]
+        memory[head] = event_id
+        event.next_id = NO_ROW
         return True
-    f = memory[head]
-    p = run.events[f]
-    if time <= p.time:
-        o.next = f
-        memory[head] = e
+    next_id = memory[head]
+    previous = run.events[next_id]
+    if time_ps <= previous.time_ps:
+        event.next_id = next_id
+        memory[head] = event_id
         return True
-    for _ in range(WALK):
-        f = p.next
-        q = run.events[f]
-        if f < 0 or time <= q.time:
-            o.next = f
-            p.next = e
+    for _ in range(MAX_BUCKET_WALK):
+        next_id = previous.next_id
+        following = run.events[next_id]
+        if next_id == NO_ROW or time_ps <= following.time_ps:
+            event.next_id = next_id
+            previous.next_id = event_id
             return True
-        p = q
+        previous = following
     return False
 
 
-def in_wheel(run):
-    """The wheel's first event; -1 if it is empty."""
+def peek_wheel(run: RunState) -> int:
+    """Return the ID of the earliest event in the wheel, or `NO_ROW` if the wheel is empty."""
     memory = view_ints(run)
-    bits = run.words
+    bits = run.occupied_word_mask
     if bits == 0:
-        return np.int64(-1)
-    slot = (run.now >> run.bucket_shift) & (NEAR - 1)
+        return NO_ROW
+    slot = (run.now_ps >> run.bucket_width_log2) & (WHEEL_BUCKET_COUNT - 1)
     word = slot >> 6
-    rest = np.uint64(memory[run.bits.first + word]) >> np.uint64(slot & 63)
+    rest = np.uint64(memory[run.bucket_bitmap.first + word]) >> np.uint64(slot & 63)
     if rest != 0:
-        return memory[run.buckets.first + slot + find_lowest_set_bit(np.int64(rest))]
+        return memory[run.wheel_buckets.first + slot + find_lowest_set_bit(np.int64(rest))]
     above = bits & ~((np.int64(2 << word)) - 1)
     if above == 0:
-        above = bits
+        above = bits  # type: ignore[assignment]
     word = find_lowest_set_bit(above)
     return memory[
-        run.buckets.first + (word << 6) + find_lowest_set_bit(memory[run.bits.first + word])
+        run.wheel_buckets.first
+        + (word << 6)
+        + find_lowest_set_bit(memory[run.bucket_bitmap.first + word])
     ]
 
 
-def tie(run, event_id):
-    """Several events of one time begin the wheel's first bucket, of which this is one: the first of them."""
+def sort_tied_head(run: RunState, event_id: int) -> int:
+    """Move the simultaneous events at the head of a bucket to the ties, and return the first."""
     event = run.events[event_id]
-    bucket_begins(run, event, gather(run, event_id))
-    return tied(run)
+    set_bucket_head(run, event, collect_ties(run, event_id))
+    return peek_tie(run)
 
 
-def bucket_begins(run, event, e):
-    """The bucket of this event's time begins with ``e`` now."""
+def set_bucket_head(run: RunState, event: ScheduledEvent, head_id: int) -> None:
+    """Make `head_id` the first event of the bucket that holds `event`. `NO_ROW` empties it."""
     memory = view_ints(run)
-    slot = (event.time >> run.bucket_shift) & (NEAR - 1)
-    memory[run.buckets.first + slot] = e
-    if e < 0:
-        w = run.bits.first + (slot >> 6)
-        memory[w] &= ~(np.int64(1 << (slot & 63)))
-        if memory[w] == 0:
-            run.words &= ~(np.int64(1 << (slot >> 6)))
+    slot = (event.time_ps >> run.bucket_width_log2) & (WHEEL_BUCKET_COUNT - 1)
+    memory[run.wheel_buckets.first + slot] = head_id
+    if head_id == NO_ROW:
+        word_cell = run.bucket_bitmap.first + (slot >> 6)
+        memory[word_cell] &= ~(np.int64(1 << (slot & 63)))
+        if memory[word_cell] == 0:
+            run.occupied_word_mask &= ~(np.int64(1 << (slot >> 6)))  # type: ignore[assignment]
 
 
-def first(run):
-    """The first event of all; -1 if there is none."""
+def peek_next_event(run: RunState) -> int:
+    """Return the ID of the earliest event without removing it, or `NO_ROW` if there is none."""
     memory = view_ints(run)
-    e = tied(run)
-    if e < 0:
-        e = in_wheel(run)
-        if e >= 0:
-            f = run.events[e].next
-            if f >= 0 and run.events[f].time == run.events[e].time:
-                e = tie(run, e)
-    if run.in_heap == 0:
-        return e
-    h = run.heap.first
-    if e < 0:
-        return memory[h + 2]
-    event = run.events[e]
-    if memory[h] < event.time or (memory[h] == event.time and memory[h + 1] < event.order):
-        return memory[h + 2]
-    return e
+    event_id = peek_tie(run)
+    if event_id == NO_ROW:
+        event_id = peek_wheel(run)
+        if event_id != NO_ROW:
+            next_id = run.events[event_id].next_id
+            if next_id != NO_ROW and run.events[next_id].time_ps == run.events[event_id].time_ps:
+                event_id = sort_tied_head(run, event_id)
+    if run.heap_size == 0:
+        return event_id
+    heap_cell = run.event_heap.first
+    if event_id == NO_ROW:
+        return memory[heap_cell + 2]
+    event = run.events[event_id]
+    if memory[heap_cell] < event.time_ps or (
+        memory[heap_cell] == event.time_ps and memory[heap_cell + 1] < event.sort_order
+    ):
+        return memory[heap_cell + 2]
+    return event_id
 
 
 @always_inline
-def take(run, event_id):
-    """Take an event that is the first: where its row stands, readable until the next one is queued."""
+def pop_event(run: RunState, event_id: int) -> ScheduledEvent:
+    """Remove the earliest event. The returned row stays valid until another event is queued."""
     memory = view_ints(run)
     event = run.events[event_id]
-    if event.where == WHEEL:
-        bucket_begins(run, event, event.next)
-    elif event.where == TIE:
-        take_tied(run)
+    if event.location == IN_WHEEL:
+        set_bucket_head(run, event, event.next_id)
+    elif event.location == IN_TIES:
+        pop_tie(run)
     else:
-        n = run.in_heap - 1
-        run.in_heap = n
-        if n > 0:
-            p = run.heap.first + n * W_HEAP
-            sink(run, n, memory[p], memory[p + 1], memory[p + 2])
-    event.where = NOWHERE
-    event.next = run.events.free
+        size = run.heap_size - 1
+        run.heap_size = size
+        if size > 0:
+            last_cell = run.event_heap.first + size * HEAP_ENTRY_CELLS
+            heap_replace_root(
+                run, size, memory[last_cell], memory[last_cell + 1], memory[last_cell + 2]
+            )
+    event.location = NOT_QUEUED
+    event.next_id = run.events.free
     run.events.free = event_id
     run.events.left += 1
     return event
 
 
-def tune(run):
-    """Make buckets about as wide as the mean time between the events since the last look."""
+def tune_bucket_width(run: RunState) -> None:
+    """Resize the wheel's buckets to about the mean time between the most recent events."""
     memory = view_ints(run)
-    gap = (run.now - run.tuned_at) // TUNE
-    run.tuned_at = run.now
-    run.until_tuning = TUNE
-    shift = min(max(gap, 0).bit_length(), WIDEST)
-    if abs(shift - run.bucket_shift) < 2:
+    gap = (run.now_ps - run.tuned_at_ps) // TUNING_INTERVAL_EVENTS
+    run.tuned_at_ps = run.now_ps
+    run.events_until_tuning = TUNING_INTERVAL_EVENTS
+    shift = min(max(gap, 0).bit_length(), MAX_BUCKET_WIDTH_LOG2)
+    if abs(shift - run.bucket_width_log2) < 2:
         return
-    chain = untie(run, np.int64(-1))
-    for word in range(NEAR >> 6):
-        w = run.bits.first + word
-        while memory[w] != 0:
-            slot = find_lowest_set_bit(memory[w])
-            memory[w] &= np.int64(memory[w] - 1)
-            event_id = memory[run.buckets.first + (word << 6) + slot]
-            while event_id >= 0:
+    chain = drain_ties(run, NO_ROW)
+    for word in range(WHEEL_BUCKET_COUNT >> 6):
+        word_cell = run.bucket_bitmap.first + word
+        while memory[word_cell] != 0:
+            slot = find_lowest_set_bit(memory[word_cell])
+            memory[word_cell] &= np.int64(memory[word_cell] - 1)
+            event_id = memory[run.wheel_buckets.first + (word << 6) + slot]
+            while event_id != NO_ROW:
                 event = run.events[event_id]
-                following = event.next
-                event.next = chain
+                following = event.next_id
+                event.next_id = chain
                 chain, event_id = event_id, following
-    run.words = 0
-    run.bucket_shift = shift
+    run.occupied_word_mask = 0
+    run.bucket_width_log2 = shift
     while chain >= 0:
         event = run.events[chain]
-        following = event.next
-        place(run, chain, event)
+        following = event.next_id
+        insert_event(run, chain, event)
         chain = following

@@ -1,132 +1,160 @@
-"""Events of one picosecond: sorted when their time comes, all at once.
+"""Sorts the events of one picosecond in a single batch when their time comes.
 
-Sources of one rhythm send at the same time, and which of their events is first is a matter of keys, which are hashes: each
-comparison of two would be a coin toss for the processor's branch prediction. Here none is decided upon: an event's place is
-the number of those before it, counted in vector instructions. With a few dozen at once that is several times faster than a
-heap; beyond `TIES` the heap takes the rest.
+Periodic sources send at the same instants. Their events are ordered by hashed keys, so a comparison
+sort would mispredict half of its branches. A rank sort avoids branches: the position of an event is
+the number of smaller keys, counted with SIMD instructions. For a few dozen events this is several
+times faster than a heap. The heap takes any beyond `MAX_TIES`.
 """
 
 from netsim.core.jit.compiled import vector_range
-from netsim.core.jit.records import view_ints
-from netsim.simulation.dataplane.events.heap import rise
-from netsim.simulation.dataplane.tables import HEAP, NEVER, TIE, TIES, VECTOR
+from netsim.core.jit.records import NO_ROW, view_ints
+from netsim.simulation.dataplane.events.heap import heap_push
+from netsim.simulation.dataplane.tables import (
+    IN_HEAP,
+    IN_TIES,
+    MAX_TIES,
+    NEVER,
+    SIMD_WIDTH,
+    RunState,
+    ScheduledEvent,
+)
 
-LAST = (1 << 63) - 1  # no order comes after
-ORDERS, EVENTS, SORTED, SORTED_EVENTS = 0, TIES + VECTOR, 2 * TIES + VECTOR, 3 * TIES + 2 * VECTOR
+MAX_SORT_ORDER = (1 << 63) - 1  # Sorts after every event.
+# The sections of `RunState.tie_buffer`: sort orders and event IDs, unsorted and then sorted.
+UNSORTED_ORDERS_OFFSET, UNSORTED_EVENTS_OFFSET, SORTED_ORDERS_OFFSET, SORTED_EVENTS_OFFSET = (
+    0,
+    MAX_TIES + SIMD_WIDTH,
+    2 * MAX_TIES + SIMD_WIDTH,
+    3 * MAX_TIES + 2 * SIMD_WIDTH,
+)
 
 
-def before(run, o, length, k):
-    """How many of so many orders come before ``k``; they are filled up, and counted in whole vectors."""
+def count_smaller_orders(run: RunState, first_cell: int, length: int, sort_order: int) -> int:
+    """Count the sort orders below a value in an array that is padded to whole SIMD vectors."""
     memory = view_ints(run)
     count = 0
-    for j in vector_range(o, o + (length + VECTOR - 1) // VECTOR * VECTOR):
-        count += memory[j] < k
+    for j in vector_range(
+        first_cell, first_cell + (length + SIMD_WIDTH - 1) // SIMD_WIDTH * SIMD_WIDTH
+    ):
+        count += memory[j] < sort_order
     return count
 
 
-def fill_up(run, o, length):
-    """Behind so many orders, what no order comes after: a vector of it, wherever the count begins."""
+def pad_sort_orders(run: RunState, first_cell: int, length: int) -> None:
+    """Write one SIMD vector of maximal sort orders after the end of an array."""
     memory = view_ints(run)
-    for j in range(o + length, o + length + VECTOR):
-        memory[j] = LAST
+    for j in range(first_cell + length, first_cell + length + SIMD_WIDTH):
+        memory[j] = MAX_SORT_ORDER
 
 
-def gather(run, e):
-    """Make the events from ``e`` on that share its time the tied ones, and put those for which there is no room into the
-    heap. The first event after them; -1 if none."""
+def collect_ties(run: RunState, event_id: int) -> int:
+    """Move the linked events that have the same time as `event_id` into the sorted batch of ties.
+
+    Events that do not fit go to the heap. Return the first later event, or `NO_ROW`.
+    """
     memory = view_ints(run)
-    raw, n = run.ties.first, 0
-    time = run.events[e].time
-    while e >= 0:
-        o = run.events[e]
-        if o.time != time:
+    buffer_cell, count = run.tie_buffer.first, 0
+    time_ps = run.events[event_id].time_ps
+    while event_id != NO_ROW:
+        event = run.events[event_id]
+        if event.time_ps != time_ps:
             break
-        if n < TIES:
-            memory[raw + ORDERS + n] = o.order
-            memory[raw + EVENTS + n] = e
-            o.where = TIE
-            n += 1
+        if count < MAX_TIES:
+            memory[buffer_cell + UNSORTED_ORDERS_OFFSET + count] = event.sort_order
+            memory[buffer_cell + UNSORTED_EVENTS_OFFSET + count] = event_id
+            event.location = IN_TIES
+            count += 1
         else:
-            o.where = HEAP
-            rise(run, time, o.order, e)
-        e = o.next
-    run.tied_time = time
-    run.first_tied = 0
-    run.tied = n
-    sort(run, raw, n)
-    return e
+            event.location = IN_HEAP
+            heap_push(run, time_ps, event.sort_order, event_id)
+        event_id = event.next_id
+    run.tie_time_ps = time_ps
+    run.tie_head = 0
+    run.tie_count = count
+    rank_sort_ties(run, buffer_cell, count)
+    return event_id
 
 
-def sort(run, raw, n):
-    """Put ``n`` events into their order."""
+def rank_sort_ties(run: RunState, buffer_cell: int, count: int) -> None:
+    """Rank-sort the unsorted section of the tie buffer into the sorted section."""
     memory = view_ints(run)
-    fill_up(run, raw + ORDERS, n)
-    places = 0
-    for i in range(n):
-        k = memory[raw + ORDERS + i]
-        place = before(run, raw + ORDERS, n, k)
-        places += place
-        memory[raw + SORTED + place] = k
-        memory[raw + SORTED_EVENTS + place] = memory[raw + EVENTS + i]
-    if places != n * (n - 1) // 2:
-        sort_equals(run, raw, n)
-    fill_up(run, raw + SORTED, n)
+    pad_sort_orders(run, buffer_cell + UNSORTED_ORDERS_OFFSET, count)
+    rank_sum = 0
+    for i in range(count):
+        sort_order = memory[buffer_cell + UNSORTED_ORDERS_OFFSET + i]
+        rank = count_smaller_orders(run, buffer_cell + UNSORTED_ORDERS_OFFSET, count, sort_order)
+        rank_sum += rank
+        memory[buffer_cell + SORTED_ORDERS_OFFSET + rank] = sort_order
+        memory[buffer_cell + SORTED_EVENTS_OFFSET + rank] = memory[
+            buffer_cell + UNSORTED_EVENTS_OFFSET + i
+        ]
+    if rank_sum != count * (count - 1) // 2:
+        insertion_sort_ties(run, buffer_cell, count)
+    pad_sort_orders(run, buffer_cell + SORTED_ORDERS_OFFSET, count)
 
 
-def sort_equals(run, raw, n):
-    """The same where some have one order: by insertion."""
+def insertion_sort_ties(run: RunState, buffer_cell: int, count: int) -> None:
+    """Sort the ties by insertion. A rank sort fails if two sort orders are equal."""
     memory = view_ints(run)
-    for i in range(n):
-        k, j = memory[raw + ORDERS + i], i
-        while j > 0 and memory[raw + SORTED + j - 1] > k:
-            memory[raw + SORTED + j] = memory[raw + SORTED + j - 1]
-            memory[raw + SORTED_EVENTS + j] = memory[raw + SORTED_EVENTS + j - 1]
+    for i in range(count):
+        sort_order, j = memory[buffer_cell + UNSORTED_ORDERS_OFFSET + i], i
+        while j > 0 and memory[buffer_cell + SORTED_ORDERS_OFFSET + j - 1] > sort_order:
+            memory[buffer_cell + SORTED_ORDERS_OFFSET + j] = memory[
+                buffer_cell + SORTED_ORDERS_OFFSET + j - 1
+            ]
+            memory[buffer_cell + SORTED_EVENTS_OFFSET + j] = memory[
+                buffer_cell + SORTED_EVENTS_OFFSET + j - 1
+            ]
             j -= 1
-        memory[raw + SORTED + j] = k
-        memory[raw + SORTED_EVENTS + j] = memory[raw + EVENTS + i]
+        memory[buffer_cell + SORTED_ORDERS_OFFSET + j] = sort_order
+        memory[buffer_cell + SORTED_EVENTS_OFFSET + j] = memory[
+            buffer_cell + UNSORTED_EVENTS_OFFSET + i
+        ]
 
 
-def join(run, e, o, k):
-    """An event of their time that comes later: in among those that are left. Whether there was room, which those leave who
-    were taken."""
+def try_insert_tie(run: RunState, event_id: int, event: ScheduledEvent, sort_order: int) -> bool:
+    """Insert a new event into the current batch of ties, and return whether it fitted.
+
+    It needs the space of an event that has already been taken from the batch.
+    """
     memory = view_ints(run)
-    head = run.first_tied
+    head = run.tie_head
     if head == 0:
         return False
-    a = run.ties.first + SORTED + head
-    b = run.ties.first + SORTED_EVENTS + head
-    n = before(run, a, run.tied - head, k)
-    for j in range(n):
-        memory[a + j - 1] = memory[a + j]
-    for j in range(n):
-        memory[b + j - 1] = memory[b + j]
-    memory[a + n - 1] = k
-    memory[b + n - 1] = e
-    run.first_tied = head - 1
-    o.where = TIE
+    orders_cell = run.tie_buffer.first + SORTED_ORDERS_OFFSET + head
+    events_cell = run.tie_buffer.first + SORTED_EVENTS_OFFSET + head
+    count = count_smaller_orders(run, orders_cell, run.tie_count - head, sort_order)
+    for j in range(count):
+        memory[orders_cell + j - 1] = memory[orders_cell + j]
+    for j in range(count):
+        memory[events_cell + j - 1] = memory[events_cell + j]
+    memory[orders_cell + count - 1] = sort_order
+    memory[events_cell + count - 1] = event_id
+    run.tie_head = head - 1
+    event.location = IN_TIES
     return True
 
 
-def tied(run):
-    """The first of them; -1 without any."""
+def peek_tie(run: RunState) -> int:
+    """Return the ID of the next event in the batch of ties, or `NO_ROW` if it is empty."""
     memory = view_ints(run)
-    if run.first_tied == run.tied:
-        return -1
-    return memory[run.ties.first + SORTED_EVENTS + run.first_tied]
+    if run.tie_head == run.tie_count:
+        return NO_ROW
+    return memory[run.tie_buffer.first + SORTED_EVENTS_OFFSET + run.tie_head]
 
 
-def take_tied(run):
-    """The first of them is taken."""
-    run.first_tied += 1
-    if run.first_tied == run.tied:
-        run.tied_time = -NEVER
+def pop_tie(run: RunState) -> None:
+    """Remove the next event from the batch of ties."""
+    run.tie_head += 1
+    if run.tie_head == run.tie_count:
+        run.tie_time_ps = -NEVER
 
 
-def untie(run, chain):
-    """All that are left, before a chain of events: its new beginning."""
-    while run.first_tied < run.tied:
-        e = tied(run)
-        run.events[e].next = chain
-        chain = e
-        take_tied(run)
-    return chain
+def drain_ties(run: RunState, head_id: int) -> int:
+    """Prepend all remaining ties to a linked list of events, and return the list's new head."""
+    while run.tie_head < run.tie_count:
+        event_id = peek_tie(run)
+        run.events[event_id].next_id = head_id
+        head_id = event_id
+        pop_tie(run)
+    return head_id

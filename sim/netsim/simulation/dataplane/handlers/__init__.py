@@ -1,8 +1,14 @@
-"""What happens to requests and packets, in functions that run as machine code, and that plain Python runs as they stand.
+"""The event handlers of the data plane. They run either as machine code or as plain Python.
 
-``run`` is the memory (`netsim.simulation.dataplane.tables`); ``run.attempts[attempt_id]`` is a row of it. An event is an operation (`operations`) with three
-numbers; `loop` takes one after the other, and what follows from it at the same time is put on a stack (`rows.push`) and done first.
-Python calls those that are marked ``@entry_point``, by `netsim.simulation.dataplane.memory.Memory.call`: starts, `changes` of the swarm, and `meters`.
-In large swarms `lookahead` fetches the rows of the next events. What few scenarios need (most of `bulk`, `udp`, `trouble`, `choices` and
-`message_queues`) is compiled for those alone (`optional`).
+Every handler receives `run`, the root of the memory that `dataplane.tables` describes, and reaches
+rows by ID, as in `run.attempts[attempt_id]`. Read `opcodes`, `primitives` and `loop` first. The
+loop takes one event at a time. Follow-up operations at the same simulation time go on a stack and
+run before the next event.
+
+Python calls the functions marked `@entry_point` through `DataPlaneMemory.call`: to start workloads,
+to apply `changes` of the swarm, and to read `meters`. Code that few scenarios need is compiled
+separately and on demand; see `lazy_units`.
+
+A handler that needs a route which is not cached yet returns False without changing anything. The
+loop then returns to Python, which builds the route and runs the same operation again.
 """

@@ -1,62 +1,74 @@
-"""Requests of an open workload: when they start, and which count."""
+"""Generates the requests of open-loop workloads, and marks the requests that are measured."""
 
 import numpy as np
 
 from netsim.core.jit.compiled import call_at, entry_point
-from netsim.core.jit.records import float64_view_at
-from netsim.simulation.dataplane.arrival_process import grow_by
-from netsim.simulation.dataplane.handlers.opcodes import Op
-from netsim.simulation.dataplane.handlers.primitives import at
-from netsim.simulation.dataplane.handlers.requests import new_request, source
-from netsim.simulation.dataplane.keys import Phase, Tag, fold
-from netsim.simulation.dataplane.random_streams import sample
-from netsim.simulation.dataplane.tables import NEVER
+from netsim.core.jit.records import NO_ROW, float64_view_at
+from netsim.simulation.dataplane.arrival_process import invert_rate_integral
+from netsim.simulation.dataplane.handlers.opcodes import Opcode
+from netsim.simulation.dataplane.handlers.primitives import schedule_event
+from netsim.simulation.dataplane.handlers.requests import select_workload_client, start_request
+from netsim.simulation.dataplane.keys import EventPhase, KeyTag, derive_key
+from netsim.simulation.dataplane.random_streams import sample_distribution
+from netsim.simulation.dataplane.tables import NEVER, RunState
 
 
-def count(run, request_id):
-    """Requests that start in the measured period are waited for at its end."""
+def mark_if_measured(run: RunState, request_id: int) -> None:
+    """Mark a request as measured if it starts in the measured period. The run waits for it."""
     request = run.requests[request_id]
-    if 0 <= request.start < run.duration:
-        request.counted = 1
-        request.serial = run.started
-        run.started += 1
-        run.open_requests += 1
+    if 0 <= request.start_ps < run.duration_ps:
+        request.is_measured = 1
+        request.measured_index = run.started_request_count
+        run.started_request_count += 1
+        run.open_request_count += 1
 
 
-def next_arrival(run, workload_id, index):
-    """When request ``index`` of an open workload starts; NEVER after its end."""
+def draw_arrival_time_ps(run: RunState, workload_id: int, index: int) -> int:
+    """Return the start time of the workload's request `index`, or `NEVER` after its end."""
     workload = run.workloads[workload_id]
-    floats, line = float64_view_at(run.floats), workload.line
-    gap = sample(workload.gap_kind, 1.0, floats[workload.cv], 0.0, 0.0, workload.gap_key, index)
-    first, points = line + 3, int(floats[line])
+    floats, profile_index = float64_view_at(run.floats_address), workload.rate_profile_float_index
+    gap = sample_distribution(
+        workload.gap_distribution,
+        1.0,
+        floats[workload.gap_cv_float_index],
+        0.0,
+        0.0,
+        workload.gap_stream_key,
+        index,
+    )
+    first, points = profile_index + 3, int(floats[profile_index])
     times, rates = floats[first : first + points], floats[first + points : first + 2 * points]
-    segment, at_s, there = grow_by(times, rates, int(floats[line + 1]), floats[line + 2], gap)
-    floats[line + 1], floats[line + 2] = segment, at_s
-    if not there:
+    segment, at_s, is_reached = invert_rate_integral(
+        times, rates, int(floats[profile_index + 1]), floats[profile_index + 2], gap
+    )
+    floats[profile_index + 1], floats[profile_index + 2] = segment, at_s
+    if not is_reached:
         return NEVER
-    when = workload.begin + int(np.rint(at_s * 1e12))
-    return when if when < workload.end else NEVER
+    time_ps = workload.start_ps + int(np.rint(at_s * 1e12))
+    return time_ps if time_ps < workload.end_ps else NEVER
 
 
 @entry_point
-def queue_arrival(run, workload_id, index):
-    """Queue the start of request ``index``."""
-    when = next_arrival(run, workload_id, index)
-    if when < NEVER:
-        key = fold(run.workloads[workload_id].key, Tag.ARRIVAL, index)
-        at(run, when, Phase.ARRIVAL, key, Op.ARRIVAL, workload_id, index)
+def schedule_arrival(run: RunState, workload_id: int, index: int) -> None:
+    """Schedule the start of request `index`, unless the workload has ended by then."""
+    time_ps = draw_arrival_time_ps(run, workload_id, index)
+    if time_ps < NEVER:
+        key = derive_key(run.workloads[workload_id].key, KeyTag.ARRIVAL, index)
+        schedule_event(
+            run, time_ps, EventPhase.ARRIVAL, key, Opcode.REQUEST_ARRIVAL, workload_id, index
+        )
 
 
-def arrival(run, workload_id, index):
-    """Request ``index`` starts, if anybody is there who can send it."""
+def handle_arrival(run: RunState, workload_id: int, index: int) -> None:
+    """Start request `index` if its client is running, and schedule the next arrival."""
     workload = run.workloads[workload_id]
-    queue_arrival(run, workload_id, index + 1)
-    if workload.sockets >= 0:
-        request_id = call_at(run.datagram_code, run, Op.ARRIVAL, workload_id, index)
-        if request_id >= 0:
-            count(run, request_id)
+    schedule_arrival(run, workload_id, index + 1)
+    if workload.sockets_offset >= 0:
+        request_id = call_at(run.udp_code_address, run, Opcode.REQUEST_ARRIVAL, workload_id, index)
+        if request_id != NO_ROW:
+            mark_if_measured(run, request_id)
         return
-    key = fold(workload.key, Tag.ARRIVAL, index)
-    client_id = source(run, workload, index)
-    if client_id >= 0:
-        count(run, new_request(run, client_id, key, workload_id, index))
+    key = derive_key(workload.key, KeyTag.ARRIVAL, index)
+    client_id = select_workload_client(run, workload, index)
+    if client_id != NO_ROW:
+        mark_if_measured(run, start_request(run, client_id, key, workload_id, index))

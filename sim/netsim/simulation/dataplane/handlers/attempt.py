@@ -1,90 +1,118 @@
-"""One attempt of a request: whom it concerns, and what its numbers are drawn from."""
+"""Creates request attempts, finds their client, server and thread, and draws random values."""
 
 import numpy as np
 
-from netsim.core.jit.records import clear_row, float64_view_at
-from netsim.simulation.dataplane.handlers.primitives import clear_parts, new_row
-from netsim.simulation.dataplane.keys import Tag, fold
-from netsim.simulation.dataplane.random_streams import LONGEST_PS, Kind, sample, uniform
-from netsim.simulation.dataplane.tables import DATAGRAM, NEVER, REQUEST
+from netsim.core.jit.records import NO_ROW, clear_row, float64_view_at
+from netsim.simulation.dataplane.handlers.primitives import allocate_row, clear_breakdown
+from netsim.simulation.dataplane.keys import KeyTag, derive_key
+from netsim.simulation.dataplane.random_streams import (
+    MAX_DRAWN_DURATION_PS,
+    DistributionKind,
+    sample_distribution,
+    uniform,
+)
+from netsim.simulation.dataplane.tables import NEVER, UNSET, AttemptKind, ClientRow, RunState
 
 
-def chance(run, key, purpose, index=0):
-    """A number between 0 and 1 that belongs to whom the key names, for this purpose."""
-    return uniform(fold(key ^ run.chance ^ purpose, Tag.DRAW, index), 0)
+def draw_uniform(run: RunState, key: int, purpose_key: int, index: int = 0) -> float:
+    """Draw a uniform number in (0, 1) that depends only on the entity, purpose and index."""
+    return uniform(derive_key(key ^ run.random_key ^ purpose_key, KeyTag.DRAW, index), 0)
 
 
-def draw(run, kind, where, key, purpose, index=0):
-    """A duration (ps) in the same way; ``where`` mean, cv, low and high stand among the floats."""
-    floats = float64_view_at(run.floats)
-    if kind == Kind.CONSTANT:
-        return int(floats[where])
-    stream = fold(key ^ run.chance ^ purpose, Tag.DRAW, index)
-    value = sample(
-        kind, floats[where], floats[where + 1], floats[where + 2], floats[where + 3], stream, 0
+def draw_duration_ps(
+    run: RunState, kind: int, float_index: int, key: int, purpose_key: int, index: int = 0
+) -> int:
+    """Draw a duration from a distribution, reproducibly like `draw_uniform`.
+
+    The mean, coefficient of variation, minimum and maximum start at `float_index` in the float
+    array.
+    """
+    floats = float64_view_at(run.floats_address)
+    if kind == DistributionKind.CONSTANT:
+        return int(floats[float_index])
+    stream = derive_key(key ^ run.random_key ^ purpose_key, KeyTag.DRAW, index)
+    value = sample_distribution(
+        kind,
+        floats[float_index],
+        floats[float_index + 1],
+        floats[float_index + 2],
+        floats[float_index + 3],
+        stream,
+        0,
     )
-    return NEVER if value > LONGEST_PS else max(0, int(np.rint(value)))
+    return NEVER if value > MAX_DRAWN_DURATION_PS else max(0, int(np.rint(value)))
 
 
-def new_attempt(run, request_id, client_id, key):
-    attempt_id = new_row(run, run.attempts)
+def create_attempt(run: RunState, request_id: int, client_id: int, key: int) -> int:
+    """Allocate an attempt of a request, and return its ID."""
+    attempt_id = allocate_row(run, run.attempts)
     attempt = run.attempts[attempt_id]
     clear_row(attempt)
-    clear_parts(run.attempt_parts[attempt_id])
-    attempt.request = request_id
+    clear_breakdown(run.attempt_breakdowns[attempt_id])
+    attempt.request_id = request_id
     attempt.key = key
-    attempt.accounted = run.now
-    attempt.slot = -1
-    attempt.connection = -1
-    attempt.worker = -1
-    attempt.left_slot = -1
-    attempt.client = client_id
-    attempt.refs = 1  # its client waits
-    if request_id >= 0:
-        attempt.route = run.requests[request_id].route
-        attempt.depth = run.requests[request_id].depth
+    attempt.accounted_until_ps = run.now_ps
+    attempt.slot_id = NO_ROW
+    attempt.connection_id = NO_ROW
+    attempt.worker_id = NO_ROW
+    attempt.abandoned_slot_id = NO_ROW
+    attempt.client_id = client_id
+    attempt.reference_count = 1  # The waiting client holds the first reference.
+    attempt.deferred_outcome = UNSET
+    if request_id != NO_ROW:
+        attempt.app_route_index = run.requests[request_id].app_route_index
+        attempt.call_depth = run.requests[request_id].call_depth
     return attempt_id
 
 
-def client_of(run, attempt_id):
-    return run.clients[run.attempts[attempt_id].client]
+def get_client(run: RunState, attempt_id: int) -> ClientRow:
+    """Return the row of the client that makes an attempt."""
+    return run.clients[run.attempts[attempt_id].client_id]
 
 
-def thread_of(run, attempt_id):
-    """The thread that sends and reads for an attempt: that of the worker that calls, since it does nothing else meanwhile, or that
-    of the place for the connection; -1 for the outside."""
-    caller = caller_of(run, attempt_id)
-    return run.slots[run.attempts[attempt_id].slot].thread if caller < 0 else caller
+def get_client_thread_id(run: RunState, attempt_id: int) -> int:
+    """Return the thread that sends and reads for an attempt, or `NO_ROW` for an external client.
+
+    This is the calling worker if it is blocked on this call, or else the pool slot's thread.
+    """
+    caller_thread_id = get_blocked_caller_thread_id(run, attempt_id)
+    return (
+        run.pool_slots[run.attempts[attempt_id].slot_id].thread_id
+        if caller_thread_id == NO_ROW
+        else caller_thread_id
+    )
 
 
-def caller_of(run, attempt_id):
-    """The thread of the worker that makes a call and waits for it; -1: nobody does, or it makes several at once."""
+def get_blocked_caller_thread_id(run: RunState, attempt_id: int) -> int:
+    """Return the thread that is blocked on this call alone, or `NO_ROW` if there is none."""
     attempt = run.attempts[attempt_id]
-    if attempt.kind != REQUEST or attempt.over:  # its request's row may be another's
-        return -1
-    request = run.requests[attempt.request]
-    if request.parent < 0 or run.clients[request.client].parallel:
-        return -1
-    worker_id = run.attempts[request.parent].worker
-    return -1 if worker_id < 0 else run.workers[worker_id].thread
+    # A finished attempt's request row may have been reused.
+    if attempt.kind != AttemptKind.REQUEST or attempt.is_finished:
+        return NO_ROW
+    request = run.requests[attempt.request_id]
+    if request.parent_attempt_id == NO_ROW or run.clients[request.client_id].is_parallel:
+        return NO_ROW
+    worker_id = run.attempts[request.parent_attempt_id].worker_id
+    return NO_ROW if worker_id == NO_ROW else run.workers[worker_id].thread_id
 
 
-def server_of(run, attempt_id):
+def get_server_id(run: RunState, attempt_id: int) -> int:
+    """Return the ID of the server that receives an attempt, or `NO_ROW` if it is external."""
     attempt = run.attempts[attempt_id]
-    if attempt.kind == DATAGRAM:
-        return run.ways[attempt.ways].server
-    return run.connections[attempt.connection].server
+    if attempt.kind == AttemptKind.DATAGRAM:
+        return run.route_sets[attempt.route_set_id].server_id
+    return run.connections[attempt.connection_id].server_id
 
 
-def server_ended(run, attempt_id):
-    """The process that served the attempt has ended."""
+def has_server_exited(run: RunState, attempt_id: int) -> bool:
+    """Return whether the server process has exited since it received the attempt."""
     attempt = run.attempts[attempt_id]
-    life = run.servers[server_of(run, attempt_id)].life
-    if attempt.kind == DATAGRAM:
-        return attempt.held != life + 1
-    return run.connections[attempt.connection].life != life
+    process_epoch = run.servers[get_server_id(run, attempt_id)].process_epoch
+    if attempt.kind == AttemptKind.DATAGRAM:
+        return attempt.receiver_epoch != process_epoch
+    return run.connections[attempt.connection_id].server_epoch != process_epoch
 
 
-def alive(run, attempt_id):
-    """The attempt's connection is not closed."""
-    return run.connections[run.attempts[attempt_id].connection].closed == 0
+def is_connection_open(run: RunState, attempt_id: int) -> bool:
+    """Return whether the attempt's connection is still open."""
+    return run.connections[run.attempts[attempt_id].connection_id].is_closed == 0

@@ -1,156 +1,209 @@
-"""Flows of bulk transfers: their start, their end, and the thread that reads them."""
+"""Starts and finishes the TCP flows of bulk transfers, and runs the thread that reads them."""
 
 from netsim.core.jit.compiled import entry_point
+from netsim.core.jit.records import NO_ROW
 from netsim.results.records.latency_components import COMPONENT_COUNT, LatencyComponent
 from netsim.results.records.run_record import RequestOutcome
-from netsim.simulation.dataplane.handlers import primitives as rows
-from netsim.simulation.dataplane.handlers.attempt import alive, server_of, thread_of
-from netsim.simulation.dataplane.handlers.connection_pool import (
-    give_up_slot,
-    new_slot,
-    spare_thread,
+from netsim.simulation.dataplane.handlers import primitives
+from netsim.simulation.dataplane.handlers.attempt import (
+    get_client_thread_id,
+    get_server_id,
+    is_connection_open,
 )
-from netsim.simulation.dataplane.handlers.cpu import start_work
-from netsim.simulation.dataplane.handlers.latency_breakdown import take
-from netsim.simulation.dataplane.handlers.messages import begin_transfer, reaches_peer
-from netsim.simulation.dataplane.handlers.opcodes import Carried, Content, Op
-from netsim.simulation.dataplane.handlers.requests import only_attempt, source, write_down
+from netsim.simulation.dataplane.handlers.connection_pool import (
+    abandon_slot,
+    create_extra_thread,
+    create_slot,
+)
+from netsim.simulation.dataplane.handlers.cpu import start_cpu_work
+from netsim.simulation.dataplane.handlers.latency_breakdown import merge_attempt_breakdown
+from netsim.simulation.dataplane.handlers.messages import begin_transfer, try_deliver_segment
+from netsim.simulation.dataplane.handlers.opcodes import MessageKind, Opcode, PacketKind
+from netsim.simulation.dataplane.handlers.requests import (
+    create_single_attempt,
+    record_finished_request,
+    select_workload_client,
+)
 from netsim.simulation.dataplane.handlers.skb import free_skb
 from netsim.simulation.dataplane.handlers.tcp_send import (
-    accepts,
-    data_read,
-    end_cost,
-    pieces_of,
-    ways_of,
+    accept_connection,
+    acknowledge_segment,
+    compute_thread_cost_ps,
+    get_batch_packets,
+    get_route_set,
 )
-from netsim.simulation.dataplane.keys import Phase, Tag, fold
-from netsim.simulation.dataplane.tables import READ_BITS
+from netsim.simulation.dataplane.keys import EventPhase, KeyTag, derive_key
+from netsim.simulation.dataplane.tables import UNREAD_SIZE_BITS, AttemptKind, RunState
 
 
 @entry_point
-def queue_flow(run, workload_id, flow, when):
-    """A flow starts then."""
-    key = fold(run.workloads[workload_id].key, Tag.FLOW, flow)
-    rows.at(run, when, Phase.ARRIVAL, key, Op.FLOW, workload_id, flow)
+def schedule_bulk_flow(run: RunState, workload_id: int, flow_index: int, time_ps: int) -> None:
+    """Schedule the start of one flow of a bulk workload."""
+    key = derive_key(run.workloads[workload_id].key, KeyTag.FLOW, flow_index)
+    primitives.schedule_event(
+        run, time_ps, EventPhase.ARRIVAL, key, Opcode.START_BULK_FLOW, workload_id, flow_index
+    )
 
 
-def begin_flow(run, workload_id, flow):
-    """A flow starts. Its request, -1 if its source is gone."""
+def start_bulk_flow(run: RunState, workload_id: int, flow_index: int) -> int:
+    """Start a bulk flow. Return its request ID, or `NO_ROW` if its client is not running."""
     workload = run.workloads[workload_id]
-    client_id = source(run, workload, flow)
-    if client_id < 0:
-        return -1
-    key = fold(workload.key, Tag.FLOW, flow)
-    attempt_id = only_attempt(run, client_id, key, workload_id, flow, workload_id + 1)
+    client_id = select_workload_client(run, workload, flow_index)
+    if client_id == NO_ROW:
+        return NO_ROW
+    key = derive_key(workload.key, KeyTag.FLOW, flow_index)
+    attempt_id = create_single_attempt(
+        run, client_id, key, workload_id, flow_index, AttemptKind.BULK
+    )
     attempt = run.attempts[attempt_id]
-    attempt.bytes = workload.bulk // workload.flows + (flow < workload.bulk % workload.flows)
-    rows.push(run, Op.WITH_SLOT, attempt_id, new_slot(run, client_id, flow + 1))
-    return attempt.request
+    attempt.workload_id = workload_id
+    attempt.bulk_bytes = workload.bulk_bytes // workload.flow_count + (
+        flow_index < workload.bulk_bytes % workload.flow_count
+    )
+    primitives.push_operation(
+        run, Opcode.USE_SLOT, attempt_id, create_slot(run, client_id, flow_index + 1)
+    )
+    return attempt.request_id
 
 
-def is_flow(run, attempt_id):
-    """Whether an attempt is a bulk flow."""
-    return run.attempts[attempt_id].kind > 0
+def is_bulk_flow(run: RunState, attempt_id: int) -> bool:
+    """Return whether an attempt stands for a bulk flow."""
+    return run.attempts[attempt_id].kind == AttemptKind.BULK
 
 
-def send_flow(run, attempt_id):
-    """The connection is open: a thread of the receiver accepts it and reads."""
-    if not alive(run, attempt_id):
+def send_bulk_data(run: RunState, attempt_id: int) -> None:
+    """Start sending on a newly opened connection, with a reader thread at the receiver."""
+    if not is_connection_open(run, attempt_id):
         return
     attempt = run.attempts[attempt_id]
-    conn, server_id = run.connections[attempt.connection], server_of(run, attempt_id)
-    transfer_id = begin_transfer(run, attempt_id, 0, attempt.bytes, Tag.REQUEST, Content.BULK)
+    conn, server_id = run.connections[attempt.connection_id], get_server_id(run, attempt_id)
+    transfer_id = begin_transfer(
+        run, attempt_id, attempt.bulk_bytes, KeyTag.REQUEST, MessageKind.BULK
+    )
     transfer = run.transfers[transfer_id]
-    transfer.thread = thread_of(run, attempt_id)
-    if transfer.thread >= 0:
-        transfer.write = run.workloads[attempt.kind - 1].write
-    if server_id >= 0:
-        accepts(run, conn)
-        transfer.reader = spare_thread(run, server_id)
+    transfer.writer_thread_id = get_client_thread_id(run, attempt_id)
+    if transfer.writer_thread_id != NO_ROW:
+        transfer.write_bytes = run.workloads[attempt.workload_id].write_bytes
+    if server_id != NO_ROW:
+        accept_connection(run, conn)
+        transfer.reader_thread_id = create_extra_thread(run, server_id)
 
 
-def is_flow_skb(run, skb_id):
-    """Whether an skb carries bytes of a bulk flow."""
+def is_bulk_skb(run: RunState, skb_id: int) -> bool:
+    """Return whether an skb carries data of a bulk flow."""
     skb = run.skbs[skb_id]
-    return skb.kind == Carried.DATA and run.transfers[skb.owner].kind == Content.BULK
+    return skb.kind == PacketKind.DATA and run.transfers[skb.owner_id].kind == MessageKind.BULK
 
 
-def flow_arrived(run, skb_id):
-    """An skb of a flow is at its receiver's node."""
+def receive_bulk_skb(run: RunState, skb_id: int) -> None:
+    """Deliver an skb of a bulk flow to the receiving socket, and wake the reader."""
     skb = run.skbs[skb_id]
-    transfer_id, size, code, sent = skb.owner, skb.size, skb.code, skb.sent
-    if reaches_peer(run, transfer_id, size, code, sent):
+    transfer_id, size_bytes, segment_id, sent_at_ps = (
+        skb.owner_id,
+        skb.transfer_bytes,
+        skb.segment_id,
+        skb.sent_at_ps,
+    )
+    if try_deliver_segment(run, transfer_id, size_bytes, segment_id, sent_at_ps):
         transfer = run.transfers[transfer_id]
-        attempt = run.attempts[transfer.attempt]
-        if rows.measuring(run):
-            run.workloads[attempt.kind - 1].goodput += size
-        if transfer.arrived >= transfer.size and not attempt.over:
-            # The last one to be read: its way is the flow's.
-            rows.copy_numbers(
-                run.request_parts[attempt.request], run.skb_parts[skb_id], COMPONENT_COUNT
+        attempt = run.attempts[transfer.attempt_id]
+        if primitives.is_measuring(run):
+            run.workloads[attempt.workload_id].goodput_bytes += size_bytes
+        if transfer.arrived_bytes >= transfer.size_bytes and not attempt.is_finished:
+            # The latency breakdown of the last skb stands for the whole flow.
+            primitives.copy_ints(
+                run.request_breakdowns[attempt.request_id],
+                run.skb_breakdowns[skb_id],
+                COMPONENT_COUNT,
             )
-        if transfer.reader < 0:
-            was_read(run, transfer_id, size, code, sent)
+        if transfer.reader_thread_id == NO_ROW:
+            acknowledge_bulk_data(run, transfer_id, size_bytes, segment_id, sent_at_ps)
         else:
-            rows.append(run, transfer.unread, size + (skb.skbs << READ_BITS), code, sent)
-            if transfer.unread.head == transfer.unread.tail:
-                read_next(run, transfer_id, False)
+            primitives.append_entry(
+                run,
+                transfer.unread_skbs,
+                size_bytes + (skb.gro_skb_count << UNREAD_SIZE_BITS),
+                segment_id,
+                sent_at_ps,
+            )
+            if transfer.unread_skbs.head == transfer.unread_skbs.tail:
+                start_skb_read(run, transfer_id, is_awake=False)
     free_skb(run, skb_id)
 
 
-def read_next(run, transfer_id, awake):
-    """One thread reads one unit after the other; the one being read stands first. Of pieces, a thread that is ``awake``
-    reads the next one within the same system call, and of a unit that came in several skbs, one that slept is woken for each."""
+def start_skb_read(run: RunState, transfer_id: int, *, is_awake: bool) -> None:
+    """Start the reader thread's CPU work for the first unread skb.
+
+    A reader that `is_awake` takes the next batch of packets within the same system call. One that
+    was asleep is woken once for each skb that GRO delivered.
+    """
     transfer = run.transfers[transfer_id]
-    waits = run.queued[transfer.unread.head].first
-    size, skbs = waits & ((1 << READ_BITS) - 1), waits >> READ_BITS
-    route = run.routes[ways_of(run, transfer.connection).request]
-    goes_on = awake and pieces_of(run, transfer_id) > 0
-    cost = end_cost(run, route, route.first_recv, route.recvs, size, goes_on)
-    if skbs > 1 and not awake:
-        for stage_id in range(route.first_recv, route.first_recv + route.recvs):
-            cost += (skbs - 1) * run.stages[stage_id].fixed
-    start_work(run, transfer.reader, cost, Op.DID_READ_SKB, transfer_id)
+    size_and_count = run.queue_entries[transfer.unread_skbs.head].first
+    size_bytes, gro_skb_count = (
+        size_and_count & ((1 << UNREAD_SIZE_BITS) - 1),
+        size_and_count >> UNREAD_SIZE_BITS,
+    )
+    route = run.routes[get_route_set(run, transfer.connection_id).request_route_id]
+    continues_syscall = is_awake and get_batch_packets(run, transfer_id) > 0
+    cost_ps = compute_thread_cost_ps(
+        run,
+        route,
+        route.first_receive_stage_id,
+        route.receive_stage_count,
+        size_bytes,
+        continues_syscall=continues_syscall,
+    )
+    if gro_skb_count > 1 and not is_awake:
+        for stage_id in range(
+            route.first_receive_stage_id, route.first_receive_stage_id + route.receive_stage_count
+        ):
+            cost_ps += (gro_skb_count - 1) * run.stages[stage_id].fixed_ps
+    start_cpu_work(run, transfer.reader_thread_id, cost_ps, Opcode.SKB_READ_DONE, transfer_id)
 
 
-def skb_read(run, transfer_id):
-    """The reading thread is done with the first skb."""
-    unread = run.transfers[transfer_id].unread
-    entry = rows.pop_front(run, unread)
-    was_read(run, transfer_id, entry.first & ((1 << READ_BITS) - 1), entry.second, entry.third)
-    if unread.head >= 0:
-        read_next(run, transfer_id, True)
+def finish_skb_read(run: RunState, transfer_id: int) -> None:
+    """Acknowledge the skb that the reader has finished, and read the next one."""
+    unread = run.transfers[transfer_id].unread_skbs
+    size_and_count, segment_id, sent_at_ps = primitives.pop_front(run, unread)
+    acknowledge_bulk_data(
+        run, transfer_id, size_and_count & ((1 << UNREAD_SIZE_BITS) - 1), segment_id, sent_at_ps
+    )
+    if unread.head != NO_ROW:
+        start_skb_read(run, transfer_id, is_awake=True)
 
 
-def was_read(run, transfer_id, size, code, sent):
-    if data_read(run, transfer_id, size, code, sent):
-        attempt_id = run.transfers[transfer_id].attempt
+def acknowledge_bulk_data(
+    run: RunState, transfer_id: int, size_bytes: int, segment_id: int, sent_at_ps: int
+) -> None:
+    """Acknowledge data that the receiver has read, and complete the flow after the last byte."""
+    if acknowledge_segment(run, transfer_id, size_bytes, segment_id, sent_at_ps):
+        attempt_id = run.transfers[transfer_id].attempt_id
         attempt = run.attempts[attempt_id]
-        if not attempt.over:
-            take(
+        if not attempt.is_finished:
+            merge_attempt_breakdown(
                 run,
                 attempt_id,
-                run.request_parts[attempt.request],
+                run.request_breakdowns[attempt.request_id],
                 LatencyComponent.QUEUE_TCP_WINDOW,
             )
-            end_flow(run, attempt_id, RequestOutcome.COMPLETED)
+            finish_bulk_flow(run, attempt_id, RequestOutcome.COMPLETED)
 
 
-def end_flow(run, attempt_id, fate):
-    """A flow is over: its row for the statistics, and its connection closes."""
+def finish_bulk_flow(run: RunState, attempt_id: int, outcome: int) -> None:
+    """Record the outcome of a bulk flow and close its connection."""
     attempt = run.attempts[attempt_id]
-    if attempt.over:
+    if attempt.is_finished:
         return
-    attempt.over = 1
-    request_id, workload = attempt.request, run.workloads[attempt.kind - 1]
-    if fate == RequestOutcome.COMPLETED and rows.measuring(run):
-        workload.completed += 1
-    if run.requests[request_id].counted:
-        rows.copy_numbers(
-            run.request_parts[request_id], run.attempt_parts[attempt_id], COMPONENT_COUNT
+    attempt.is_finished = 1
+    request_id, workload = attempt.request_id, run.workloads[attempt.workload_id]
+    if outcome == RequestOutcome.COMPLETED and primitives.is_measuring(run):
+        workload.completed_count += 1
+    if run.requests[request_id].is_measured:
+        primitives.copy_ints(
+            run.request_breakdowns[request_id], run.attempt_breakdowns[attempt_id], COMPONENT_COUNT
         )
-        write_down(run, request_id, fate, attempt.kind - 1, attempt.bytes)
-    rows.free_row(run, run.requests, request_id)
-    if attempt.slot >= 0:
-        give_up_slot(run, attempt)
-    rows.release_attempt(run, attempt_id)
+        record_finished_request(run, request_id, outcome, attempt.workload_id, attempt.bulk_bytes)
+    primitives.free_row(run, run.requests, request_id)
+    if attempt.slot_id != NO_ROW:
+        abandon_slot(run, attempt)
+    primitives.release_attempt(run, attempt_id)

@@ -1,244 +1,298 @@
-"""What a change of the swarm does to what is under way, as `netsim.simulation.dataplane.apply_commands` calls it between two events. What ends many requests gives
-False where room has to be made, and is called again."""
+"""Applies changes of the swarm, such as a task exit, to the traffic that is in flight.
+
+`dataplane.apply_commands` calls these functions between two events. A function that can finish many
+requests returns False when memory runs short, and is then called again.
+"""
 
 from netsim.core.jit.compiled import entry_point
+from netsim.core.jit.records import NO_ROW
 from netsim.network.linux.conntrack.boot import is_established_through
 from netsim.network.linux.conntrack.layout import tables_at
 from netsim.results.records.run_record import RequestOutcome
-from netsim.simulation.dataplane.handlers import primitives as rows
-from netsim.simulation.dataplane.handlers.attempt import server_of
-from netsim.simulation.dataplane.handlers.bulk import end_flow, is_flow
+from netsim.simulation.dataplane.handlers import primitives
+from netsim.simulation.dataplane.handlers.attempt import get_server_id
+from netsim.simulation.dataplane.handlers.bulk import finish_bulk_flow, is_bulk_flow
 from netsim.simulation.dataplane.handlers.connection_pool import (
-    forget_connection,
-    give_up_slot,
-    spare_thread,
+    abandon_slot,
+    clear_slot_connection,
+    create_extra_thread,
 )
-from netsim.simulation.dataplane.handlers.cpu import new_thread, start_work
-from netsim.simulation.dataplane.handlers.link_faults import stands_in
-from netsim.simulation.dataplane.handlers.loop import no_room
-from netsim.simulation.dataplane.handlers.messages import reset_flow, send_reset
-from netsim.simulation.dataplane.handlers.nic_rx import settle_ring
-from netsim.simulation.dataplane.handlers.nic_tx import settle_link
-from netsim.simulation.dataplane.handlers.opcodes import Cut, Op, Peer, Serving
-from netsim.simulation.dataplane.handlers.requests import finished, forget_time_out, in_vain
-from netsim.simulation.dataplane.handlers.tcp_send import close
-from netsim.simulation.dataplane.tables import DATAGRAM, NEVER, NOWHERE
+from netsim.simulation.dataplane.handlers.cpu import create_thread, start_cpu_work
+from netsim.simulation.dataplane.handlers.link_faults import is_inside_node
+from netsim.simulation.dataplane.handlers.loop import is_out_of_rows
+from netsim.simulation.dataplane.handlers.messages import send_reset, track_server_reset
+from netsim.simulation.dataplane.handlers.nic_rx import dequeue_processed_skbs
+from netsim.simulation.dataplane.handlers.nic_tx import dequeue_departed
+from netsim.simulation.dataplane.handlers.opcodes import (
+    DisconnectFlag,
+    Opcode,
+    PeerState,
+    ServerPhase,
+)
+from netsim.simulation.dataplane.handlers.requests import (
+    attribute_retry_time,
+    cancel_timeout,
+    finish_request,
+)
+from netsim.simulation.dataplane.handlers.tcp_send import close_connection
+from netsim.simulation.dataplane.tables import (
+    NEVER,
+    NOT_QUEUED,
+    UNSET,
+    AttemptKind,
+    RunState,
+    has_exited,
+)
 
 
 @entry_point
-def compute(run, server_id):
-    """A thread of a task computes until its process ends, or the measured time does."""
-    thread_id = spare_thread(run, server_id)
-    start_work(run, thread_id, run.duration - run.now, Op.DID_COMPUTE, thread_id)
+def start_background_thread(run: RunState, server_id: int) -> None:
+    """Start a CPU-bound thread that runs until its task exits or the measured period ends."""
+    thread_id = create_extra_thread(run, server_id)
+    start_cpu_work(
+        run, thread_id, run.duration_ps - run.now_ps, Opcode.BACKGROUND_WORK_DONE, thread_id
+    )
 
 
 @entry_point
-def compute_at(run, node_id, key, cost):
-    """A thread of dockerd works on a node for so much processor time."""
-    thread_id = new_thread(run, key, node_id)
-    start_work(run, thread_id, cost, Op.DID_DAEMON_WORK, thread_id)
+def start_dockerd_work(run: RunState, node_id: int, key: int, cost_ps: int) -> None:
+    """Start a dockerd thread that uses the given CPU time on a node."""
+    thread_id = create_thread(run, key, node_id)
+    start_cpu_work(run, thread_id, cost_ps, Opcode.DOCKERD_WORK_DONE, thread_id)
 
 
 @entry_point
-def end_workers(run, server_id):
-    """A task's requests in service and in its queue are lost, and no worker comes back."""
-    server, now = run.servers[server_id], run.now
-    worker_id = server.newest
-    while worker_id >= 0:
+def stop_workers(run: RunState, server_id: int) -> None:
+    """Drop the requests that an exited task was serving or had queued, and retire its workers."""
+    server, now_ps = run.servers[server_id], run.now_ps
+    worker_id = server.newest_worker_id
+    while worker_id != NO_ROW:
         worker = run.workers[worker_id]
-        if worker.since != NEVER:
-            rows.busy(run, server.station, worker.since, now)
-            rows.dropped(run, server.station)
-            worker.since = NEVER
-        worker_id = worker.older
-    server.free = -1
-    while server.queued.head >= 0:
-        attempt_id = rows.pop_front(run, server.queued).second
-        rows.dropped(run, server.station)
-        rows.release_attempt(run, attempt_id)
+        if worker.busy_since_ps != NEVER:
+            primitives.record_busy_time(run, server.resource_id, worker.busy_since_ps, now_ps)
+            primitives.record_drop(run, server.resource_id)
+            worker.busy_since_ps = NEVER
+        worker_id = worker.older_worker_id
+    server.free_worker_id = NO_ROW
+    while server.waiting_attempts.head != NO_ROW:
+        _, attempt_id, _ = primitives.pop_front(run, server.waiting_attempts)
+        primitives.record_drop(run, server.resource_id)
+        primitives.release_attempt(run, attempt_id)
 
 
 @entry_point
-def begin_workers(run, server_id):
-    """A task's process begins anew: all workers are free, and the first one is taken first."""
+def restart_workers(run: RunState, server_id: int) -> None:
+    """Mark a restarted task as running, and make all its workers idle, oldest first."""
     server = run.servers[server_id]
-    server.life += 1
-    if server.bound:
-        run.bounds[server.bound - 1].open = 0
-    worker_id = server.newest
-    while worker_id >= 0:
+    server.process_epoch += 1
+    if server.limits_id != NO_ROW:
+        run.task_limits[server.limits_id].open_connections = 0
+    worker_id = server.newest_worker_id
+    while worker_id != NO_ROW:
         worker = run.workers[worker_id]
-        worker.next = server.free
-        server.free = worker_id
-        worker_id = worker.older
+        worker.next_free_id = server.free_worker_id
+        server.free_worker_id = worker_id
+        worker_id = worker.older_worker_id
 
 
 @entry_point
-def end_client(run, client_id, room, max_ended):
-    """A client's process has ended."""
+def stop_client(run: RunState, client_id: int, reserve_rows: int, max_finished: int) -> bool:
+    """Close the connections of an exited client, and fail all its requests with a reset."""
     client = run.clients[client_id]
-    client.life |= 1
-    slot_id = client.first_free
-    while slot_id >= 0:
-        slot = run.slots[slot_id]
-        if slot.connection >= 0:
-            close(run, slot.connection)
-        slot_id = slot.next
-    if not end_sockets(run, client_id, room, max_ended):
+    if not has_exited(client.process_epoch):
+        client.process_epoch += 1
+    slot_id = client.first_free_slot_id
+    while slot_id != NO_ROW:
+        slot = run.pool_slots[slot_id]
+        if slot.connection_id != NO_ROW:
+            close_connection(run, slot.connection_id)
+        slot_id = slot.next_free_id
+    if not close_udp_sockets(run, client_id, reserve_rows, max_finished):
         return False
     for attempt_id in range(run.attempts.rows):
         attempt = run.attempts[attempt_id]
         if (
-            attempt.refs > 0
-            and attempt.kind != DATAGRAM
-            and attempt.client == client_id
-            and not attempt.over
+            attempt.reference_count > 0
+            and attempt.kind != AttemptKind.DATAGRAM
+            and attempt.client_id == client_id
+            and not attempt.is_finished
         ):
-            if no_room(run, room, max_ended):
+            if is_out_of_rows(run, reserve_rows, max_finished):
                 return False
-            if is_flow(run, attempt_id):
-                end_flow(run, attempt_id, RequestOutcome.RESET)
+            if is_bulk_flow(run, attempt_id):
+                finish_bulk_flow(run, attempt_id, RequestOutcome.RESET)
             else:
-                abandon(run, attempt_id)
+                abandon_attempt(run, attempt_id)
     return True
 
 
-def abandon(run, attempt_id):
-    """Who waits for an attempt is gone, with its end of the connection."""
+def abandon_attempt(run: RunState, attempt_id: int) -> None:
+    """Fail an attempt with a reset, without a retry, because its process has exited."""
     attempt = run.attempts[attempt_id]
-    client = run.clients[attempt.client]
-    attempt.over = 1
-    if attempt.timed:
-        forget_time_out(run, client.fifo, attempt_id)
-    if attempt.slot >= 0:
-        client.made -= 1
-        give_up_slot(run, attempt)
-    in_vain(run, attempt.request)
-    finished(run, attempt.request, RequestOutcome.RESET)
-    rows.release_attempt(run, attempt_id)
+    client = run.clients[attempt.client_id]
+    attempt.is_finished = 1
+    if attempt.has_deadline:
+        cancel_timeout(run, client.timeout_queue_id, attempt_id)
+    if attempt.slot_id != NO_ROW:
+        client.slot_count -= 1
+        abandon_slot(run, attempt)
+    attribute_retry_time(run, attempt.request_id)
+    finish_request(run, attempt.request_id, RequestOutcome.RESET)
+    primitives.release_attempt(run, attempt_id)
 
 
-def end_sockets(run, client_id, room, max_ended):
-    """A client's sockets are closed: what they have not sent is lost, and their flows are nobody's."""
-    for socket_id in range(run.sockets.rows):
-        socket = run.sockets[socket_id]
-        if socket.client != client_id or socket.slot < 0:
+def close_udp_sockets(run: RunState, client_id: int, reserve_rows: int, max_finished: int) -> bool:
+    """Close a client's UDP sockets and drop the datagrams that they have not sent."""
+    for socket_id in range(run.udp_sockets.rows):
+        socket = run.udp_sockets[socket_id]
+        if socket.client_id != client_id or socket.slot_id == NO_ROW:
             continue
-        while socket.queued.head >= 0:
-            if no_room(run, room, max_ended):
+        while socket.unsent_datagrams.head != NO_ROW:
+            if is_out_of_rows(run, reserve_rows, max_finished):
                 return False
-            abandon(run, rows.pop_front(run, socket.queued).first)
-        slot = run.slots[socket.slot]
-        if slot.connection >= 0:
-            forget_connection(run, slot)
-        rows.free_row(run, run.slots, socket.slot)
-        socket.slot = -1
-        socket.latency = -1
+            attempt_id, _, _ = primitives.pop_front(run, socket.unsent_datagrams)
+            abandon_attempt(run, attempt_id)
+        slot = run.pool_slots[socket.slot_id]
+        if slot.connection_id != NO_ROW:
+            clear_slot_connection(run, slot)
+        primitives.free_row(run, run.pool_slots, socket.slot_id)
+        socket.slot_id = NO_ROW
+        socket.last_latency_ps = UNSET
     return True
 
 
 @entry_point
-def end_datagrams(run, server, room, max_ended):
-    """A task has ended: the datagrams that waited there, or that it was at work on, are lost."""
+def drop_buffered_datagrams(
+    run: RunState, server_id: int, reserve_rows: int, max_finished: int
+) -> bool:
+    """Drop the datagrams that an exited task had buffered or was processing."""
     for attempt_id in range(run.attempts.rows):
         attempt = run.attempts[attempt_id]
-        if attempt.refs <= 0 or attempt.kind != DATAGRAM or not attempt.held or attempt.over:
+        if (
+            attempt.reference_count <= 0
+            or attempt.kind != AttemptKind.DATAGRAM
+            or attempt.is_finished
+        ):
             continue
-        if server_of(run, attempt_id) == server:
-            if no_room(run, room, max_ended):
+        if attempt.receiver_epoch != UNSET and get_server_id(run, attempt_id) == server_id:
+            if is_out_of_rows(run, reserve_rows, max_finished):
                 return False
-            abandon(run, attempt_id)
+            abandon_attempt(run, attempt_id)
     return True
 
 
 @entry_point
-def tell_clients(run, server, vanished, room, max_ended):
-    """What the clients of a task meet from now on: its process has ended, or its address has ``vanished``."""
+def break_server_connections(
+    run: RunState, server_id: int, peer_state: int, reserve_rows: int, max_finished: int
+) -> bool:
+    """Break the open connections to a task.
+
+    `peer_state` is `PeerState.RESET` if the process has exited, so that its kernel sends RST, or
+    `PeerState.SILENT` if its address no longer responds.
+    """
     for conn_id in range(run.connections.rows):
         conn = run.connections[conn_id]
-        if conn.refs <= 0 or conn.closed or conn.server != server:
+        if conn.reference_count <= 0 or conn.is_closed or conn.server_id != server_id:
             continue
-        if no_room(run, room, max_ended):
+        if is_out_of_rows(run, reserve_rows, max_finished):
             return False
-        if vanished:
-            conn.peer = Peer.SILENT
-        elif conn.stage == Serving.WRITTEN:
-            conn.peer = Peer.CLOSING
-        elif conn.peer < Peer.RESET:
-            conn.peer = Peer.RESET
-            if conn.stage != Serving.IDLE:
-                reset_flow(run, conn_id)
+        if peer_state == PeerState.SILENT:
+            conn.peer_state = PeerState.SILENT
+        elif conn.server_phase == ServerPhase.RESPONSE_WRITTEN:
+            conn.peer_state = PeerState.CLOSING
+        elif conn.peer_state < PeerState.RESET:
+            conn.peer_state = PeerState.RESET
+            if conn.server_phase != ServerPhase.IDLE:
+                track_server_reset(run, conn_id)
             send_reset(run, conn_id, conn.key)
     return True
 
 
 @entry_point
-def silence_cut(run):
-    """Connections whose client or target has lost its endpoint hear nothing more; if only a published port is elsewhere, what
-    the client sends is answered with RST."""
+def break_disconnected_connections(run: RunState) -> None:
+    """Break the connections whose client or server has been disconnected from the network.
+
+    They get no more replies. If only a published port has moved, the node replies with RST.
+    """
     for conn_id in range(run.connections.rows):
         conn = run.connections[conn_id]
-        if conn.refs <= 0 or conn.closed:
+        if conn.reference_count <= 0 or conn.is_closed:
             continue
-        cut = run.clients[conn.client].cut
-        if cut & Cut.PACKETS:
-            conn.peer = Peer.SILENT
-        elif cut & Cut.PORT and conn.peer == Peer.ALIVE:
-            if conn.stage == Serving.SERVED:
-                conn.peer = Peer.SILENT
+        disconnect_flags = run.clients[conn.client_id].disconnect_flags
+        if disconnect_flags & DisconnectFlag.BLOCKS_PACKETS:
+            conn.peer_state = PeerState.SILENT
+        elif (
+            disconnect_flags & DisconnectFlag.PUBLISHED_PORT and conn.peer_state == PeerState.ALIVE
+        ):
+            if conn.server_phase == ServerPhase.PROCESSING:
+                conn.peer_state = PeerState.SILENT
             else:
-                conn.peer = Peer.RESET if conn.stage == Serving.IDLE else Peer.CLOSING
+                conn.peer_state = (
+                    PeerState.RESET if conn.server_phase == ServerPhase.IDLE else PeerState.CLOSING
+                )
 
 
 @entry_point
-def forget_connections(run, node):
-    """A node boots, by its number in the table of flows: where something is under way on a connection that it carried, it has no entry: what the client sends again is answered
-    with RST, and so is what the server sends, of which the client hears nothing."""
+def break_connections_through_node(run: RunState, conntrack_node_id: int) -> None:
+    """Break the busy connections that passed through a node that has rebooted.
+
+    The node has lost their conntrack entries. It resets what the client retransmits. It also resets
+    what the server sends, which the client does not notice.
+    """
     for conn_id in range(run.connections.rows):
         conn = run.connections[conn_id]
-        if conn.refs <= 0 or conn.closed or conn.attempt < 0 or conn.flow < 0:
-            continue
-        if conn.peer < Peer.RESET and is_established_through(
-            tables_at(run.flow_table), conn.flow, node
+        if (
+            conn.reference_count <= 0
+            or conn.is_closed
+            or conn.attempt_id == NO_ROW
+            or conn.flow_id < 0
         ):
-            conn.peer = Peer.RESET if conn.stage == Serving.IDLE else Peer.SILENT
+            continue
+        if conn.peer_state < PeerState.RESET and is_established_through(
+            tables_at(run.flow_tables_address), conn.flow_id, conntrack_node_id
+        ):
+            conn.peer_state = (
+                PeerState.RESET if conn.server_phase == ServerPhase.IDLE else PeerState.SILENT
+            )
 
 
 @entry_point
-def power_off(run, node_id):
-    """Skbs in a node and in its card are lost: those on their way, and what is counted in its rings. Its transmitters: `clear_link`."""
-    for number in range(run.events.rows):
-        event = run.events[number]
-        if event.where == NOWHERE:
+def power_off_node(run: RunState, node_id: int) -> None:
+    """Drop the skbs inside a node and its receive rings. `drop_link_backlog` empties its links."""
+    for event_id in range(run.events.rows):
+        event = run.events[event_id]
+        if event.location == NOT_QUEUED:
             continue
-        if event.operation in (Op.LINK, Op.SOFTIRQ, Op.ARRIVED) and stands_in(
-            run, event.a, node_id
-        ):
-            event.operation = Op.LOST
+        if event.opcode in (
+            Opcode.LINK_ARRIVAL,
+            Opcode.RING_ARRIVAL,
+            Opcode.SKB_DELIVERED,
+        ) and is_inside_node(run, event.subject_id, node_id):
+            event.opcode = Opcode.SKB_LOST
     node = run.nodes[node_id]
-    node.down = 1
-    for ring_id in range(node.first_ring, node.first_ring + node.rings):
+    node.is_down = 1
+    for ring_id in range(node.first_ring_id, node.first_ring_id + node.ring_count):
         ring = run.rings[ring_id]
-        settle_ring(run, ring)
-        while ring.queued.head >= 0:
-            rows.pop_front(run, ring.queued)
-            rows.dropped(run, ring.station)
-        ring.packets = 0
+        dequeue_processed_skbs(run, ring)
+        while ring.waiting_skbs.head != NO_ROW:
+            primitives.pop_front(run, ring.waiting_skbs)
+            primitives.record_drop(run, ring.resource_id)
+        ring.backlog_packets = 0
 
 
 @entry_point
-def clear_link(run, link_id):
-    """A transmitter has lost power: what waits is lost."""
+def drop_link_backlog(run: RunState, link_id: int) -> None:
+    """Drop all skbs that are queued at a link whose node has lost power."""
     link = run.links[link_id]
-    settle_link(run, link_id)
-    while link.queued.head >= 0:
-        rows.pop_front(run, link.queued)
-        rows.dropped(run, link.station)
-    if link.newest:
-        rows.dropped(run, link.station)
-        link.newest = 0
-    if link.shared >= 0:
-        run.shared[link.shared].used -= link.bytes
-    link.bytes = 0
-    link.packets = 0
-    link.free_at = -NEVER
+    dequeue_departed(run, link_id)
+    while link.older_skbs.head != NO_ROW:
+        primitives.pop_front(run, link.older_skbs)
+        primitives.record_drop(run, link.resource_id)
+    if link.newest_packets:
+        primitives.record_drop(run, link.resource_id)
+        link.newest_packets = 0
+    if link.switch_buffer_id != NO_ROW:
+        run.switch_buffers[link.switch_buffer_id].used_bytes -= link.backlog_bytes
+    link.backlog_bytes = 0
+    link.backlog_packets = 0
+    link.free_at_ps = -NEVER

@@ -1,196 +1,276 @@
-"""A request takes a connection that is open, or opens one: where it enters, and by which ways."""
+"""Reuses or opens the connection for an attempt, and chooses its entry node and routes."""
 
+from netsim.core.jit.records import NO_ROW
 from netsim.network.linux.conntrack import steps
 from netsim.network.linux.conntrack.layout import tables_at
 from netsim.network.linux.conntrack.names import count_dns_records, find_nth_dns_record
 from netsim.results.records.latency_components import LatencyComponent
 from netsim.results.records.run_record import RequestOutcome
-from netsim.simulation.dataplane.handlers.attempt import client_of
-from netsim.simulation.dataplane.handlers.connection_pool import forget_connection
-from netsim.simulation.dataplane.handlers.dns import look_up, name_known, raced
-from netsim.simulation.dataplane.handlers.latency_breakdown import fill, worked
-from netsim.simulation.dataplane.handlers.opcodes import Cut, Entry, Op
-from netsim.simulation.dataplane.handlers.primitives import at, push
-from netsim.simulation.dataplane.handlers.requests import end, refused
-from netsim.simulation.dataplane.handlers.route_cache import need
-from netsim.simulation.dataplane.handlers.tcp_send import hang_up, new_connection
-from netsim.simulation.dataplane.keys import Phase, Tag, fold
+from netsim.simulation.dataplane.handlers.attempt import get_client
+from netsim.simulation.dataplane.handlers.connection_pool import clear_slot_connection
+from netsim.simulation.dataplane.handlers.dns import (
+    count_lost_queries,
+    pick_dns_address,
+    start_dns_lookup,
+)
+from netsim.simulation.dataplane.handlers.latency_breakdown import (
+    attribute_cpu_wait,
+    attribute_elapsed_time,
+)
+from netsim.simulation.dataplane.handlers.opcodes import DisconnectFlag, ExternalLbPolicy, Opcode
+from netsim.simulation.dataplane.handlers.primitives import push_operation, schedule_event
+from netsim.simulation.dataplane.handlers.requests import end_attempt, refuse_attempt
+from netsim.simulation.dataplane.handlers.route_cache import find_route_set
+from netsim.simulation.dataplane.handlers.tcp_send import close_gracefully, create_connection
+from netsim.simulation.dataplane.keys import EventPhase, KeyTag, derive_key
 from netsim.simulation.dataplane.random_streams import uniform
-from netsim.simulation.dataplane.tables import DATAGRAM, DNS_NONE, REQUEST
+from netsim.simulation.dataplane.tables import DNS_NONE, AttemptKind, ClientRow, RunState
 
 
-def entry_choice(run, nodes, count, client_number, names=-1):
-    """Which of so many nodes, which stand in the lists from ``nodes`` on, the entry in front of the swarm would choose: its place, -1 if all are
-    out. ``names``: its list of those whose port in mode host is served. Who takes the choice counts `Run.entry_turn` on."""
-    if names < 0 and run.entries_out == 0:
-        return chosen_entry(run, count, client_number)
-    tables = tables_at(run.flow_table)
-    inside, listed = 0, count if names < 0 else count_dns_records(tables, names, count, run.now)
-    for i in range(listed):
-        inside += not_out(
-            run, nodes, i if names < 0 else find_nth_dns_record(tables, names, count, i)
+def choose_entry_node(
+    run: RunState, nodes_offset: int, count: int, machine_index: int, address_list_id: int = NO_ROW
+) -> int:
+    """Return the index of the node that the external load balancer would choose.
+
+    The caller increments `RunState.external_lb_choice_count` if it uses the choice.
+
+    Args:
+        run: The data plane's memory.
+        nodes_offset: The start of the list of nodes in `run.int_lists`.
+        count: The length of that list.
+        machine_index: The external machine that connects, for source hashing.
+        address_list_id: The list of nodes that currently serve a host-mode port, or `NO_ROW`.
+
+    Returns:
+        An index into the list, or `NO_ROW` if no node is in rotation.
+    """
+    if address_list_id == NO_ROW and run.out_of_rotation_count == 0:
+        return apply_external_lb_policy(run, count, machine_index)
+    tables = tables_at(run.flow_tables_address)
+    available_count, listed_count = (
+        0,
+        count
+        if address_list_id == NO_ROW
+        else count_dns_records(tables, address_list_id, count, run.now_ps),
+    )
+    for i in range(listed_count):
+        available_count += is_in_rotation(
+            run,
+            nodes_offset,
+            i
+            if address_list_id == NO_ROW
+            else find_nth_dns_record(tables, address_list_id, count, i),
         )
-    turn = chosen_entry(run, inside, client_number) if inside else 0
-    for i in range(listed):
-        place = i if names < 0 else find_nth_dns_record(tables, names, count, i)
-        turn -= not_out(run, nodes, place)
-        if turn < 0:
-            return place
-    return -1
+    remaining = (
+        apply_external_lb_policy(run, available_count, machine_index) if available_count else 0
+    )
+    for i in range(listed_count):
+        index = (
+            i
+            if address_list_id == NO_ROW
+            else find_nth_dns_record(tables, address_list_id, count, i)
+        )
+        remaining -= is_in_rotation(run, nodes_offset, index)
+        if remaining < 0:
+            return index
+    return NO_ROW
 
 
-def not_out(run, nodes, place):
-    """1 if the entry uses a node in a list, else 0."""
-    return 1 - run.nodes[run.lists[nodes + place]].out
+def is_in_rotation(run: RunState, nodes_offset: int, index: int) -> bool:
+    """Return whether the external load balancer uses the node at this index of a list."""
+    return run.nodes[run.int_lists[nodes_offset + index]].is_out_of_rotation == 0
 
 
-def chosen_entry(run, count, client_number):
-    """The entry's choice among so many."""
-    if run.entry_kind == Entry.ROUND_ROBIN:
-        return run.entry_turn % count
-    if run.entry_kind == Entry.FIRST:
+def apply_external_lb_policy(run: RunState, count: int, machine_index: int) -> int:
+    """Return the external load balancer's choice among `count` available nodes."""
+    if run.external_lb_policy == ExternalLbPolicy.ROUND_ROBIN:
+        return run.external_lb_choice_count % count
+    if run.external_lb_policy == ExternalLbPolicy.FIRST:
         return 0
-    index = run.entry_turn + 1 if run.entry_kind == Entry.RANDOM else (1 << 40) + client_number
-    return int(uniform(run.entry_key, index) * count)
+    index = (
+        run.external_lb_choice_count + 1
+        if run.external_lb_policy == ExternalLbPolicy.RANDOM
+        else (1 << 40) + machine_index
+    )
+    return int(uniform(run.external_lb_random_key, index) * count)
 
 
-def with_slot(run, attempt_id, slot_id):
-    """There is a place for a connection. False: ways have to be made, then again."""
-    attempt, now = run.attempts[attempt_id], run.now
-    client, slot = run.clients[attempt.client], run.slots[slot_id]
-    attempt.slot = slot_id
-    fill(run, attempt_id, LatencyComponent.QUEUE_CONNECTION)
-    conn_id = slot.connection
-    if conn_id >= 0 and client.idle >= 0 and now - run.connections[conn_id].last > client.idle:
-        hang_up(run, conn_id)
-    if conn_id >= 0 and run.connections[conn_id].closed:
-        forget_connection(run, slot)
-    elif conn_id >= 0:
-        attempt.connection = conn_id
+def use_pool_slot(run: RunState, attempt_id: int, slot_id: int) -> bool:
+    """Reuse a pool slot's connection or start to open one. False means a missing route."""
+    attempt, now_ps = run.attempts[attempt_id], run.now_ps
+    client, slot = run.clients[attempt.client_id], run.pool_slots[slot_id]
+    attempt.slot_id = slot_id
+    attribute_elapsed_time(run, attempt_id, LatencyComponent.QUEUE_CONNECTION)
+    conn_id = slot.connection_id
+    if (
+        conn_id != NO_ROW
+        and client.idle_timeout_ps >= 0
+        and now_ps - run.connections[conn_id].last_used_ps > client.idle_timeout_ps
+    ):
+        close_gracefully(run, conn_id)
+    if conn_id != NO_ROW and run.connections[conn_id].is_closed:
+        clear_slot_connection(run, slot)
+    elif conn_id != NO_ROW:
+        attempt.connection_id = conn_id
         conn = run.connections[conn_id]
-        conn.attempt = attempt_id
-        conn.refs += 1
-        if steps.use_connection(tables_at(run.flow_table), conn.flow, now):
-            push(run, Op.SEND, attempt_id)
+        conn.attempt_id = attempt_id
+        conn.reference_count += 1
+        if steps.use_connection(tables_at(run.flow_tables_address), conn.flow_id, now_ps):
+            push_operation(run, Opcode.SEND_REQUEST, attempt_id)
         else:
-            key = fold(attempt.key, Tag.RESET, 0)
-            at(
+            key = derive_key(attempt.key, KeyTag.RESET, 0)
+            schedule_event(
                 run,
-                now + max(1, conn.srtt),
-                Phase.TIMEOUT,
+                now_ps + max(1, conn.handshake_rtt_ps),
+                EventPhase.TIMEOUT,
                 key,
-                Op.END,
+                Opcode.END_ATTEMPT,
                 attempt_id,
                 RequestOutcome.RESET,
             )
         return True
-    attempt.opening = 1
-    if attempt.kind != REQUEST:
-        name_known(run, attempt_id)  # its one lookup takes no time
-        return connect(run, attempt_id)
-    if client.dns == DNS_NONE or (client.cache and now < client.known_until):
-        return connect(run, attempt_id)
-    look_up(run, attempt_id)
-    return True
-
-
-def address(run, attempt_id):
-    """DNS has answered. False: ways have to be made, then again."""
-    worked(run, attempt_id)
-    attempt, client = run.attempts[attempt_id], client_of(run, attempt_id)
-    if attempt.forwarded:
-        attempt.forwarded = 0
-        run.bounds[run.servers[client.server].bound - 1].forwarded -= 1
-    if attempt.over:
-        return True
-    refused = attempt.looking_up < 0
-    attempt.looking_up = 0
-    cut = run.clients[client.answer].cut
-    if (
-        refused
-        or cut & Cut.DNS
-        or raced(run, attempt_id) == run.dns_tries
-        or not name_known(run, attempt_id)
+    attempt.is_connecting = 1
+    if attempt.kind != AttemptKind.REQUEST:
+        pick_dns_address(
+            run, attempt_id
+        )  # Bulk flows and datagrams resolve the name once, at no cost.
+        return open_connection(run, attempt_id)
+    if client.dns_mode == DNS_NONE or (
+        client.dns_cache_mode and now_ps < client.dns_valid_until_ps
     ):
-        end(run, attempt_id, RequestOutcome.DNS)
+        return open_connection(run, attempt_id)
+    start_dns_lookup(run, attempt_id)
+    return True
+
+
+def handle_dns_answer(run: RunState, attempt_id: int) -> bool:
+    """Connect to the address from DNS, or fail the attempt. False means a missing route."""
+    attribute_cpu_wait(run, attempt_id)
+    attempt, client = run.attempts[attempt_id], get_client(run, attempt_id)
+    if attempt.is_query_forwarded:
+        attempt.is_query_forwarded = 0
+        run.task_limits[run.servers[client.server_id].limits_id].forwarded_queries -= 1
+    if attempt.is_finished:
         return True
-    return connect(run, attempt_id)
+    attempt.is_resolving = 0
+    disconnect_flags = run.clients[client.resolved_row_id].disconnect_flags
+    if (
+        attempt.is_query_refused
+        or disconnect_flags & DisconnectFlag.BLOCKS_DNS
+        or count_lost_queries(run, attempt_id) == run.max_dns_attempts
+        or not pick_dns_address(run, attempt_id)
+    ):
+        end_attempt(run, attempt_id, RequestOutcome.DNS)
+        return True
+    return open_connection(run, attempt_id)
 
 
-def connect(run, attempt_id):
-    """A new connection to an address. False: ways have to be made, then again."""
+def open_connection(run: RunState, attempt_id: int) -> bool:
+    """Allocate a port and a connection, and start the handshake. False means a missing route."""
     attempt = run.attempts[attempt_id]
-    client, slot = run.clients[attempt.client], run.slots[attempt.slot]
-    number = (slot.number - 1) % client.clients
-    by = run.clients[client.by]
-    via = entry_choice(run, by.entries, by.vias, number) if by.vias > 0 else 0
-    cand, ways_id = client.record, -1
-    if by.host and by.candidates > 0:
-        cand = entry_choice(run, by.entries, by.candidates, number, by.names)
-    possible = by.candidates > 0 and via >= 0 and cand >= 0
-    if possible:
-        ways_id = need(run, client.by, via, cand)
-        if ways_id < 0:
+    client, slot = run.clients[attempt.client_id], run.pool_slots[attempt.slot_id]
+    machine_index = (slot.number - 1) % client.machine_count
+    network_row = run.clients[client.active_row_id]
+    entry_index = (
+        choose_entry_node(
+            run, network_row.entry_nodes_offset, network_row.entry_node_count, machine_index
+        )
+        if network_row.entry_node_count > 0
+        else 0
+    )
+    candidate_index, route_set_id = client.resolved_candidate_index, NO_ROW
+    if network_row.uses_host_port and network_row.candidate_count > 0:
+        candidate_index = choose_entry_node(
+            run,
+            network_row.entry_nodes_offset,
+            network_row.candidate_count,
+            machine_index,
+            network_row.address_list_id,
+        )
+    can_connect = network_row.candidate_count > 0 and entry_index >= 0 and candidate_index >= 0
+    if can_connect:
+        route_set_id = find_route_set(run, client.active_row_id, entry_index, candidate_index)
+        if route_set_id == NO_ROW:
             return False
-    client.flows += 1
-    if by.vias > 0 and via >= 0:
-        run.entry_turn += 1
-    if not possible:
-        refused(run, attempt_id, RequestOutcome.NO_BACKEND)
+    client.opened_connection_count += 1
+    if network_row.entry_node_count > 0 and entry_index >= 0:
+        run.external_lb_choice_count += 1
+    if not can_connect:
+        refuse_attempt(run, attempt_id, RequestOutcome.NO_BACKEND)
         return True
-    if by.host:
-        run.entry_turn += 1
-    flow = new_flow(run, by, via, number, ways_id)
-    if flow < 0:
-        refused(run, attempt_id, RequestOutcome.PORTS_EXHAUSTED)
+    if network_row.uses_host_port:
+        run.external_lb_choice_count += 1
+    flow_id = allocate_flow(run, network_row, entry_index, machine_index, route_set_id)
+    if flow_id < 0:
+        refuse_attempt(run, attempt_id, RequestOutcome.PORTS_EXHAUSTED)
         return True
-    flow_hash = int(uniform(client.hash, client.flows) * (1 << 31))
-    slot.connection = new_connection(run, attempt_id, ways_id, flow_hash, client.control)
-    conn = run.connections[slot.connection]
-    conn.refs += 1  # the place names it, too
-    conn.via = via
-    conn.candidate = cand
-    conn.client = client.by
-    conn.flow = flow
-    conn.key = fold(client.hash, Tag.RESET, client.flows)
-    attempt.sent = run.now
-    if attempt.kind != DATAGRAM:
-        push(run, Op.SYN, attempt_id)
+    flow_hash = int(uniform(client.flow_hash_key, client.opened_connection_count) * (1 << 31))
+    slot.connection_id = create_connection(
+        run, attempt_id, route_set_id, flow_hash, client.congestion_algorithm
+    )
+    conn = run.connections[slot.connection_id]
+    conn.reference_count += 1  # The pool slot holds a reference too.
+    conn.entry_index = entry_index
+    conn.candidate_index = candidate_index
+    conn.client_id = client.active_row_id
+    conn.flow_id = flow_id
+    conn.key = derive_key(client.flow_hash_key, KeyTag.RESET, client.opened_connection_count)
+    attempt.syn_sent_at_ps = run.now_ps
+    if attempt.kind != AttemptKind.DATAGRAM:
+        push_operation(run, Opcode.SEND_SYN, attempt_id)
     return True
 
 
-def enters_anew(run, attempt_id, conn_id, client):
-    """A SYN comes again: where the virtual address of the entry is now. False: ways have to be made, then again."""
-    conn, vias = run.connections[conn_id], client.vias
-    if vias == 0 or not_out(run, client.entries, conn.via):
+def reselect_entry_node(run: RunState, attempt_id: int, conn_id: int, client: ClientRow) -> bool:
+    """Send a retransmitted SYN through another entry node if the first one has left the rotation.
+
+    False means a missing route.
+    """
+    conn, entry_node_count = run.connections[conn_id], client.entry_node_count
+    if entry_node_count == 0 or is_in_rotation(run, client.entry_nodes_offset, conn.entry_index):
         return True
-    number = (run.slots[run.attempts[attempt_id].slot].number - 1) % client.clients
-    via = entry_choice(run, client.entries, vias, number)
-    if via < 0:
+    machine_index = (
+        run.pool_slots[run.attempts[attempt_id].slot_id].number - 1
+    ) % client.machine_count
+    entry_index = choose_entry_node(run, client.entry_nodes_offset, entry_node_count, machine_index)
+    if entry_index < 0:
         return True
-    ways_id = need(run, conn.client, via, client.record)
-    if ways_id < 0:
+    route_set_id = find_route_set(run, conn.client_id, entry_index, client.resolved_candidate_index)
+    if route_set_id == NO_ROW:
         return False
-    run.entry_turn += 1
-    steps.end_connection(tables_at(run.flow_table), conn.flow, run.now, 0)
-    conn.ways = ways_id
-    conn.via = via
-    conn.met = 0
-    conn.flow = new_flow(run, client, via, number, ways_id)
+    run.external_lb_choice_count += 1
+    steps.end_connection(tables_at(run.flow_tables_address), conn.flow_id, run.now_ps, 0)
+    conn.route_set_id = route_set_id
+    conn.entry_index = entry_index
+    conn.last_verdict = 0
+    conn.flow_id = allocate_flow(run, client, entry_index, machine_index, route_set_id)
     return True
 
 
-def new_flow(run, client, via, number, ways_id):
-    """The client takes a port: a row of the tables, or NO_PORT."""
-    who, balancer, towards = client.who, -1, run.ways[ways_id].towards
-    source = client.address
-    if who < 0:
-        who = number
-        source += number
-    if client.balanced:
-        balancer = run.lists[client.balancers + via]
-        towards = run.lists[client.towards + via]
-    tables = tables_at(run.flow_table)
+def allocate_flow(
+    run: RunState, client: ClientRow, entry_index: int, machine_index: int, route_set_id: int
+) -> int:
+    """Allocate an ephemeral port. Return the flow's record in the flow tables, or `NO_PORT`."""
+    owner_key, balancer_id, destination_key = (
+        client.port_owner_key,
+        NO_ROW,
+        run.route_sets[route_set_id].destination_key,
+    )
+    source_address = client.source_address
+    if owner_key < 0:
+        owner_key = machine_index
+        source_address += machine_index
+    if client.ipvs_mode:
+        balancer_id = run.int_lists[client.balancers_offset + entry_index]
+        destination_key = run.int_lists[client.destination_keys_offset + entry_index]
+    tables = tables_at(run.flow_tables_address)
     return steps.begin_connection(
-        tables, who, towards, source, balancer, client.first_port, client.ports, run.now
+        tables,
+        owner_key,
+        destination_key,
+        source_address,
+        balancer_id,
+        client.first_ephemeral_port,
+        client.ephemeral_port_count,
+        run.now_ps,
     )

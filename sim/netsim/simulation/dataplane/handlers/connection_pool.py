@@ -1,119 +1,136 @@
-"""A client's places for connections and their threads."""
+"""A client's connection pool. Each slot holds at most one connection and the thread using it."""
 
-from netsim.simulation.dataplane.handlers.cpu import new_thread
-from netsim.simulation.dataplane.handlers.opcodes import Op, Peer, Serving
+from netsim.core.jit.records import NO_ROW
+from netsim.simulation.dataplane.handlers.cpu import create_thread
+from netsim.simulation.dataplane.handlers.opcodes import Opcode, PeerState, ServerPhase
 from netsim.simulation.dataplane.handlers.primitives import (
-    append,
-    new_row,
+    allocate_row,
+    append_entry,
     pop_front,
-    push,
-    push_held,
+    push_operation,
+    push_retained_operation,
     release_attempt,
     release_connection,
 )
-from netsim.simulation.dataplane.handlers.tcp_send import close, hang_up
-from netsim.simulation.dataplane.keys import Tag, fold
-from netsim.simulation.dataplane.tables import IN_TURN
+from netsim.simulation.dataplane.handlers.tcp_send import close_connection, close_gracefully
+from netsim.simulation.dataplane.keys import KeyTag, derive_key
+from netsim.simulation.dataplane.tables import POOL_ROUND_ROBIN, PoolSlot, RequestAttempt, RunState
 
 
-def acquire(run, client_id, attempt_id):
+def acquire_slot(run: RunState, client_id: int, attempt_id: int) -> None:
+    """Give an attempt a free or new pool slot, or queue it if the pool is exhausted."""
     client = run.clients[client_id]
-    pooled, full = client.pooled, client.made >= client.limit
-    if pooled and full and client.first_free < 0:
-        run.attempts[attempt_id].refs += 1
-        append(run, client.waiting, attempt_id)
+    pool_mode, is_pool_full = client.pool_mode, client.slot_count >= client.max_connections
+    if pool_mode and is_pool_full and client.first_free_slot_id == NO_ROW:
+        run.attempts[attempt_id].reference_count += 1
+        append_entry(run, client.waiting_attempts, attempt_id)
         return
-    if client.first_free >= 0 and (full or pooled != IN_TURN):
-        slot_id = client.first_free
-        client.first_free = run.slots[slot_id].next
-        push(run, Op.WITH_SLOT, attempt_id, slot_id)
+    if client.first_free_slot_id != NO_ROW and (is_pool_full or pool_mode != POOL_ROUND_ROBIN):
+        slot_id = client.first_free_slot_id
+        client.first_free_slot_id = run.pool_slots[slot_id].next_free_id
+        push_operation(run, Opcode.USE_SLOT, attempt_id, slot_id)
         return
-    client.made += 1
-    push(run, Op.WITH_SLOT, attempt_id, new_slot(run, client_id, client.made))
+    client.slot_count += 1
+    push_operation(run, Opcode.USE_SLOT, attempt_id, create_slot(run, client_id, client.slot_count))
 
 
-def client_thread(run, client_id):
-    """A thread for a connection that the client opens; -1 for the outside."""
+def create_client_thread(run: RunState, client_id: int) -> int:
+    """Create the thread for a new pool slot. Return `NO_ROW` for an external client."""
     client = run.clients[client_id]
     if not client.has_thread:
-        return -1
-    if client.server >= 0:
-        return spare_thread(run, client.server)
-    node = run.nodes[client.node]
-    node.spare += 1
-    return new_thread(run, fold(node.key, Tag.SPARE, node.spare), client.node)
+        return NO_ROW
+    if client.server_id != NO_ROW:
+        return create_extra_thread(run, client.server_id)
+    node = run.nodes[client.node_id]
+    node.host_thread_count += 1
+    return create_thread(
+        run, derive_key(node.key, KeyTag.EXTRA_THREAD, node.host_thread_count), client.node_id
+    )
 
 
-def spare_thread(run, server_id):
+def create_extra_thread(run: RunState, server_id: int) -> int:
+    """Create a thread of a task that is not one of its workers, and return its ID."""
     server = run.servers[server_id]
-    server.spare += 1
-    key = fold(server.key, Tag.SPARE, server.spare)
-    return new_thread(run, key, server.node, server.quota, server_id)
+    server.extra_thread_count += 1
+    key = derive_key(server.key, KeyTag.EXTRA_THREAD, server.extra_thread_count)
+    return create_thread(run, key, server.node_id, server.quota_id, server_id)
 
 
-def new_slot(run, client_id, number):
-    slot_id = new_row(run, run.slots)
-    slot = run.slots[slot_id]
+def create_slot(run: RunState, client_id: int, number: int) -> int:
+    """Allocate a pool slot without a connection, and return its ID."""
+    slot_id = allocate_row(run, run.pool_slots)
+    slot = run.pool_slots[slot_id]
     slot.number = number
-    slot.connection = -1
-    slot.thread = client_thread(run, client_id)
-    slot.next = -1
+    slot.connection_id = NO_ROW
+    slot.thread_id = create_client_thread(run, client_id)
+    slot.next_free_id = NO_ROW
     return slot_id
 
 
-def leave_slot(run, attempt_id, answered):
-    """The place goes to the next one, with or without its connection. Where that was given up, the attempt keeps the place with its thread, which may still be at
-    work, and the next one gets a new place."""
+def return_slot(run: RunState, attempt_id: int, *, has_response: bool) -> None:
+    """Return a finished attempt's slot to the pool.
+
+    The connection is kept only after a complete response. Otherwise the slot's thread may still be
+    running, so the attempt keeps the slot and the pool gets a new one.
+    """
     attempt = run.attempts[attempt_id]
-    slot_id, slot = attempt.slot, run.slots[attempt.slot]
-    conn_id = slot.connection
-    keep = answered and conn_id >= 0 and not run.connections[conn_id].closed
-    if keep:
-        run.connections[conn_id].attempt = -1
-    elif conn_id >= 0 or attempt.looking_up:
-        give_up_slot(run, attempt)
-        slot_id = new_slot(run, attempt.client, slot.number)
-    push(run, Op.RELEASE_SLOT, attempt.client, slot_id, keep)
+    slot_id, slot = attempt.slot_id, run.pool_slots[attempt.slot_id]
+    conn_id = slot.connection_id
+    keep_alive = has_response and conn_id != NO_ROW and not run.connections[conn_id].is_closed
+    if keep_alive:
+        run.connections[conn_id].attempt_id = NO_ROW
+    elif conn_id != NO_ROW or attempt.is_resolving:
+        abandon_slot(run, attempt)
+        slot_id = create_slot(run, attempt.client_id, slot.number)
+    push_operation(run, Opcode.RELEASE_SLOT, attempt.client_id, slot_id, keep_alive)
 
 
-def give_up_slot(run, attempt):
-    """The connection in an attempt's place is closed; the place goes when the attempt's row does."""
-    attempt.left_slot = attempt.slot
-    conn_id = run.slots[attempt.slot].connection
-    if conn_id >= 0:
-        run.connections[conn_id].attempt = -1
-        close(run, conn_id)
+def abandon_slot(run: RunState, attempt: RequestAttempt) -> None:
+    """Close the connection in an attempt's slot. The slot is freed with the attempt."""
+    attempt.abandoned_slot_id = attempt.slot_id
+    conn_id = run.pool_slots[attempt.slot_id].connection_id
+    if conn_id != NO_ROW:
+        run.connections[conn_id].attempt_id = NO_ROW
+        close_connection(run, conn_id)
 
 
-def forget_connection(run, slot):
-    """A place has its connection no more, which is closed if it is not yet."""
-    close(run, slot.connection)
-    release_connection(run, slot.connection)
-    slot.connection = -1
+def clear_slot_connection(run: RunState, slot: PoolSlot) -> None:
+    """Close a slot's connection if it is open, and leave the slot empty."""
+    close_connection(run, slot.connection_id)
+    release_connection(run, slot.connection_id)
+    slot.connection_id = NO_ROW
 
 
-def release_slot(run, client_id, slot_id, keep):
-    client, slot = run.clients[client_id], run.slots[slot_id]
-    conn_id = slot.connection
-    if conn_id >= 0:
+def release_slot(run: RunState, client_id: int, slot_id: int, *, keep_alive: bool) -> None:
+    """Pass a slot to the next waiting attempt or to the free list. Close a spent connection."""
+    client, slot = run.clients[client_id], run.pool_slots[slot_id]
+    conn_id = slot.connection_id
+    if conn_id != NO_ROW:
         conn = run.connections[conn_id]
-        conn.served += 1
-        conn.stage = Serving.IDLE
-        worn = client.requests >= 0 and conn.served >= client.requests
-        if worn or not keep or not client.pooled or conn.peer != Peer.ALIVE:
-            hang_up(run, conn_id)
-            forget_connection(run, slot)
-    while client.waiting.head >= 0:
-        attempt_id = pop_front(run, client.waiting).first
-        if not run.attempts[attempt_id].over:
-            push_held(
-                run, Op.WITH_SLOT, attempt_id, slot_id, 0
-            )  # which holds its row as the queue did
+        conn.request_count += 1
+        conn.server_phase = ServerPhase.IDLE
+        is_exhausted = (
+            client.max_requests_per_connection >= 0
+            and conn.request_count >= client.max_requests_per_connection
+        )
+        if (
+            is_exhausted
+            or not keep_alive
+            or not client.pool_mode
+            or conn.peer_state != PeerState.ALIVE
+        ):
+            close_gracefully(run, conn_id)
+            clear_slot_connection(run, slot)
+    while client.waiting_attempts.head != NO_ROW:
+        attempt_id, _, _ = pop_front(run, client.waiting_attempts)
+        if not run.attempts[attempt_id].is_finished:
+            # The operation takes over the queue's reference to the attempt.
+            push_retained_operation(run, Opcode.USE_SLOT, attempt_id, slot_id, 0)
             return
         release_attempt(run, attempt_id)
-    slot.next = -1
-    if client.first_free < 0:
-        client.first_free = slot_id
+    slot.next_free_id = NO_ROW
+    if client.first_free_slot_id == NO_ROW:
+        client.first_free_slot_id = slot_id
     else:
-        run.slots[client.last_free].next = slot_id
-    client.last_free = slot_id
+        run.pool_slots[client.last_free_slot_id].next_free_id = slot_id
+    client.last_free_slot_id = slot_id

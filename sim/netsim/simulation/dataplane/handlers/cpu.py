@@ -1,374 +1,431 @@
-"""Cores: softirq first, then threads in turns.
+"""Runs softirq work and threads on CPU cores.
 
-Receive work (softirq) is first come first served on its core and preempts threads. Threads share a core as `netsim.simulation.dataplane.handlers.eevdf`
-says: a turn lasts until the thread's deadline, or until somebody wakes who lacks so much that the kernel lets it preempt; alone, a
-thread runs until it is done. Who has more to do at the time at which its work ends has not slept: it goes on for the rest of its
-turn. The event of its end stays where it is: receive work moves the end, so that it is queued again when it comes too early, and who loses the core
-makes it void (`Core.serial`).
+Softirq work is served first come, first served, and preempts threads. Threads share a core under
+EEVDF (see `eevdf`). A turn lasts until the thread's deadline or until a waking thread preempts it.
+A thread that has the core to itself runs until it is done. A thread that gets new work at the
+instant its work ends has not slept, so it keeps the rest of its turn.
+
+An end-of-turn event is never removed from the queue. If softirq has delayed the thread, the event
+is scheduled again. If the thread has lost the core, `CpuCore.turn_number` marks the event as stale.
 """
 
 from netsim.core.jit.compiled import always_inline, entry_point
+from netsim.core.jit.records import NO_ROW
 from netsim.network.linux.cpu_speed import (
     MILLION,
     QUOTA_PERIOD_PS,
     QUOTA_SLICE_PS,
     compute_smt_slowdown_ppm,
 )
-from netsim.simulation.dataplane.handlers import eevdf
-from netsim.simulation.dataplane.handlers import primitives as rows
-from netsim.simulation.dataplane.handlers import run_queue as cores
-from netsim.simulation.dataplane.handlers.attempt import caller_of
-from netsim.simulation.dataplane.handlers.opcodes import Op
-from netsim.simulation.dataplane.keys import Phase, Tag, fold
-from netsim.simulation.dataplane.tables import NEVER
+from netsim.simulation.dataplane.handlers import eevdf, primitives, run_queue
+from netsim.simulation.dataplane.handlers.attempt import get_blocked_caller_thread_id
+from netsim.simulation.dataplane.handlers.opcodes import FIRST_ATTEMPT_OP, Opcode
+from netsim.simulation.dataplane.keys import EventPhase, KeyTag, derive_key
+from netsim.simulation.dataplane.tables import (
+    NEVER,
+    UNSET,
+    CpuCore,
+    CpuThread,
+    RunState,
+    has_exited,
+)
 
-SOFTIRQ_PS = 2 * 10**9  # MAX_SOFTIRQ_TIME: 2 ms
-
-
-def softirq(run, node_id, index, cost):
-    """Receive work arrives now; its start (its end is start + cost)."""
-    core = cores.core_row(run, node_id, index)
-    start = max(run.now, core.softirq_until)
-    core.softirq_until = start + cost
-    run.nodes[node_id].softirq_until = max(run.nodes[node_id].softirq_until, start + cost)
-    if core.thread >= 0:
-        core.end += cost
-    rows.busy(run, core.station, start, start + cost)
-    return start
+MAX_SOFTIRQ_TIME_PS = 2 * 10**9  # MAX_SOFTIRQ_TIME in kernel/softirq.c: 2 ms.
 
 
-def longer(cost, lost):
-    """How long work takes at a speed of which so many millionths are lost."""
-    rest = MILLION - lost
-    return cost // rest * MILLION + cost % rest * MILLION // rest
+def add_softirq_work(run: RunState, node_id: int, core_index: int, cost_ps: int) -> int:
+    """Add softirq work to a core, delaying any running thread. Return when the work starts."""
+    core = run_queue.get_core(run, node_id, core_index)
+    start_ps = max(run.now_ps, core.softirq_until_ps)
+    core.softirq_until_ps = start_ps + cost_ps
+    run.nodes[node_id].softirq_until_ps = max(
+        run.nodes[node_id].softirq_until_ps, start_ps + cost_ps
+    )
+    if core.running_thread_id != NO_ROW:
+        core.turn_end_ps += cost_ps
+    primitives.record_busy_time(run, core.resource_id, start_ps, start_ps + cost_ps)
+    return start_ps
 
 
-def busy_cores(run, node_id):
+def apply_slowdown_ps(cost_ps: int, slowdown_ppm: int) -> int:
+    """Return how long work takes on a core that is slower by `slowdown_ppm`."""
+    speed_ppm = MILLION - slowdown_ppm
+    return cost_ps // speed_ppm * MILLION + cost_ps % speed_ppm * MILLION // speed_ppm
+
+
+def count_busy_cores(run: RunState, node_id: int) -> int:
+    """Count the cores of a node that are running a thread or softirq."""
     count = 0
-    for index in range(run.nodes[node_id].cores):
-        core = cores.core_row(run, node_id, index)
-        count += core.thread >= 0 or core.softirq_until > run.now
+    for core_index in range(run.nodes[node_id].core_count):
+        core = run_queue.get_core(run, node_id, core_index)
+        count += core.running_thread_id != NO_ROW or core.softirq_until_ps > run.now_ps
     return count
 
 
-def stretched(run, node_id, cost):
-    """How long work that begins now takes on a machine that others use, too, or beside other hardware threads."""
+def apply_steal_and_smt_ps(run: RunState, node_id: int, cost_ps: int) -> int:
+    """Return the duration of work that starts now, including CPU steal and SMT slowdown."""
     node = run.nodes[node_id]
-    if node.smt > 0:
-        cost = longer(
-            cost,
+    if node.smt_speed_ppm > 0:
+        cost_ps = apply_slowdown_ps(
+            cost_ps,
             compute_smt_slowdown_ppm(
-                min(busy_cores(run, node_id) + 1, node.cores), node.cores, node.smt
+                min(count_busy_cores(run, node_id) + 1, node.core_count),
+                node.core_count,
+                node.smt_speed_ppm,
             ),
         )
-    return cost if node.steal == 0 else longer(cost, node.steal)
+    return cost_ps if node.cpu_steal_ppm == 0 else apply_slowdown_ps(cost_ps, node.cpu_steal_ppm)
 
 
-def new_thread(run, key, node_id, quota_id=-1, server_id=-1):
-    """A thread of a task, or of the node itself."""
-    thread_id = rows.new_row(run, run.threads)
+def create_thread(
+    run: RunState, key: int, node_id: int, quota_id: int = NO_ROW, server_id: int = NO_ROW
+) -> int:
+    """Allocate an idle thread of a task or of the node itself, and return its ID."""
+    thread_id = primitives.allocate_row(run, run.threads)
     thread = run.threads[thread_id]
     thread.key = key
-    thread.quota = quota_id
-    thread.core = -1
-    thread.lag = 0
-    thread.remaining = 0
-    thread.node = node_id
-    thread.slice = max(1, run.nodes[node_id].quantum)
-    thread.server = server_id
+    thread.quota_id = quota_id
+    thread.core_index = NO_ROW
+    thread.lag_ps = 0
+    thread.remaining_ps = 0
+    thread.node_id = node_id
+    thread.time_slice_ps = max(1, run.nodes[node_id].time_slice_ps)
+    thread.server_id = server_id
     return thread_id
 
 
-def start_work(run, thread_id, cost, kind, a, b=0):
-    """Work of a thread on its node's cores, then the operation ``kind``; no work at all is done at once."""
-    if cost == 0:
-        rows.push(run, kind, a, b)
+def start_cpu_work(
+    run: RunState, thread_id: int, cost_ps: int, op: int, subject_id: int, operand: int = 0
+) -> None:
+    """Run a thread for `cost_ps` of CPU time, then run the given operation.
+
+    Work that costs nothing skips the scheduler, and the operation runs next.
+    """
+    if cost_ps == 0:
+        primitives.push_operation(run, op, subject_id, operand)
         return
-    rows.hold(run, kind, a)
+    primitives.retain_subject(run, op, subject_id)
     thread = run.threads[thread_id]
-    cost = stretched(run, thread.node, cost)
-    thread.remaining = cost
-    thread.cost = cost
-    thread.since = run.now
-    thread.kind = kind
-    thread.a = a
-    thread.b = b
-    if goes_on(run, thread_id):
+    cost_ps = apply_steal_and_smt_ps(run, thread.node_id, cost_ps)
+    thread.remaining_ps = cost_ps
+    thread.work_ps = cost_ps
+    thread.work_started_ps = run.now_ps
+    thread.done_opcode = op
+    thread.done_subject_id = subject_id
+    thread.done_operand = operand
+    if try_continue_turn(run, thread_id):
         return
-    if thread.core >= 0:
-        before = cores.core_row(run, thread.node, thread.core)
-        eevdf.forgive(before, thread, eevdf.ran(run, before))
-    if kind == Op.DID_COMPUTE:
-        wake_on(run, thread_id, cores.place_computing(run, thread.node))
+    if thread.core_index >= 0:
+        previous_core = run_queue.get_core(run, thread.node_id, thread.core_index)
+        eevdf.decay_negative_lag(
+            previous_core, thread, eevdf.compute_turn_elapsed_ps(run, previous_core)
+        )
+    if op == Opcode.BACKGROUND_WORK_DONE:
+        wake_thread_on_core(run, thread_id, run_queue.choose_background_core(run, thread.node_id))
     else:
-        wake_on(run, thread_id, cores.choose_core(run, thread.node, thread.core))
+        wake_thread_on_core(
+            run, thread_id, run_queue.choose_core(run, thread.node_id, thread.core_index)
+        )
 
 
 @always_inline
-def wake_on(run, thread_id, index):
-    """A thread comes to one of its node's cores."""
+def wake_thread_on_core(run: RunState, thread_id: int, core_index: int) -> None:
+    """Wake a thread on the given core of its node."""
     thread = run.threads[thread_id]
-    thread.core = index
-    core_id = cores.core_number(run, thread.node, index)
-    rows.came(run, run.cores[core_id].station)
-    enqueue(run, core_id, thread_id)
+    thread.core_index = core_index
+    core_id = run_queue.get_core_id(run, thread.node_id, core_index)
+    primitives.record_arrival(run, run.cores[core_id].resource_id)
+    enqueue_thread(run, core_id, thread_id)
 
 
-def refund(run, thread, ps):
-    """What a thread was granted and does not use goes back to its task's quota."""
-    if thread.quota >= 0:
-        run.quotas[thread.quota].left += ps
+def refund_quota(run: RunState, thread: CpuThread, unused_ps: int) -> None:
+    """Return unused CPU time to the quota of a thread's task."""
+    if thread.quota_id != NO_ROW:
+        run.cpu_quotas[thread.quota_id].remaining_ps += unused_ps
 
 
-def goes_on(run, thread_id):
-    """Whether its last work ended just now and its turn has not: then the core is still its own, and who came next has not
-    run yet."""
+def try_continue_turn(run: RunState, thread_id: int) -> bool:
+    """Keep a thread on its core if its previous work ended just now, within its time slice.
+
+    The thread that was picked next has not run yet and goes back to the queue. Return whether the
+    thread keeps the core.
+    """
     thread = run.threads[thread_id]
-    if thread.core < 0:
+    if thread.core_index < 0:
         return False
-    core_id = cores.core_number(run, thread.node, thread.core)
+    core_id = run_queue.get_core_id(run, thread.node_id, thread.core_index)
     core = run.cores[core_id]
-    if core.last != thread_id or core.last_at != run.now:
+    if core.last_thread_id != thread_id or core.last_finished_at_ps != run.now_ps:
         return False
-    if core.thread >= 0:
-        refund(run, run.threads[core.thread], core.grant)
-        eevdf.push_first(run, core, core.thread)
-    rows.came(run, core.station)
-    eevdf.enter(core, thread)
-    eevdf.push_last(run, core, thread_id)
-    next_thread(run, core_id, thread_id)
+    if core.running_thread_id != NO_ROW:
+        refund_quota(run, run.threads[core.running_thread_id], core.granted_ps)
+        eevdf.enqueue_before_equal_deadlines(run, core, core.running_thread_id)
+    primitives.record_arrival(run, core.resource_id)
+    eevdf.add_runnable(core, thread)
+    eevdf.enqueue_after_equal_deadlines(run, core, thread_id)
+    run_next_thread(run, core_id, thread_id)
     return True
 
 
-def back(run, core_id, thread_id):
-    """A throttled thread's next period has begun."""
-    server_id = run.threads[thread_id].server
-    if server_id >= 0 and run.servers[server_id].life & 1:
-        rows.dropped(run, run.cores[core_id].station)
-        forget_work(run, thread_id)
+def unthrottle_thread(run: RunState, core_id: int, thread_id: int) -> None:
+    """Requeue a throttled thread at the start of a quota period, unless its task has exited."""
+    server_id = run.threads[thread_id].server_id
+    if server_id != NO_ROW and has_exited(run.servers[server_id].process_epoch):
+        primitives.record_drop(run, run.cores[core_id].resource_id)
+        discard_cpu_work(run, thread_id)
     else:
         core = run.cores[core_id]
-        eevdf.forgive(core, run.threads[thread_id], eevdf.ran(run, core))
-        enqueue(run, core_id, thread_id)
+        eevdf.decay_negative_lag(
+            core, run.threads[thread_id], eevdf.compute_turn_elapsed_ps(run, core)
+        )
+        enqueue_thread(run, core_id, thread_id)
 
 
-def forget_work(run, thread_id):
-    """A thread's work will not be done: what held rows for it lets go."""
+def discard_cpu_work(run: RunState, thread_id: int) -> None:
+    """Discard a thread's unfinished work, and release the rows that it referenced."""
     thread = run.threads[thread_id]
-    thread.remaining = 0
-    kind, a = thread.kind, thread.a
-    if kind in (Op.DID_SERVER_TLS, Op.DID_ANSWER_NAME, Op.DID_COMPUTE, Op.DID_DAEMON_WORK):
-        rows.free_row(run, run.threads, thread_id)
-    rows.release(run, kind, a)
+    thread.remaining_ps = 0
+    op, subject_id = thread.done_opcode, thread.done_subject_id
+    if op in (
+        Opcode.SERVER_TLS_DONE,
+        Opcode.DNS_ANSWER_DONE,
+        Opcode.BACKGROUND_WORK_DONE,
+        Opcode.DOCKERD_WORK_DONE,
+    ):
+        primitives.free_row(run, run.threads, thread_id)
+    primitives.release_subject(run, op, subject_id)
 
 
-def lose(run, core_id, thread_id):
-    """A thread ends before its work is done."""
+def remove_killed_thread(run: RunState, core_id: int, thread_id: int) -> None:
+    """Remove a killed thread from a core's scheduler and discard its work."""
     core = run.cores[core_id]
-    eevdf.leave(core, run.threads[thread_id])
-    rows.dropped(run, core.station)
-    forget_work(run, thread_id)
+    eevdf.remove_runnable(core, run.threads[thread_id])
+    primitives.record_drop(run, core.resource_id)
+    discard_cpu_work(run, thread_id)
 
 
-def killed(run, thread_id, node_id, server):
+def is_kill_target(run: RunState, thread_id: int, node_id: int, server_id: int) -> int:
+    """Return whether a thread belongs to the server, or to the node if that is `NO_ROW`."""
     thread = run.threads[thread_id]
-    return thread.node == node_id if server < 0 else thread.server == server
+    return thread.node_id == node_id if server_id == NO_ROW else thread.server_id == server_id
 
 
 @entry_point
-def kill_threads(run, node_id, server):
-    """The threads of a task end where they are; without one (-1) all of the node's: its power is gone, and softirq's
-    work with it. A core that others share ends what receive work it has taken up."""
-    now = run.now
-    for index in range(run.nodes[node_id].cores):
-        core_id = cores.core_number(run, node_id, index)
+def kill_threads(run: RunState, node_id: int, server_id: int) -> None:
+    """Kill the threads of a task, or all threads of the node if `server_id` is `NO_ROW`.
+
+    A node that loses power also loses its softirq work, unless other VMs share its cores.
+    """
+    now_ps = run.now_ps
+    for core_index in range(run.nodes[node_id].core_count):
+        core_id = run_queue.get_core_id(run, node_id, core_index)
         core = run.cores[core_id]
-        thread_id = core.thread
-        if thread_id >= 0 and killed(run, thread_id, node_id, server):
-            rows.busy(run, core.station, now - eevdf.ran(run, core), now)
-            cores.had(run, core, thread_id, eevdf.ran(run, core))
-            lose(run, core_id, thread_id)
-            core.thread = -1
-            core.serial += 1
-        waiting = core.waiting
-        following = core.first_waiting
-        core.waiting = 0
+        thread_id = core.running_thread_id
+        if thread_id != NO_ROW and is_kill_target(run, thread_id, node_id, server_id):
+            primitives.record_busy_time(
+                run, core.resource_id, now_ps - eevdf.compute_turn_elapsed_ps(run, core), now_ps
+            )
+            run_queue.record_special_cpu_time(
+                run, core, thread_id, eevdf.compute_turn_elapsed_ps(run, core)
+            )
+            remove_killed_thread(run, core_id, thread_id)
+            core.running_thread_id = NO_ROW
+            core.turn_number += 1
+        waiting = core.waiting_count
+        following = core.first_waiting_id
+        core.waiting_count = 0
         for _ in range(waiting):
             thread_id = following
-            following = run.threads[thread_id].next
-            if killed(run, thread_id, node_id, server):
-                lose(run, core_id, thread_id)
+            following = run.threads[thread_id].next_waiting_id
+            if is_kill_target(run, thread_id, node_id, server_id):
+                remove_killed_thread(run, core_id, thread_id)
             else:
-                eevdf.push_last(run, core, thread_id)
-        if server < 0 and not run.nodes[node_id].shared:
-            core.softirq_until = -NEVER
-        elif core.thread < 0:
-            next_thread(run, core_id)
+                eevdf.enqueue_after_equal_deadlines(run, core, thread_id)
+        if server_id == NO_ROW and not run.nodes[node_id].shares_cores:
+            core.softirq_until_ps = -NEVER
+        elif core.running_thread_id == NO_ROW:
+            run_next_thread(run, core_id)
 
 
-def enqueue(run, core_id, thread_id):
-    """A thread wakes on a core."""
+def enqueue_thread(run: RunState, core_id: int, thread_id: int) -> None:
+    """Add a waking thread to a core's run queue, and let it preempt if EEVDF allows it."""
     core, thread = run.cores[core_id], run.threads[thread_id]
-    so_far = eevdf.ran(run, core)
-    eevdf.place(core, thread, so_far)
-    eevdf.push_last(run, core, thread_id)
-    if core.thread < 0:
-        next_thread(run, core_id)
-    elif preempts(run, core, thread_id, so_far):
-        give_way(run, core, so_far)
-        next_thread(run, core_id, thread_id)
+    ran_ps = eevdf.compute_turn_elapsed_ps(run, core)
+    eevdf.place_waking_thread(core, thread, ran_ps)
+    eevdf.enqueue_after_equal_deadlines(run, core, thread_id)
+    if core.running_thread_id == NO_ROW:
+        run_next_thread(run, core_id)
+    elif should_preempt(run, core, thread_id, ran_ps):
+        preempt_running_thread(run, core, ran_ps)
+        run_next_thread(run, core_id, thread_id)
     else:
-        shorten(run, core_id, so_far)
+        shorten_turn(run, core_id, ran_ps)
 
 
-def preempts(run, core, thread_id, ran):
-    """Whether who woke is next at once."""
-    if ran >= core.grant:  # the running one ends now
+def should_preempt(run: RunState, core: CpuCore, thread_id: int, ran_ps: int) -> bool:
+    """Return whether a waking thread takes the core from the running thread at once."""
+    if ran_ps >= core.granted_ps:  # The running thread's turn ends now anyway.
         return False
-    thread, woken = run.threads[core.thread], run.threads[thread_id]
-    vruntime = thread.vruntime + ran
-    if eevdf.eligible(core, vruntime, ran) and (
-        vruntime < core.protected or woken.deadline > eevdf.due(thread, vruntime)
+    thread, waking_thread = run.threads[core.running_thread_id], run.threads[thread_id]
+    vruntime_ps = thread.vruntime_ps + ran_ps
+    if eevdf.is_eligible(core, vruntime_ps, ran_ps) and (
+        vruntime_ps < core.protected_vruntime_ps
+        or waking_thread.deadline_ps > eevdf.compute_deadline_ps(thread, vruntime_ps)
     ):
         return False
-    return eevdf.first(run, core, ran) == thread_id
+    return eevdf.pick_next_thread(run, core, ran_ps) == thread_id
 
 
-def give_way(run, core, ran):
-    """The running thread waits from now on."""
-    thread_id, now = core.thread, run.now
-    rows.busy(run, core.station, now - ran, now)
-    refund(run, run.threads[thread_id], core.grant - ran)
-    core.grant = ran
-    cores.had(run, core, thread_id, ran)
-    eevdf.granted(core, run.threads[thread_id])
-    eevdf.push_last(run, core, thread_id)
-    core.serial += 1
+def preempt_running_thread(run: RunState, core: CpuCore, ran_ps: int) -> None:
+    """End the running thread's turn early, and put it back in the run queue."""
+    thread_id, now_ps = core.running_thread_id, run.now_ps
+    primitives.record_busy_time(run, core.resource_id, now_ps - ran_ps, now_ps)
+    refund_quota(run, run.threads[thread_id], core.granted_ps - ran_ps)
+    core.granted_ps = ran_ps
+    run_queue.record_special_cpu_time(run, core, thread_id, ran_ps)
+    eevdf.charge_turn(core, run.threads[thread_id])
+    eevdf.enqueue_after_equal_deadlines(run, core, thread_id)
+    core.turn_number += 1
 
 
-def queue_end(run, core_id):
+def schedule_turn_end(run: RunState, core_id: int) -> None:
+    """Schedule the end of the running thread's turn."""
     core = run.cores[core_id]
-    key = fold(core.key, Tag.CORE, core.serial)
-    rows.at(run, core.end, Phase.FINISH, key, Op.CORE_END, core_id, core.serial)
+    key = derive_key(core.key, KeyTag.CORE, core.turn_number)
+    primitives.schedule_event(
+        run, core.turn_end_ps, EventPhase.FINISH, key, Opcode.TURN_END, core_id, core.turn_number
+    )
 
 
-def shorten(run, core_id, ran):
-    """Somebody waits now: the running thread's turn ends with its time slice."""
+def shorten_turn(run: RunState, core_id: int, ran_ps: int) -> None:
+    """Cut the running thread's turn to its time slice, because another thread now waits."""
     core = run.cores[core_id]
-    thread = run.threads[core.thread]
-    thread.deadline = eevdf.due(thread, thread.vruntime + ran)
-    turn = thread.deadline - thread.vruntime
-    if turn >= core.grant:
+    thread = run.threads[core.running_thread_id]
+    thread.deadline_ps = eevdf.compute_deadline_ps(thread, thread.vruntime_ps + ran_ps)
+    turn_ps = thread.deadline_ps - thread.vruntime_ps
+    if turn_ps >= core.granted_ps:
         return
-    cut = core.grant - turn
-    core.grant = turn
-    core.end -= cut
-    refund(run, thread, cut)
-    core.serial += 1
-    queue_end(run, core_id)
+    cut_ps = core.granted_ps - turn_ps
+    core.granted_ps = turn_ps
+    core.turn_end_ps -= cut_ps
+    refund_quota(run, thread, cut_ps)
+    core.turn_number += 1
+    schedule_turn_end(run, core_id)
 
 
-def next_thread(run, core_id, thread_id=-1):
-    """The first of those that wait has the core, or this one of them."""
+def run_next_thread(run: RunState, core_id: int, thread_id: int = NO_ROW) -> None:
+    """Start the turn of the given or next eligible thread. Throttle those without quota."""
     core = run.cores[core_id]
-    now = run.now
-    core.thread = -1
-    while core.waiting > 0:
-        if thread_id < 0:
-            thread_id = eevdf.first(run, core, 0)
+    now_ps = run.now_ps
+    core.running_thread_id = NO_ROW
+    while core.waiting_count > 0:
+        if thread_id == NO_ROW:
+            thread_id = eevdf.pick_next_thread(run, core, 0)
         thread = run.threads[thread_id]
-        eevdf.take_turn(run, core, thread_id)
-        grant = thread.remaining
-        if core.count > 1:
-            grant = min(grant, thread.deadline - thread.vruntime)
-        if thread.quota >= 0:
-            quota, period = run.quotas[thread.quota], now // QUOTA_PERIOD_PS
-            if period != quota.period:
-                quota.period = period
-                quota.left = quota.budget
-            grant = min(grant, quota.left, QUOTA_SLICE_PS)
-            if grant <= 0:
-                eevdf.sleep(core, thread)
-                key = fold(thread.key, Tag.THROTTLE, thread.core)
-                rows.at(
+        eevdf.dequeue_thread(run, core, thread_id)
+        granted_ps = thread.remaining_ps
+        if core.runnable_count > 1:
+            granted_ps = min(granted_ps, thread.deadline_ps - thread.vruntime_ps)
+        if thread.quota_id != NO_ROW:
+            quota, period = run.cpu_quotas[thread.quota_id], now_ps // QUOTA_PERIOD_PS
+            if period != quota.period_index:
+                quota.period_index = period
+                quota.remaining_ps = quota.budget_ps
+            granted_ps = min(granted_ps, quota.remaining_ps, QUOTA_SLICE_PS)
+            if granted_ps <= 0:
+                eevdf.put_to_sleep(core, thread)
+                key = derive_key(thread.key, KeyTag.THROTTLE, thread.core_index)
+                primitives.schedule_event(
                     run,
                     (period + 1) * QUOTA_PERIOD_PS,
-                    Phase.FINISH,
+                    EventPhase.FINISH,
                     key,
-                    Op.ENQUEUE,
+                    Opcode.UNTHROTTLE_THREAD,
                     core_id,
                     thread_id,
                 )
-                thread_id = -1
+                thread_id = NO_ROW
                 continue
-            quota.left -= grant
-        core.thread = thread_id
-        core.protected = thread.deadline
-        core.grant = grant
-        core.end = max(now, core.softirq_until) + grant
-        core.serial += 1
-        queue_end(run, core_id)
+            quota.remaining_ps -= granted_ps
+        core.running_thread_id = thread_id
+        core.protected_vruntime_ps = thread.deadline_ps
+        core.granted_ps = granted_ps
+        core.turn_end_ps = max(now_ps, core.softirq_until_ps) + granted_ps
+        core.turn_number += 1
+        schedule_turn_end(run, core_id)
         return
 
 
-def moved(run, core_id):
-    """A thread that receive work has held up for long goes to an idle core, if there is one: softirq gives way to ksoftirqd after
-    MAX_SOFTIRQ_TIME (kernel/softirq.c), which is a thread itself, and who waits beside it is pulled away."""
-    core, now = run.cores[core_id], run.now
-    thread_id = core.thread
+def try_migrate_starved_thread(run: RunState, core_id: int) -> bool:
+    """Migrate a thread that softirq has starved to an idle core, and return whether it moved.
+
+    After MAX_SOFTIRQ_TIME, Linux hands softirq work to ksoftirqd (kernel/softirq.c). That is an
+    ordinary thread, so the load balancer pulls away the threads that wait beside it.
+    """
+    core, now_ps = run.cores[core_id], run.now_ps
+    thread_id = core.running_thread_id
     thread = run.threads[thread_id]
-    late = core.softirq_until > now and now - thread.since - thread.cost >= SOFTIRQ_PS
-    if not late or thread.kind == Op.DID_COMPUTE:
+    is_starved = (
+        core.softirq_until_ps > now_ps
+        and now_ps - thread.work_started_ps - thread.work_ps >= MAX_SOFTIRQ_TIME_PS
+    )
+    if not is_starved or thread.done_opcode == Opcode.BACKGROUND_WORK_DONE:
         return False
-    index = cores.choose_core(run, thread.node, -1)
-    if cores.queue_length(run, cores.core_row(run, thread.node, index)) > 0:
+    core_index = run_queue.choose_core(run, thread.node_id, NO_ROW)
+    if run_queue.compute_load_score(run, run_queue.get_core(run, thread.node_id, core_index)) > 0:
         return False
-    give_way(run, core, eevdf.ran(run, core))
-    run.stations[core.station].served += 1
-    eevdf.take_turn(run, core, thread_id)
-    eevdf.sleep(core, thread)
-    next_thread(run, core_id)
-    wake_on(run, thread_id, index)
+    preempt_running_thread(run, core, eevdf.compute_turn_elapsed_ps(run, core))
+    run.resources[core.resource_id].served_count += 1
+    eevdf.dequeue_thread(run, core, thread_id)
+    eevdf.put_to_sleep(core, thread)
+    run_next_thread(run, core_id)
+    wake_thread_on_core(run, thread_id, core_index)
     return True
 
 
-def core_end(run, core_id, serial):
+def end_turn(run: RunState, core_id: int, turn_number: int) -> None:
+    """End a thread's turn. If its work is done, run the operation that follows it."""
     core = run.cores[core_id]
-    if serial != core.serial or core.thread < 0:
+    if turn_number != core.turn_number or core.running_thread_id == NO_ROW:
         return
-    now = run.now
-    if now < core.end:  # softirq took some of the time
-        if not moved(run, core_id):
-            queue_end(run, core_id)
+    now_ps = run.now_ps
+    if now_ps < core.turn_end_ps:  # Softirq has delayed the thread.
+        if not try_migrate_starved_thread(run, core_id):
+            schedule_turn_end(run, core_id)
         return
-    thread_id = core.thread
+    thread_id = core.running_thread_id
     thread = run.threads[thread_id]
-    rows.busy(run, core.station, now - core.grant, now)
-    over = thread.vruntime + core.grant >= thread.deadline
-    cores.had(run, core, thread_id, core.grant)
-    eevdf.granted(core, thread)
-    if thread.remaining > 0:
-        eevdf.push_last(run, core, thread_id)
-        next_thread(run, core_id)
+    primitives.record_busy_time(run, core.resource_id, now_ps - core.granted_ps, now_ps)
+    is_slice_used = thread.vruntime_ps + core.granted_ps >= thread.deadline_ps
+    run_queue.record_special_cpu_time(run, core, thread_id, core.granted_ps)
+    eevdf.charge_turn(core, thread)
+    if thread.remaining_ps > 0:
+        eevdf.enqueue_after_equal_deadlines(run, core, thread_id)
+        run_next_thread(run, core_id)
         return
-    eevdf.sleep(core, thread)
-    core.last, core.last_at = -1 if over else thread_id, now
-    next_thread(run, core_id)
-    cost, since, station_id = thread.cost, thread.since, core.station
-    wait = now - since - cost
-    rows.waited(run, station_id, since, wait)
-    run.stations[station_id].served += 1
-    run.visits += 1
-    if thread.kind >= Op.REFUSED:
-        call_over(run, thread.a, thread_id)
-    elif thread.kind == Op.DID_PAY:
-        call_over(run, run.transfers[thread.a].attempt, thread_id)
-    rows.push_held(run, thread.kind, thread.a, thread.b, wait)
+    eevdf.put_to_sleep(core, thread)
+    core.last_thread_id, core.last_finished_at_ps = NO_ROW if is_slice_used else thread_id, now_ps
+    run_next_thread(run, core_id)
+    cost_ps, started_ps, resource_id = thread.work_ps, thread.work_started_ps, core.resource_id
+    wait_ps = now_ps - started_ps - cost_ps
+    primitives.record_wait(run, resource_id, started_ps, wait_ps)
+    run.resources[resource_id].served_count += 1
+    run.event_count += 1
+    if thread.done_opcode >= FIRST_ATTEMPT_OP:
+        apply_deferred_outcome(run, thread.done_subject_id, thread_id)
+    elif thread.done_opcode == Opcode.SKB_WRITE_DONE:
+        apply_deferred_outcome(run, run.transfers[thread.done_subject_id].attempt_id, thread_id)
+    primitives.push_retained_operation(
+        run, thread.done_opcode, thread.done_subject_id, thread.done_operand, wait_ps
+    )
 
 
-def call_over(run, attempt_id, thread_id):
-    """A call that has ended while its caller's thread was at work ends after what follows from that."""
+def apply_deferred_outcome(run: RunState, attempt_id: int, thread_id: int) -> None:
+    """Apply an outcome that arrived while the calling thread was still on the CPU."""
     attempt = run.attempts[attempt_id]
-    if attempt.ends > 0 and caller_of(run, attempt_id) == thread_id:
-        rows.push(run, Op.END, attempt_id, attempt.ends - 1)
-        attempt.ends = 0
+    if (
+        attempt.deferred_outcome != UNSET
+        and get_blocked_caller_thread_id(run, attempt_id) == thread_id
+    ):
+        primitives.push_operation(run, Opcode.END_ATTEMPT, attempt_id, attempt.deferred_outcome)
+        attempt.deferred_outcome = UNSET

@@ -1,6 +1,7 @@
-"""A name is looked up before a connection is opened: by the client's thread, the engine's, and waiting for both."""
+"""Simulates the DNS lookup before a connection: on the client, in dockerd and upstream."""
 
 from netsim.core.jit.compiled import call_at
+from netsim.core.jit.records import NO_ROW
 from netsim.network.linux.conntrack.layout import tables_at
 from netsim.network.linux.conntrack.names import (
     count_dns_records,
@@ -8,125 +9,179 @@ from netsim.network.linux.conntrack.names import (
     has_vip_record,
 )
 from netsim.results.records.latency_components import LatencyComponent
-from netsim.simulation.dataplane.handlers.attempt import chance, client_of, thread_of
-from netsim.simulation.dataplane.handlers.cpu import new_thread, start_work
-from netsim.simulation.dataplane.handlers.latency_breakdown import add_cost, worked
-from netsim.simulation.dataplane.handlers.opcodes import Op
-from netsim.simulation.dataplane.handlers.primitives import free_row, later
-from netsim.simulation.dataplane.keys import Phase, Tag, fold, name_key
-from netsim.simulation.dataplane.tables import DNS_ONE, DNS_PICK, KEPT, NEVER
+from netsim.simulation.dataplane.handlers.attempt import (
+    draw_uniform,
+    get_client,
+    get_client_thread_id,
+)
+from netsim.simulation.dataplane.handlers.cpu import create_thread, start_cpu_work
+from netsim.simulation.dataplane.handlers.latency_breakdown import (
+    attribute_cpu_cost,
+    attribute_cpu_wait,
+)
+from netsim.simulation.dataplane.handlers.opcodes import Opcode, RequestChoice
+from netsim.simulation.dataplane.handlers.primitives import free_row, schedule_after
+from netsim.simulation.dataplane.keys import EventPhase, KeyTag, derive_key, hash_name
+from netsim.simulation.dataplane.tables import (
+    CACHE_FOREVER,
+    DNS_ROUND_ROBIN,
+    DNS_VIP,
+    NEVER,
+    ClientRow,
+    DnsCostRow,
+    RunState,
+)
 
-RECORD = name_key("dns")
-RACE = name_key("dns race")
-PER_RACE = 10**9
-
-
-def records(run, asker):
-    """How many addresses a client's name has now, in the engine of its node."""
-    client = run.clients[asker.answer]
-    if client.names < 0:
-        return client.candidates if client.dns != DNS_ONE else min(1, client.candidates)
-    if client.dns == DNS_ONE:
-        return has_vip_record(tables_at(run.flow_table), client.names, run.now)
-    return count_dns_records(tables_at(run.flow_table), client.names, client.candidates, run.now)
-
-
-def look_up(run, attempt_id):
-    """The client asks DNS for the name."""
-    client = client_of(run, attempt_id)
-    count = records(run, client)
-    run.attempts[attempt_id].looking_up = count + 1
-    lookup = run.lookups[client.dns_cost]
-    more = count > lookup.over
-    cost = add_cost(run, attempt_id, LatencyComponent.DNS_QUERY, lookup.query * (1 + more))
-    cost += add_cost(run, attempt_id, LatencyComponent.DNS_TCP, lookup.tcp * more)
-    start_work(run, thread_of(run, attempt_id), cost, Op.DID_ASK_NAME, attempt_id)
+RECORD_STREAM_KEY = hash_name("dns")
+RACE_STREAM_KEY = hash_name("dns race")
+PARTS_PER_BILLION = 10**9
 
 
-def raced(run, attempt_id):
-    """How many tries of a look-up are lost before an answer comes; all of them if the name stays unknown."""
-    race, key, lost = (
-        run.lookups[client_of(run, attempt_id).dns_cost].race,
-        run.attempts[attempt_id].key,
-        0,
+def count_addresses(run: RunState, requester: ClientRow) -> int:
+    """Count the addresses that the client's node currently has for the target's name."""
+    client = run.clients[requester.resolved_row_id]
+    if client.address_list_id == NO_ROW:
+        return (
+            client.candidate_count if client.dns_mode != DNS_VIP else min(1, client.candidate_count)
+        )
+    if client.dns_mode == DNS_VIP:
+        return has_vip_record(
+            tables_at(run.flow_tables_address), client.address_list_id, run.now_ps
+        )
+    return count_dns_records(
+        tables_at(run.flow_tables_address),
+        client.address_list_id,
+        client.candidate_count,
+        run.now_ps,
     )
-    while race and lost < run.dns_tries and chance(run, key, RACE, lost) * PER_RACE < race:
-        lost += 1
-    return lost
 
 
-def engine_asked(run, attempt_id):
-    """The query is at the node's engine."""
-    worked(run, attempt_id)
-    attempt, client = run.attempts[attempt_id], client_of(run, attempt_id)
-    lookup = run.lookups[client.dns_cost]
-    thread_id = new_thread(run, fold(attempt.key, Tag.LOOKUP, 1), client.node)
-    count = attempt.looking_up - 1
-    cost = (lookup.answer + lookup.record * count) * (1 + (count > lookup.over))
-    add_cost(run, attempt_id, LatencyComponent.DNS_ANSWER, cost)
-    start_work(run, thread_id, cost, Op.DID_ANSWER_NAME, attempt_id, thread_id)
+def start_dns_lookup(run: RunState, attempt_id: int) -> None:
+    """Start the client thread's CPU work for a DNS query, with a TCP retry for large answers."""
+    client = get_client(run, attempt_id)
+    count = count_addresses(run, client)
+    run.attempts[attempt_id].is_resolving = 1
+    run.attempts[attempt_id].dns_record_count = count
+    dns_cost = run.dns_costs[client.dns_cost_id]
+    needs_tcp = count > dns_cost.max_udp_records
+    cost_ps = attribute_cpu_cost(
+        run, attempt_id, LatencyComponent.DNS_QUERY, dns_cost.query_cpu_ps * (1 + needs_tcp)
+    )
+    cost_ps += attribute_cpu_cost(
+        run, attempt_id, LatencyComponent.DNS_TCP, dns_cost.tcp_fallback_cpu_ps * needs_tcp
+    )
+    start_cpu_work(
+        run, get_client_thread_id(run, attempt_id), cost_ps, Opcode.DNS_QUERY_DONE, attempt_id
+    )
 
 
-def engine_answered(run, attempt_id, thread_id):
-    """The engine has answered, or waits for the world outside."""
-    worked(run, attempt_id)
+def count_lost_queries(run: RunState, attempt_id: int) -> int:
+    """Count the queries that the resolver race loses. `max_dns_attempts` means failure."""
+    race_loss_ppb = run.dns_costs[get_client(run, attempt_id).dns_cost_id].race_loss_ppb
+    key, lost_count = run.attempts[attempt_id].key, 0
+    while (
+        race_loss_ppb
+        and lost_count < run.max_dns_attempts
+        and draw_uniform(run, key, RACE_STREAM_KEY, lost_count) * PARTS_PER_BILLION < race_loss_ppb
+    ):
+        lost_count += 1
+    return lost_count
+
+
+def start_dns_answer(run: RunState, attempt_id: int) -> None:
+    """Start the CPU work of dockerd's embedded DNS server for a query."""
+    attribute_cpu_wait(run, attempt_id)
+    attempt, client = run.attempts[attempt_id], get_client(run, attempt_id)
+    dns_cost = run.dns_costs[client.dns_cost_id]
+    thread_id = create_thread(run, derive_key(attempt.key, KeyTag.DNS_LOOKUP, 1), client.node_id)
+    count = attempt.dns_record_count
+    cost_ps = (dns_cost.answer_cpu_ps + dns_cost.per_record_cpu_ps * count) * (
+        1 + (count > dns_cost.max_udp_records)
+    )
+    attribute_cpu_cost(run, attempt_id, LatencyComponent.DNS_ANSWER, cost_ps)
+    start_cpu_work(run, thread_id, cost_ps, Opcode.DNS_ANSWER_DONE, attempt_id, thread_id)
+
+
+def finish_dns_answer(run: RunState, attempt_id: int, thread_id: int) -> None:
+    """Schedule the answer's arrival after wakeups, upstream delay and lost queries."""
+    attribute_cpu_wait(run, attempt_id)
     free_row(run, run.threads, thread_id)
-    lookup = run.lookups[client_of(run, attempt_id).dns_cost]
-    count = run.attempts[attempt_id].looking_up - 1
-    outside = lookup.upstream if count else lookup.absent
-    wait = add_cost(
-        run, attempt_id, LatencyComponent.CORE_WAKE, lookup.wake * (1 + (count > lookup.over))
-    )
-    wait += add_cost(run, attempt_id, LatencyComponent.OUTSIDE, outside)
-    wait += add_cost(
-        run, attempt_id, LatencyComponent.DNS_RETRY, raced(run, attempt_id) * run.dns_retry
-    )
-    if lookup.max_forwarded and outside:
-        wait += forwarded(run, attempt_id, lookup, outside)
-    later(
+    dns_cost = run.dns_costs[get_client(run, attempt_id).dns_cost_id]
+    count = run.attempts[attempt_id].dns_record_count
+    upstream_ps = dns_cost.upstream_delay_ps if count else dns_cost.nxdomain_delay_ps
+    wait_ps = attribute_cpu_cost(
         run,
-        wait,
-        Phase.FINISH,
-        fold(run.attempts[attempt_id].key, Tag.LOOKUP, 0),
-        Op.ADDRESS,
+        attempt_id,
+        LatencyComponent.CORE_WAKE,
+        dns_cost.wakeup_ps * (1 + (count > dns_cost.max_udp_records)),
+    )
+    wait_ps += attribute_cpu_cost(run, attempt_id, LatencyComponent.OUTSIDE, upstream_ps)
+    wait_ps += attribute_cpu_cost(
+        run,
+        attempt_id,
+        LatencyComponent.DNS_RETRY,
+        count_lost_queries(run, attempt_id) * run.dns_retry_ps,
+    )
+    if dns_cost.max_forwarded_queries and upstream_ps:
+        wait_ps += reserve_forwarding_slot(run, attempt_id, dns_cost, upstream_ps)
+    schedule_after(
+        run,
+        wait_ps,
+        EventPhase.FINISH,
+        derive_key(run.attempts[attempt_id].key, KeyTag.DNS_LOOKUP, 0),
+        Opcode.DNS_RESOLVED,
         attempt_id,
     )
 
 
-def forwarded(run, attempt_id, lookup, takes):
-    """How long a query for a name outside waits for its turn at the engine, which has a limited number of them in flight for each container.
-    One that has waited for too long is refused (``forwardExtDNS`` in daemon/libnetwork/resolver.go)."""
-    server = run.servers[client_of(run, attempt_id).server]
-    if server.bound == 0:
+def reserve_forwarding_slot(
+    run: RunState, attempt_id: int, dns_cost: DnsCostRow, upstream_ps: int
+) -> int:
+    """Return how long a query for an external name waits for a forwarding slot in dockerd.
+
+    dockerd limits the queries in flight for each container, and refuses one that has waited too
+    long (`forwardExtDNS` in daemon/libnetwork/resolver.go).
+    """
+    server = run.servers[get_client(run, attempt_id).server_id]
+    if server.limits_id == NO_ROW:
         return 0
-    bound = run.bounds[server.bound - 1]
-    wait = (
-        max(0, bound.forwarded + 1 - lookup.max_forwarded) * takes // lookup.max_forwarded
-    )  # so often one is answered
-    if wait > lookup.patience:
-        run.attempts[attempt_id].looking_up = -1
-        return add_cost(run, attempt_id, LatencyComponent.DNS_RETRY, lookup.patience)
-    bound.forwarded += 1
-    run.attempts[attempt_id].forwarded = 1
-    return add_cost(run, attempt_id, LatencyComponent.DNS_RETRY, wait)
+    limits = run.task_limits[server.limits_id]
+    queries_ahead = max(0, limits.forwarded_queries + 1 - dns_cost.max_forwarded_queries)
+    wait_ps = queries_ahead * upstream_ps // dns_cost.max_forwarded_queries
+    if wait_ps > dns_cost.forward_wait_limit_ps:
+        run.attempts[attempt_id].is_query_refused = 1
+        return attribute_cpu_cost(
+            run, attempt_id, LatencyComponent.DNS_RETRY, dns_cost.forward_wait_limit_ps
+        )
+    limits.forwarded_queries += 1
+    run.attempts[attempt_id].is_query_forwarded = 1
+    return attribute_cpu_cost(run, attempt_id, LatencyComponent.DNS_RETRY, wait_ps)
 
 
-def name_known(run, attempt_id):
-    """The answer of a query made for an attempt, in random order, of which the client takes the first address. False: there
-    is none."""
-    attempt, client = run.attempts[attempt_id], client_of(run, attempt_id)
-    client.by = client.answer
-    by = run.clients[client.by]
-    count = records(run, client)
-    client.record = 0
-    if by.dns == DNS_PICK:
-        place = int(chance(run, attempt.key, RECORD) * count)
-        if by.names >= 0:
-            if client.manner:
-                place = call_at(run.choice_code, run, Op.SEND, attempt_id, place)
-            place = find_nth_dns_record(tables_at(run.flow_table), by.names, by.candidates, place)
-        client.record = place
-    client.known_until = -NEVER
+def pick_dns_address(run: RunState, attempt_id: int) -> bool:
+    """Pick and cache one address of the shuffled DNS answer. Return False if it is empty."""
+    attempt, client = run.attempts[attempt_id], get_client(run, attempt_id)
+    client.active_row_id = client.resolved_row_id
+    network_row = run.clients[client.active_row_id]
+    count = count_addresses(run, client)
+    client.resolved_candidate_index = 0
+    if network_row.dns_mode == DNS_ROUND_ROBIN:
+        index = int(draw_uniform(run, attempt.key, RECORD_STREAM_KEY) * count)
+        if network_row.address_list_id != NO_ROW:
+            if client.backend_policy_id != NO_ROW:
+                index = call_at(
+                    run.choice_code_address, run, RequestChoice.NEAREST_ADDRESS, attempt_id, index
+                )
+            index = find_nth_dns_record(
+                tables_at(run.flow_tables_address),
+                network_row.address_list_id,
+                network_row.candidate_count,
+                index,
+            )
+        client.resolved_candidate_index = index
+    client.dns_valid_until_ps = -NEVER
     if count:
-        client.known_until = NEVER if client.cache == KEPT else run.now + run.dns_ttl
+        client.dns_valid_until_ps = (
+            NEVER if client.dns_cache_mode == CACHE_FOREVER else run.now_ps + run.dns_ttl_ps
+        )
     return count > 0

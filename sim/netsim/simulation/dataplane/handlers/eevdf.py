@@ -1,137 +1,164 @@
-"""Whose turn it is on a core: EEVDF, the kernel's fair scheduler since 6.6 (kernel/sched/fair.c; Stoica and Abdel-Wahab 1995), with equal
-weights.
+"""EEVDF with equal weights, the fair scheduler of Linux since 6.6 (kernel/sched/fair.c).
 
-Each thread's processor time is its vruntime; the mean of all on a core is what each should have had. Who has had no more than that
-is eligible, and of these the one with the earliest deadline is next, a time slice after its begin. What a thread lacks as it sleeps
-(lag) it brings along when it wakes, at most two slices; what it had too much is forgotten as the others catch up (delayed dequeue, 6.12).
+A thread's vruntime is the CPU time that it has received. A thread is eligible if its vruntime is at
+most the core's mean, and the eligible thread with the earliest deadline runs next (Stoica and
+Abdel-Wahab, 1995). A sleeping thread keeps its lag behind the mean, up to two time slices. Negative
+lag decays as the other threads catch up (delayed dequeue, Linux 6.12).
+
+The parameter `ran_ps` is the CPU time of the running thread that its vruntime does not include yet.
 """
 
-#: Time slices that a lag is at most (entity_lag in fair.c).
-MAX_LAG = 2
+from netsim.core.jit.records import NO_ROW
+from netsim.simulation.dataplane.tables import CpuCore, CpuThread, RunState
+
+#: The largest lag, in time slices (`entity_lag` in fair.c).
+MAX_LAG_SLICES = 2
 
 
-def due(thread, vruntime):
-    """A thread's deadline once it has had so much."""
-    deadline = thread.deadline
-    if vruntime < deadline:
-        return deadline
-    return deadline + ((vruntime - deadline) // thread.slice + 1) * thread.slice
+def compute_deadline_ps(thread: CpuThread, vruntime_ps: int) -> int:
+    """Return a thread's virtual deadline once it has reached this vruntime."""
+    deadline_ps = thread.deadline_ps
+    if vruntime_ps < deadline_ps:
+        return deadline_ps
+    return (
+        deadline_ps
+        + ((vruntime_ps - deadline_ps) // thread.time_slice_ps + 1) * thread.time_slice_ps
+    )
 
 
-def mean(core, ran):
-    return core.zero + (core.total + ran) // core.count
+def compute_mean_vruntime_ps(core: CpuCore, ran_ps: int) -> int:
+    """Return the mean vruntime of the runnable threads on a core."""
+    return core.base_vruntime_ps + (core.vruntime_sum_ps + ran_ps) // core.runnable_count
 
 
-def eligible(core, vruntime, ran):
-    return (vruntime - core.zero) * core.count <= core.total + ran
+def is_eligible(core: CpuCore, vruntime_ps: int, ran_ps: int) -> bool:
+    """Return whether a vruntime is at most the mean of the core's runnable threads."""
+    return (
+        vruntime_ps - core.base_vruntime_ps
+    ) * core.runnable_count <= core.vruntime_sum_ps + ran_ps
 
 
-def enter(core, thread):
-    core.count += 1
-    core.total += thread.vruntime - core.zero
+def add_runnable(core: CpuCore, thread: CpuThread) -> None:
+    """Include a thread in the core's mean vruntime."""
+    core.runnable_count += 1
+    core.vruntime_sum_ps += thread.vruntime_ps - core.base_vruntime_ps
 
 
-def leave(core, thread):
-    core.count -= 1
-    core.total -= thread.vruntime - core.zero
-    if core.count == 0:
-        core.zero = thread.vruntime + MAX_LAG * thread.slice
+def remove_runnable(core: CpuCore, thread: CpuThread) -> None:
+    """Exclude a thread from the core's mean vruntime."""
+    core.runnable_count -= 1
+    core.vruntime_sum_ps -= thread.vruntime_ps - core.base_vruntime_ps
+    if core.runnable_count == 0:
+        core.base_vruntime_ps = thread.vruntime_ps + MAX_LAG_SLICES * thread.time_slice_ps
 
 
-def place(core, thread, ran):
-    """A thread wakes, with a new slice."""
-    others = core.count
-    thread.vruntime = core.zero
-    if others > 0:
-        thread.vruntime = mean(core, ran) - thread.lag * (others + 1) // others
-    thread.deadline = thread.vruntime + thread.slice
-    enter(core, thread)
+def place_waking_thread(core: CpuCore, thread: CpuThread, ran_ps: int) -> None:
+    """Set a waking thread's vruntime and deadline so that it keeps its lag (`place_entity`)."""
+    other_count = core.runnable_count
+    thread.vruntime_ps = core.base_vruntime_ps
+    if other_count > 0:
+        thread.vruntime_ps = (
+            compute_mean_vruntime_ps(core, ran_ps)
+            - thread.lag_ps * (other_count + 1) // other_count
+        )
+    thread.deadline_ps = thread.vruntime_ps + thread.time_slice_ps
+    add_runnable(core, thread)
 
 
-def sleep(core, thread):
-    """A thread has nothing more to do."""
-    most = MAX_LAG * thread.slice
-    thread.lag = min(most, max(-most, mean(core, 0) - thread.vruntime))
-    leave(core, thread)
+def put_to_sleep(core: CpuCore, thread: CpuThread) -> None:
+    """Save a thread's lag and remove it from the core's runnable threads."""
+    max_lag_ps = MAX_LAG_SLICES * thread.time_slice_ps
+    thread.lag_ps = min(
+        max_lag_ps, max(-max_lag_ps, compute_mean_vruntime_ps(core, 0) - thread.vruntime_ps)
+    )
+    remove_runnable(core, thread)
 
 
-def forgive(core, thread, ran):
-    """What a thread had too much when it slept here is less by what the others have had since."""
-    if thread.lag < 0:
-        ahead = mean(core, ran) - thread.vruntime if core.count > 0 else 0
-        thread.lag = min(0, ahead * core.count // (core.count + 1))
+def decay_negative_lag(core: CpuCore, thread: CpuThread, ran_ps: int) -> None:
+    """Reduce a sleeper's negative lag by the CPU time that others have received since."""
+    if thread.lag_ps < 0:
+        catch_up_ps = (
+            compute_mean_vruntime_ps(core, ran_ps) - thread.vruntime_ps
+            if core.runnable_count > 0
+            else 0
+        )
+        thread.lag_ps = min(0, catch_up_ps * core.runnable_count // (core.runnable_count + 1))
 
 
-def first(run, core, ran):
-    """Who is next of those that wait, who stand in order of their deadlines; -1: nobody."""
-    thread_id = core.first_waiting
-    for _ in range(core.waiting):
+def pick_next_thread(run: RunState, core: CpuCore, ran_ps: int) -> int:
+    """Return the eligible waiting thread with the earliest deadline, or `NO_ROW`."""
+    thread_id = core.first_waiting_id
+    for _ in range(core.waiting_count):
         thread = run.threads[thread_id]
-        if eligible(core, thread.vruntime, ran):
+        if is_eligible(core, thread.vruntime_ps, ran_ps):
             return thread_id
-        thread_id = thread.next
-    return -1
+        thread_id = thread.next_waiting_id
+    return NO_ROW
 
 
-def ran(run, core):
-    """How much of its grant the running thread has had."""
-    if core.thread < 0:
+def compute_turn_elapsed_ps(run: RunState, core: CpuCore) -> int:
+    """Return the CPU time that the running thread has received in its current turn."""
+    if core.running_thread_id == NO_ROW:
         return 0
-    now = run.now
-    return core.grant - min(core.grant, max(0, core.end - max(now, core.softirq_until)))
+    now_ps = run.now_ps
+    return core.granted_ps - min(
+        core.granted_ps, max(0, core.turn_end_ps - max(now_ps, core.softirq_until_ps))
+    )
 
 
-def granted(core, thread):
-    """What a thread was granted is over."""
-    thread.remaining -= core.grant
-    thread.vruntime += core.grant
-    thread.deadline = due(thread, thread.vruntime)
-    core.total += core.grant
+def charge_turn(core: CpuCore, thread: CpuThread) -> None:
+    """Add the finished turn to the thread's vruntime, and update its deadline."""
+    thread.remaining_ps -= core.granted_ps
+    thread.vruntime_ps += core.granted_ps
+    thread.deadline_ps = compute_deadline_ps(thread, thread.vruntime_ps)
+    core.vruntime_sum_ps += core.granted_ps
 
 
-def push_last(run, core, thread_id):
-    """A thread waits, behind others of its deadline."""
-    insert(run, core, thread_id, run.threads[thread_id].deadline + 1)
+def enqueue_after_equal_deadlines(run: RunState, core: CpuCore, thread_id: int) -> None:
+    """Add a thread to the run queue, after other threads with the same deadline."""
+    insert_by_deadline(run, core, thread_id, run.threads[thread_id].deadline_ps + 1)
 
 
-def push_first(run, core, thread_id):
-    """A thread waits, before others of its deadline."""
-    insert(run, core, thread_id, run.threads[thread_id].deadline)
+def enqueue_before_equal_deadlines(run: RunState, core: CpuCore, thread_id: int) -> None:
+    """Add a thread to the run queue, before other threads with the same deadline."""
+    insert_by_deadline(run, core, thread_id, run.threads[thread_id].deadline_ps)
 
 
-def insert(run, core, thread_id, deadline):
-    """A thread waits behind all with an earlier deadline than this. Who comes last has the latest one mostly, so the last one is looked
-    at first: thousands may wait."""
-    before, after = -1, -1
-    if core.waiting > 0:
-        if run.threads[core.last_waiting].deadline < deadline:
-            before = core.last_waiting
+def insert_by_deadline(run: RunState, core: CpuCore, thread_id: int, deadline_ps: int) -> None:
+    """Add a thread to the run queue after all threads whose deadline is before `deadline_ps`.
+
+    The tail is checked first: a new thread usually belongs there, and thousands may be waiting.
+    """
+    previous_id, next_id = NO_ROW, NO_ROW
+    if core.waiting_count > 0:
+        if run.threads[core.last_waiting_id].deadline_ps < deadline_ps:
+            previous_id = core.last_waiting_id
         else:
-            after = core.first_waiting
-            while run.threads[after].deadline < deadline:
-                before, after = after, run.threads[after].next
-    run.threads[thread_id].next = after
-    if before < 0:
-        core.first_waiting = thread_id
+            next_id = core.first_waiting_id
+            while run.threads[next_id].deadline_ps < deadline_ps:
+                previous_id, next_id = next_id, run.threads[next_id].next_waiting_id
+    run.threads[thread_id].next_waiting_id = next_id
+    if previous_id == NO_ROW:
+        core.first_waiting_id = thread_id
     else:
-        run.threads[before].next = thread_id
-    if after < 0:
-        core.last_waiting = thread_id
-    core.waiting += 1
+        run.threads[previous_id].next_waiting_id = thread_id
+    if next_id == NO_ROW:
+        core.last_waiting_id = thread_id
+    core.waiting_count += 1
 
 
-def take_turn(run, core, thread_id):
-    """A thread that waited has its turn; times are counted from what it has had."""
-    before, at = -1, core.first_waiting
-    while at != thread_id:
-        before, at = at, run.threads[at].next
+def dequeue_thread(run: RunState, core: CpuCore, thread_id: int) -> None:
+    """Remove a thread from the run queue, and rebase the core's vruntimes on its own."""
+    previous_id, current_id = NO_ROW, core.first_waiting_id
+    while current_id != thread_id:
+        previous_id, current_id = current_id, run.threads[current_id].next_waiting_id
     thread = run.threads[thread_id]
-    if before < 0:
-        core.first_waiting = thread.next
+    if previous_id == NO_ROW:
+        core.first_waiting_id = thread.next_waiting_id
     else:
-        run.threads[before].next = thread.next
-    if core.last_waiting == thread_id:
-        core.last_waiting = before
-    core.waiting -= 1
-    core.total -= core.count * (thread.vruntime - core.zero)
-    core.zero = thread.vruntime
+        run.threads[previous_id].next_waiting_id = thread.next_waiting_id
+    if core.last_waiting_id == thread_id:
+        core.last_waiting_id = previous_id
+    core.waiting_count -= 1
+    core.vruntime_sum_ps -= core.runnable_count * (thread.vruntime_ps - core.base_vruntime_ps)
+    core.base_vruntime_ps = thread.vruntime_ps

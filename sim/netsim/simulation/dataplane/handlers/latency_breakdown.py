@@ -1,77 +1,108 @@
-"""The time of a request, taken apart without gaps: every picosecond has one name; and what its threads spend on messages."""
+"""Attributes every picosecond of a request's latency to exactly one latency component."""
 
 from netsim.core.jit.compiled import always_inline
+from netsim.core.jit.records import IntView
 from netsim.results.records.latency_components import COMPONENT_COUNT, LatencyComponent
-from netsim.simulation.dataplane.handlers.skb import stage_cost
+from netsim.simulation.dataplane.handlers.skb import compute_stage_ps
+from netsim.simulation.dataplane.tables import RequestAttempt, RequestRow, RouteRow, RunState
 
 
-def fill(run, attempt_id, part):
-    """Everything not yet accounted for went into ``part``."""
+def attribute_elapsed_time(run: RunState, attempt_id: int, component: int) -> None:
+    """Attribute all of an attempt's time that is not yet accounted for to one component."""
     attempt = run.attempts[attempt_id]
-    now = run.now
-    if now > attempt.accounted:
-        run.attempt_parts[attempt_id][part] += now - attempt.accounted
-        attempt.accounted = now
+    now_ps = run.now_ps
+    if now_ps > attempt.accounted_until_ps:
+        run.attempt_breakdowns[attempt_id][component] += now_ps - attempt.accounted_until_ps
+        attempt.accounted_until_ps = now_ps
 
 
-def take(run, attempt_id, split, rest):
-    """The time up to now is what ``split`` has; what is left is ``rest``."""
-    add_parts(run, run.attempts[attempt_id], run.attempt_parts[attempt_id], split, rest)
+def merge_attempt_breakdown(
+    run: RunState, attempt_id: int, source: IntView, rest_component: int
+) -> None:
+    """Add a breakdown to an attempt's, and attribute the remaining time to `rest_component`."""
+    merge_breakdown(
+        run, run.attempts[attempt_id], run.attempt_breakdowns[attempt_id], source, rest_component
+    )
 
 
 @always_inline
-def add_parts(run, whose, parts, split, rest):
-    """The same of an attempt or a request, by its row and its ``parts``."""
-    total = 0
-    for part in range(COMPONENT_COUNT):
-        ps = split[part]
-        parts[part] += ps
-        total += ps
-    parts[rest] += run.now - whose.accounted - total
-    whose.accounted = run.now
+def merge_breakdown(
+    run: RunState,
+    owner: RequestAttempt | RequestRow,
+    breakdown: IntView,
+    source: IntView,
+    rest_component: int,
+) -> None:
+    """Add `source` to the breakdown of an attempt or request, and account for it up to now."""
+    total_ps = 0
+    for component in range(COMPONENT_COUNT):
+        time_ps = source[component]
+        breakdown[component] += time_ps
+        total_ps += time_ps
+    breakdown[rest_component] += run.now_ps - owner.accounted_until_ps - total_ps
+    owner.accounted_until_ps = run.now_ps
 
 
-def worked(run, attempt_id):
-    """A thread's work is done: its stages are in the split already, the rest was waiting for a core."""
-    attempt, now = run.attempts[attempt_id], run.now
-    run.attempt_parts[attempt_id][LatencyComponent.QUEUE_CPU] += (
-        now - attempt.accounted - attempt.pending
+def attribute_cpu_wait(run: RunState, attempt_id: int) -> None:
+    """Attribute the time that a thread took beyond its CPU cost to waiting for a core."""
+    attempt, now_ps = run.attempts[attempt_id], run.now_ps
+    run.attempt_breakdowns[attempt_id][LatencyComponent.QUEUE_CPU] += (
+        now_ps - attempt.accounted_until_ps - attempt.pending_cpu_ps
     )
-    attempt.pending = 0
-    attempt.accounted = now
+    attempt.pending_cpu_ps = 0
+    attempt.accounted_until_ps = now_ps
 
 
-def add_cost(run, attempt_id, part, ps):
-    """A thread will spend this on the attempt."""
-    run.attempt_parts[attempt_id][part] += ps
-    run.attempts[attempt_id].pending += ps
-    return ps
+def attribute_cpu_cost(run: RunState, attempt_id: int, component: int, time_ps: int) -> int:
+    """Attribute CPU time that a thread is about to spend on an attempt, and return it."""
+    run.attempt_breakdowns[attempt_id][component] += time_ps
+    run.attempts[attempt_id].pending_cpu_ps += time_ps
+    return time_ps
 
 
-def stages_cost(run, attempt_id, route, first, count, size):
-    """Thread time of so many stages at one end of a route for a single skb, owed to the attempt."""
-    packets, total = max(1, -(-size // route.mss)), 0
-    for stage_id in range(first, first + count):
-        total += add_cost(
-            run, attempt_id, run.stages[stage_id].part, stage_cost(run, stage_id, size, packets)
+def attribute_stage_costs(
+    run: RunState,
+    attempt_id: int,
+    route: RouteRow,
+    first_stage_id: int,
+    stage_count: int,
+    size_bytes: int,
+) -> int:
+    """Attribute and return the CPU time of consecutive thread stages for a single skb."""
+    packets, total_ps = max(1, -(-size_bytes // route.mss_bytes)), 0
+    for stage_id in range(first_stage_id, first_stage_id + stage_count):
+        total_ps += attribute_cpu_cost(
+            run,
+            attempt_id,
+            run.stages[stage_id].component,
+            compute_stage_ps(run, stage_id, size_bytes, packets),
         )
-    return total
+    return total_ps
 
 
-def message_cost(run, attempt_id, route_id, size, sending):
-    """Thread time of a whole message, owed to the attempt: one pass for each skb."""
+def attribute_message_cost(
+    run: RunState, attempt_id: int, route_id: int, size_bytes: int, *, is_sender: bool
+) -> int:
+    """Attribute and return the thread CPU time to send or receive a message, skb by skb."""
     route = run.routes[route_id]
-    first = route.first_send if sending else route.first_recv
-    count = route.sends if sending else route.recvs
-    unit, mss = run.unit_bytes, route.mss
-    whole, rest = size // unit, size % unit
-    total = 0
-    for stage_id in range(first, first + count):
-        ps = 0
-        if whole:
-            ps += stage_cost(run, stage_id, unit, max(1, -(-unit // mss))) * whole
-        if rest or not whole:
-            ps += stage_cost(run, stage_id, rest, max(1, -(-rest // mss)))
+    first_stage_id = route.first_send_stage_id if is_sender else route.first_receive_stage_id
+    stage_count = route.send_stage_count if is_sender else route.receive_stage_count
+    skb_bytes, mss_bytes = run.max_skb_bytes, route.mss_bytes
+    full_skb_count, last_skb_bytes = size_bytes // skb_bytes, size_bytes % skb_bytes
+    total_ps = 0
+    for stage_id in range(first_stage_id, first_stage_id + stage_count):
+        time_ps = 0
+        if full_skb_count:
+            time_ps += (
+                compute_stage_ps(run, stage_id, skb_bytes, max(1, -(-skb_bytes // mss_bytes)))
+                * full_skb_count
+            )
+        if last_skb_bytes or not full_skb_count:
+            time_ps += compute_stage_ps(
+                run, stage_id, last_skb_bytes, max(1, -(-last_skb_bytes // mss_bytes))
+            )
         stage = run.stages[stage_id]
-        total += add_cost(run, attempt_id, stage.part, ps + stage.quiet)
-    return total
+        total_ps += attribute_cpu_cost(
+            run, attempt_id, stage.component, time_ps + stage.cold_start_ps
+        )
+    return total_ps

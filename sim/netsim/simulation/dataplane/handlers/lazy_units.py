@@ -1,136 +1,157 @@
-"""What only some scenarios need of the loop: compiled for those alone, and called by address (`netsim.core.jit.compiled.LazyUnit`)."""
+"""The handlers that only some scenarios need. They are compiled on demand and called by address.
+
+All units have the signature that `LazyUnit` requires: the memory and three integers.
+"""
 
 from __future__ import annotations
 
 from netsim.core.jit.compiled import LazyUnit
+from netsim.core.jit.records import RowMemory
 from netsim.network.linux.ipvs import dispatch
 from netsim.scenario.call_graph import has_conditional_calls
 from netsim.scenario.schema.root import Scenario
-from netsim.simulation.dataplane.handlers import message_queues, udp
-from netsim.simulation.dataplane.handlers import route_choice as chosen
+from netsim.simulation.dataplane.handlers import message_queues, route_choice, udp
 from netsim.simulation.dataplane.handlers.bulk import (
-    begin_flow,
-    end_flow,
-    flow_arrived,
-    send_flow,
-    skb_read,
+    finish_bulk_flow,
+    finish_skb_read,
+    receive_bulk_skb,
+    send_bulk_data,
+    start_bulk_flow,
 )
-from netsim.simulation.dataplane.handlers.link_faults import elsewhere, troubled_link, turned_away
-from netsim.simulation.dataplane.handlers.opcodes import Op
-from netsim.simulation.dataplane.handlers.prefetch import look_ahead
-from netsim.simulation.dataplane.tables import run_at
+from netsim.simulation.dataplane.handlers.link_faults import (
+    has_missed_vip_holder,
+    reset_or_drop_misdirected_skb,
+    transmit_with_faults,
+)
+from netsim.simulation.dataplane.handlers.opcodes import Opcode, RequestChoice
+from netsim.simulation.dataplane.handlers.prefetch import prefetch_upcoming_events
+from netsim.simulation.dataplane.tables import NO_FLOATING_VIP, view_run_state
 
 
 @LazyUnit
-def bulk(memory, op, a, b):
-    """An operation of a bulk flow. Of a flow that starts: its request, -1 if its source is gone."""
-    run = run_at(memory)
-    if op == Op.ARRIVED:
-        flow_arrived(run, a)
-    elif op == Op.SEND:
-        send_flow(run, a)
-    elif op == Op.END:
-        end_flow(run, a, b)
-    elif op == Op.DID_READ_SKB:
-        skb_read(run, a)
+def run_bulk_op(memory: RowMemory, op: int, subject_id: int, operand: int) -> int:
+    """Run an operation of a bulk flow. `Op.START_BULK_FLOW` returns the flow's request ID."""
+    run = view_run_state(memory)
+    if op == Opcode.SKB_DELIVERED:
+        receive_bulk_skb(run, skb_id=subject_id)
+    elif op == Opcode.SEND_REQUEST:
+        send_bulk_data(run, attempt_id=subject_id)
+    elif op == Opcode.END_ATTEMPT:
+        finish_bulk_flow(run, attempt_id=subject_id, outcome=operand)
+    elif op == Opcode.SKB_READ_DONE:
+        finish_skb_read(run, transfer_id=subject_id)
     else:
-        return begin_flow(run, a, b)
+        return start_bulk_flow(run, workload_id=subject_id, flow_index=operand)
     return 0
 
 
 @LazyUnit
-def trouble(memory, skb_id, visit_id, c):
-    """An skb reaches a transmitter while some link is in trouble, or the entry is an address that moves. 0 if it is lost."""
-    run = run_at(memory)
-    if run.entry_holder and elsewhere(run, skb_id):
-        return turned_away(run, skb_id)
-    return troubled_link(run, skb_id, visit_id)
+def run_faulty_link(memory: RowMemory, skb_id: int, hop_id: int, _unused: int) -> int:
+    """Transmit an skb while link faults or a floating VIP are active. Return a `DropCause`."""
+    run = view_run_state(memory)
+    if run.vip_holder_id != NO_FLOATING_VIP and has_missed_vip_holder(run, skb_id):
+        return reset_or_drop_misdirected_skb(run, skb_id)
+    return transmit_with_faults(run, skb_id, hop_id)
 
 
 @LazyUnit
-def datagrams(memory, op, a, b):
-    """An operation of a stream of datagrams. Of one that is made: its request, -1 if its socket's process is gone. Of one that its
-    thread takes: 0 if ways have to be made first. Of one that comes to a balancer: what it meets there."""
-    run = run_at(memory)
-    if op == Op.ARRIVAL:
-        return udp.arrives(run, a, b)
-    if op == Op.SENDMSG:
-        return udp.sendmsg(run, a)
-    if op == Op.SOFTIRQ:
-        return udp.balances(run, a)
-    if op == Op.DID_SENDMSG:
-        udp.leave(run, a, b)
-    elif op == Op.ARRIVED:
-        udp.received(run, a)
+def run_udp_op(memory: RowMemory, op: int, subject_id: int, operand: int) -> int:
+    """Run an operation of a UDP workload, and return its handler's result, or 1 if it has none."""
+    run = view_run_state(memory)
+    if op == Opcode.REQUEST_ARRIVAL:
+        return udp.create_datagram(run, workload_id=subject_id, index=operand)
+    if op == Opcode.SEND_DATAGRAM:
+        return udp.start_datagram_send(run, attempt_id=subject_id)
+    if op == Opcode.RING_ARRIVAL:
+        return udp.balance_datagram(run, skb_id=subject_id)
+    if op == Opcode.DATAGRAM_SEND_DONE:
+        udp.emit_datagram(run, attempt_id=subject_id, route_id=operand)
+    elif op == Opcode.SKB_DELIVERED:
+        udp.receive_datagram(run, skb_id=subject_id)
     else:
-        udp.lost(run, a)
+        udp.fail_dropped_datagram(run, skb_id=subject_id, cause=operand)
     return 1
 
 
 @LazyUnit
-def choices(memory, op, a, b):
-    """The route of a new request of a client, by its key; by which client it goes to a task that its caller knows (-1: to none); which of the
-    addresses in an answer it takes; how often it may be repeated; or whether a request waits for one of its calls."""
-    run = run_at(memory)
-    if op == Op.OWNER_ENDED:
-        return chosen.ended(run, a, b)
-    if op == Op.SEND:
-        return chosen.nearest(run, a, b)
-    if op == Op.ATTEMPT:
-        return chosen.route_of(run, a, b)
-    if op == Op.ADDRESS:
-        return chosen.shown(run, a)
-    return chosen.waits(run, a, b)
+def make_request_choice(memory: RowMemory, choice: int, subject_id: int, operand: int) -> int:
+    """Make the per-request `Choice` with the matching function of `route_choice`."""
+    run = view_run_state(memory)
+    if choice == RequestChoice.RETRY_LIMIT:
+        return route_choice.evaluate_retry_policy(run, attempt_id=subject_id, outcome=operand)
+    if choice == RequestChoice.NEAREST_ADDRESS:
+        return route_choice.select_nearest_address(
+            run, attempt_id=subject_id, default_index=operand
+        )
+    if choice == RequestChoice.APP_ROUTE:
+        return route_choice.draw_app_route(run, client_id=subject_id, key=operand)
+    if choice == RequestChoice.DISCOVERED_BACKEND:
+        return route_choice.select_discovered_backend(run, request_id=subject_id)
+    return route_choice.decide_conditional_call(run, attempt_id=subject_id, call_index=operand)
 
 
 @LazyUnit
-def queues(memory, op, a, b):
-    """A message is published (0: its publisher waits), or was delivered."""
-    if op == Op.NEXT_CALLS:
-        return message_queues.publish(run_at(memory), a, b)
-    message_queues.delivered(run_at(memory), a, b)
+def run_message_queue_op(memory: RowMemory, op: int, subject_id: int, operand: int) -> int:
+    """Publish a message (returning 0 if the publisher is blocked), or finish a delivery."""
+    if op == Opcode.NEXT_CALLS:
+        return message_queues.publish_message(
+            view_run_state(memory), attempt_id=subject_id, queue_id=operand
+        )
+    message_queues.finish_delivery(view_run_state(memory), request_id=subject_id, outcome=operand)
     return 0
 
 
 @LazyUnit
-def lookahead(memory, a, b, c):
-    """The rows of the next events are fetched."""
-    look_ahead(run_at(memory))
+def run_prefetch(memory: RowMemory, _unused_1: int, _unused_2: int, _unused_3: int) -> None:
+    """Prefetch the rows that the next events will need."""
+    prefetch_upcoming_events(view_run_state(memory))
 
 
-#: Nodes whose rows stay in the processor's cache, so that fetching them ahead would only cost (docs/benchmarks.md).
-CACHED_NODES = 32
-SCHEDULERS = tuple(
+#: Up to this many nodes, all rows stay in the CPU cache and prefetching only costs time.
+MAX_NODES_WITHOUT_PREFETCH = 32
+SCHEDULER_UNITS = tuple(
     unit
     for name in dispatch.SCHEDULER_NAMES
     for unit in dispatch.get_scheduler_units(name).values()
 )
-ALL = (queues, bulk, datagrams, trouble, choices, lookahead, *SCHEDULERS)
+ALL_UNITS = (
+    run_message_queue_op,
+    run_bulk_op,
+    run_udp_op,
+    run_faulty_link,
+    make_request_choice,
+    run_prefetch,
+    *SCHEDULER_UNITS,
+)
 
 
-def from_the_start(scenario: Scenario) -> dict[str, LazyUnit]:
-    """What a scenario needs from its start on, by the field of `Run` that has its address."""
+def select_initial_units(scenario: Scenario) -> dict[str, LazyUnit]:
+    """Return the units that a scenario needs at time 0, by their `RunState` address field."""
     loads = scenario.load.values()
     units = (
-        ("bulk_code", bulk, any(load.bulk is not None for load in loads)),
-        ("datagram_code", datagrams, any(load.datagram is not None for load in loads)),
-        ("choice_code", choices, has_conditional_calls(scenario)),
-        ("queue_code", queues, bool(scenario.queues)),
-        ("lookahead_code", lookahead, len(scenario.node_names()) > CACHED_NODES),
+        ("bulk_code_address", run_bulk_op, any(load.bulk is not None for load in loads)),
+        ("udp_code_address", run_udp_op, any(load.datagram is not None for load in loads)),
+        ("choice_code_address", make_request_choice, has_conditional_calls(scenario)),
+        ("queue_code_address", run_message_queue_op, bool(scenario.queues)),
+        (
+            "prefetch_code_address",
+            run_prefetch,
+            len(scenario.node_names()) > MAX_NODES_WITHOUT_PREFETCH,
+        ),
     )
     return {field: unit for field, unit, used in units if used}
 
 
-def needed(scenario: Scenario) -> list[LazyUnit]:
-    """What a scenario will need, to be compiled beforehand. What is missing here is compiled when it is needed."""
-    units = list(from_the_start(scenario).values())
-    # Advice lets a node die, if there is another one.
+def list_needed_units(scenario: Scenario) -> list[LazyUnit]:
+    """Return the units to precompile for a scenario. Any others are compiled on first use."""
+    units = list(select_initial_units(scenario).values())
+    # The analysis simulates a node failure if there is more than one node.
     if (
         scenario.has_task_changes
         or scenario.outside.has_packet_faults
         or len(scenario.node_names()) > 1
     ) and scenario.load:
-        units.append(trouble)
+        units.append(run_faulty_link)
     for scheduler in {service.ipvs.scheduler for service in scenario.services.values()} & set(
         dispatch.SCHEDULER_NAMES
     ):

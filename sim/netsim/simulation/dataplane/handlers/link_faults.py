@@ -1,154 +1,187 @@
-"""Links in trouble, nodes without power, tasks that end: what skbs meet there."""
+"""Applies link faults, partitions, lossy external clients and VIP failover to skbs in transit."""
 
+from netsim.core.jit.records import NO_ROW
 from netsim.network.linux.conntrack.layout import flow_at, tables_at
 from netsim.network.path.stage import StageContext
 from netsim.results.records.run_record import RequestOutcome
-from netsim.simulation.dataplane.handlers.nic_tx import link, link_of, settle_link
-from netsim.simulation.dataplane.handlers.opcodes import Carried, Op
-from netsim.simulation.dataplane.handlers.primitives import at, came, dropped
-from netsim.simulation.dataplane.handlers.skb import free_skb, next_visit, untold, visit_row
-from netsim.simulation.dataplane.handlers.tcp_loss import thinned
-from netsim.simulation.dataplane.keys import Phase, Tag, fold, name_key
+from netsim.simulation.dataplane.handlers.nic_tx import dequeue_departed, select_link_id, transmit
+from netsim.simulation.dataplane.handlers.opcodes import DropCause, Opcode, PacketKind
+from netsim.simulation.dataplane.handlers.primitives import (
+    record_arrival,
+    record_drop,
+    schedule_event,
+)
+from netsim.simulation.dataplane.handlers.skb import free_skb, get_hop, get_next_hop
+from netsim.simulation.dataplane.keys import EventPhase, KeyTag, derive_key, hash_name
 from netsim.simulation.dataplane.random_streams import DRAW_STEPS, uniform
+from netsim.simulation.dataplane.tables import VIP_UNASSIGNED, RunState
 
-LATE = name_key("late")
-
-
-def link_before(run, skb_id):
-    """The transmitter that an skb stands before."""
-    return link_of(run, skb_id, next_visit(run, run.skbs[skb_id]))
+REORDER_STREAM_KEY = hash_name("late")
 
 
-def origin_of(run, skb_id):
-    """The node whose card an skb on its way to a port left last, through whatever switches and cards of hypervisors, or -1."""
+def get_next_link_id(run: RunState, skb_id: int) -> int:
+    """Return the ID of the link that an skb is about to enter."""
+    return select_link_id(run, skb_id, get_next_hop(run, run.skbs[skb_id]))
+
+
+def find_origin_node(run: RunState, skb_id: int) -> int:
+    """Return the node whose NIC an skb last left, or `NO_ROW` if it did not come from a node."""
     skb = run.skbs[skb_id]
-    for place in range(skb.at - 1, -1, -1):
-        visit = visit_row(run, run.routes[skb.route], place)
-        if visit.context == StageContext.SOFTIRQ:
-            return -1
-        if visit.context == StageContext.LINK:
-            link = run.links[link_of(run, skb_id, visit)]
-            if not link.port and link.node >= 0:
-                return link.node
-    return -1
+    for hop_index in range(skb.next_hop_index - 1, -1, -1):
+        hop = get_hop(run, run.routes[skb.route_id], hop_index)
+        if hop.context == StageContext.SOFTIRQ:
+            return NO_ROW
+        if hop.context == StageContext.LINK:
+            link = run.links[select_link_id(run, skb_id, hop)]
+            if not link.is_switch_port and link.node_id != NO_ROW:
+                return link.node_id
+    return NO_ROW
 
 
-def elsewhere(run, skb_id):
-    """Whether an skb that a client outside sent stands before the first node and the entry's virtual address is not there
-    (`Run.entry_holder`)."""
+def has_missed_vip_holder(run: RunState, skb_id: int) -> bool:
+    """Return whether an external client's skb is entering a node that lacks the floating VIP."""
     skb = run.skbs[skb_id]
-    if skb.kind in (Carried.DATA, Carried.ACK):
-        if run.transfers[skb.owner].back != (skb.kind == Carried.ACK):
+    if skb.kind in (PacketKind.DATA, PacketKind.ACK):
+        if run.transfers[skb.owner_id].is_to_client != (skb.kind == PacketKind.ACK):
             return False
-    elif skb.kind not in (Carried.SYN, Carried.UDP):
+    elif skb.kind not in (PacketKind.SYN, PacketKind.UDP):
         return False
-    return run.links[link_before(run, skb_id)].node != run.entry_holder - 1 and from_outside(
-        run, skb_id
+    return run.links[
+        get_next_link_id(run, skb_id)
+    ].node_id != run.vip_holder_id and is_entering_from_outside(run, skb_id)
+
+
+def is_entering_from_outside(run: RunState, skb_id: int) -> bool:
+    """Return whether an skb comes from an external client and is entering its first node."""
+    skb, link = run.skbs[skb_id], run.links[get_next_link_id(run, skb_id)]
+    if not link.is_switch_port or link.node_id == NO_ROW:
+        return False
+    for hop_index in range(skb.next_hop_index):
+        hop = get_hop(run, run.routes[skb.route_id], hop_index)
+        if hop.context == StageContext.SOFTIRQ:
+            return False
+        if (
+            hop.context == StageContext.LINK
+            and not run.links[select_link_id(run, skb_id, hop)].is_switch_port
+        ):
+            return False
+    return True
+
+
+def reset_or_drop_misdirected_skb(run: RunState, skb_id: int) -> int:
+    """Handle an skb that has missed the holder of the floating VIP, and return a `DropCause`.
+
+    If another node has the VIP, that node does not know the connection, and its RST reaches the
+    client half a round trip later. SYNs and datagrams are dropped silently.
+    """
+    skb = run.skbs[skb_id]
+    if skb.kind in (PacketKind.SYN, PacketKind.UDP) or run.vip_holder_id == VIP_UNASSIGNED:
+        return DropCause.SILENT
+    transfer = run.transfers[skb.owner_id]
+    time_ps = run.now_ps + run.connections[transfer.connection_id].handshake_rtt_ps // 2 + 1
+    key = derive_key(transfer.key, KeyTag.RESET, skb.segment_id)
+    schedule_event(
+        run,
+        time_ps,
+        EventPhase.TIMEOUT,
+        key,
+        Opcode.END_ATTEMPT,
+        transfer.attempt_id,
+        RequestOutcome.RESET,
     )
-
-
-def from_outside(run, skb_id):
-    """Whether an skb at a transmitter comes from the world outside and is about to enter its first node."""
-    skb, link = run.skbs[skb_id], run.links[link_before(run, skb_id)]
-    if not link.port or link.node < 0:
-        return False
-    for place in range(skb.at):
-        visit = visit_row(run, run.routes[skb.route], place)
-        if visit.context == StageContext.SOFTIRQ:
-            return False
-        if visit.context == StageContext.LINK and not run.links[link_of(run, skb_id, visit)].port:
-            return False
-    return True
-
-
-def turned_away(run, skb_id):
-    """What became of such an skb: whoever has the address answers what is no SYN with RST, which is there half a round trip
-    later (another node has the address now and knows nothing of the connection). False: it is lost."""
-    skb = run.skbs[skb_id]
-    if skb.kind in (Carried.SYN, Carried.UDP) or run.entry_holder < 0:
-        untold(run, skb_id)
-        return False
-    transfer = run.transfers[skb.owner]
-    when = run.now + run.connections[transfer.connection].srtt // 2 + 1
-    key = fold(transfer.key, Tag.RESET, skb.code)
-    at(run, when, Phase.TIMEOUT, key, Op.END, transfer.attempt, RequestOutcome.RESET)
     free_skb(run, skb_id)
-    return True
+    return DropCause.NONE
 
 
-def passes(run, skb_id):
-    """Whether a transmitter takes an skb at all."""
-    link = run.links[link_before(run, skb_id)]
-    origin = origin_of(run, skb_id) if link.apart else -1
-    if link.cut or origin < 0:
-        return not link.cut
-    here, there = run.nodes[link.node].group, run.nodes[origin].group
-    return here < 0 or there < 0 or here == there
+def can_cross_link(run: RunState, skb_id: int) -> bool:
+    """Return whether an skb's next link is up and on the sender's side of any partition."""
+    link = run.links[get_next_link_id(run, skb_id)]
+    origin = find_origin_node(run, skb_id) if link.checks_partition else NO_ROW
+    if link.is_down or origin < 0:
+        return not link.is_down
+    own_side, origin_side = (
+        run.nodes[link.node_id].partition_index,
+        run.nodes[origin].partition_index,
+    )
+    return own_side < 0 or origin_side < 0 or own_side == origin_side
 
 
-def troubled_link(run, skb_id, visit_id):
-    """An skb's first packet reaches a transmitter while some link is in trouble. Whether anything goes on."""
-    where = link_before(run, skb_id)
-    if not passes(run, skb_id):
-        run.visits += 1
-        came(run, run.links[where].station)
-        settle_link(run, where)
-        dropped(run, run.links[where].station)
-        untold(run, skb_id)
-        return False
-    run.lost = 0
-    usual = run.links[where].loss
-    if run.outside_loss | run.outside_late and from_outside(run, skb_id):
-        late(run, skb_id, run.links[where].node)
-        run.links[where].loss = max(usual, run.outside_loss)
-    goes_on = link(run, skb_id, visit_id, True)
-    run.links[where].loss = usual
-    if run.gone > 0:
-        thinned(run, skb_id, run.gone, 1)
-        run.gone = 0
-    if run.lost > 0:
-        if goes_on:
-            thinned(run, skb_id, run.lost, 0)
-        else:
-            untold(run, skb_id)
-    return goes_on
+def transmit_with_faults(run: RunState, skb_id: int, hop_id: int) -> int:
+    """Transmit an skb over a link that may be down, partitioned or lossy. Return a `DropCause`."""
+    link_id = get_next_link_id(run, skb_id)
+    if not can_cross_link(run, skb_id):
+        run.event_count += 1
+        record_arrival(run, run.links[link_id].resource_id)
+        dequeue_departed(run, link_id)
+        record_drop(run, run.links[link_id].resource_id)
+        return DropCause.SILENT
+    loss_probability = run.links[link_id].loss_probability
+    if (
+        run.external_loss_probability | run.external_reorder_probability
+        and is_entering_from_outside(run, skb_id)
+    ):
+        reset_on_late_duplicate(run, skb_id, run.links[link_id].node_id)
+        loss_probability = max(loss_probability, run.external_loss_probability)
+    return transmit(run, skb_id, hop_id, loss_probability)
 
 
-def late(run, skb_id, node_id):
-    """Some packets of an skb come a second time, long after the first. Conntrack of kernels before 6.1 takes them for invalid (6e250dcbff1d), so they
-    are not translated: the node itself answers with RST, and the connection is reset."""
+def reset_on_late_duplicate(run: RunState, skb_id: int, node_id: int) -> None:
+    """Reset the connection if a packet of an skb is drawn to arrive again, long after the original.
+
+    Before Linux 6.1 (commit 6e250dcbff1d), conntrack marks such a packet as invalid. It then skips
+    NAT and reaches the node's own TCP stack, which replies with RST.
+    """
     skb = run.skbs[skb_id]
-    if skb.kind != Carried.DATA or not run.outside_late or not run.nodes[node_id].strict:
+    if (
+        skb.kind != PacketKind.DATA
+        or not run.external_reorder_probability
+        or not run.nodes[node_id].rejects_late_packets
+    ):
         return
-    transfer = run.transfers[skb.owner]
-    conn = run.connections[transfer.connection]
-    if conn.closed or conn.flow < 0 or flow_at(tables_at(run.flow_table), conn.flow).nat_space == 0:
+    transfer = run.transfers[skb.owner_id]
+    conn = run.connections[transfer.connection_id]
+    if (
+        conn.is_closed
+        or conn.flow_id < 0
+        or flow_at(tables_at(run.flow_tables_address), conn.flow_id).nat_space == 0
+    ):
         return
-    key = fold(skb.key ^ run.chance ^ LATE, Tag.LOSS, skb.at)
-    for packet in range(skb.packets):
-        if uniform(key, packet) * DRAW_STEPS < run.outside_late:
-            when = run.now + conn.srtt + 1
-            again = fold(transfer.key, Tag.RESET, skb.code)
-            at(run, when, Phase.TIMEOUT, again, Op.END, transfer.attempt, RequestOutcome.RESET)
+    key = derive_key(skb.key ^ run.random_key ^ REORDER_STREAM_KEY, KeyTag.LOSS, skb.next_hop_index)
+    for packet in range(skb.packet_count):
+        if uniform(key, packet) * DRAW_STEPS < run.external_reorder_probability:
+            time_ps = run.now_ps + conn.handshake_rtt_ps + 1
+            reset_key = derive_key(transfer.key, KeyTag.RESET, skb.segment_id)
+            schedule_event(
+                run,
+                time_ps,
+                EventPhase.TIMEOUT,
+                reset_key,
+                Opcode.END_ATTEMPT,
+                transfer.attempt_id,
+                RequestOutcome.RESET,
+            )
             return
 
 
-def stands_in(run, skb_id, node_id):
-    """Whether an skb on its way is in a node or in its card: before one of its stations, or, at the end of its route or before a switch
-    port, behind one."""
+def is_inside_node(run: RunState, skb_id: int, node_id: int) -> bool:
+    """Return whether an skb in transit is inside a node or its NIC.
+
+    That is the case if its next hop belongs to the node. At the end of its route or in front of a
+    switch port, its previous hop decides.
+    """
     skb = run.skbs[skb_id]
-    route, place = run.routes[skb.route], skb.at
-    arrived = place == route.visits
-    if not arrived:
-        visit = visit_row(run, route, place)
-        if visit.context == StageContext.SOFTIRQ:
-            return visit.where == node_id
-        link = run.links[link_of(run, skb_id, visit)]
-        if not link.port:
-            return link.node == node_id
-    if place == 0:
+    route, hop_index = run.routes[skb.route_id], skb.next_hop_index
+    has_arrived = hop_index == route.hop_count
+    if not has_arrived:
+        hop = get_hop(run, route, hop_index)
+        if hop.context == StageContext.SOFTIRQ:
+            return hop.location_id == node_id
+        link = run.links[select_link_id(run, skb_id, hop)]
+        if not link.is_switch_port:
+            return link.node_id == node_id
+    if hop_index == 0:
         return False
-    visit = visit_row(run, route, place - 1)
-    if visit.context == StageContext.LINK:
-        return run.links[link_of(run, skb_id, visit)].node == node_id
-    return arrived and visit.where == node_id
+    hop = get_hop(run, route, hop_index - 1)
+    if hop.context == StageContext.LINK:
+        return run.links[select_link_id(run, skb_id, hop)].node_id == node_id
+    return has_arrived and hop.location_id == node_id

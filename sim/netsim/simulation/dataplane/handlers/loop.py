@@ -1,352 +1,435 @@
-"""The event loop: events in their order, and what follows from each at the same time."""
+"""The event loop. It takes events in order and dispatches each operation to its handler."""
 
 from __future__ import annotations
 
-from typing import Any
-
 from netsim.core.jit.compiled import call_at, entry_point
+from netsim.core.jit.records import NO_ROW
 from netsim.network.linux.conntrack.layout import ACCEPTED, NO_DESTINATION, tables_at
 from netsim.results.records.latency_components import LatencyComponent
 from netsim.results.records.run_record import RequestOutcome
-from netsim.simulation.dataplane.events.queue import first, take, tune
+from netsim.simulation.dataplane.events.queue import peek_next_event, pop_event, tune_bucket_width
 from netsim.simulation.dataplane.handlers import messages, requests, server
-from netsim.simulation.dataplane.handlers.arrivals import arrival, count
-from netsim.simulation.dataplane.handlers.attempt import alive, client_of
-from netsim.simulation.dataplane.handlers.bulk import is_flow, is_flow_skb
-from netsim.simulation.dataplane.handlers.connect import address, with_slot
+from netsim.simulation.dataplane.handlers.arrivals import handle_arrival, mark_if_measured
+from netsim.simulation.dataplane.handlers.attempt import get_client, is_connection_open
+from netsim.simulation.dataplane.handlers.bulk import is_bulk_flow, is_bulk_skb
+from netsim.simulation.dataplane.handlers.connect import handle_dns_answer, use_pool_slot
 from netsim.simulation.dataplane.handlers.connection_pool import release_slot
-from netsim.simulation.dataplane.handlers.cpu import back, core_end
-from netsim.simulation.dataplane.handlers.dns import engine_answered, engine_asked
-from netsim.simulation.dataplane.handlers.latency_breakdown import fill, worked
-from netsim.simulation.dataplane.handlers.nic_rx import receive
-from netsim.simulation.dataplane.handlers.nic_tx import link
-from netsim.simulation.dataplane.handlers.opcodes import Carried, Content, Op, Serving, Status
+from netsim.simulation.dataplane.handlers.cpu import end_turn, unthrottle_thread
+from netsim.simulation.dataplane.handlers.dns import finish_dns_answer, start_dns_answer
+from netsim.simulation.dataplane.handlers.latency_breakdown import (
+    attribute_cpu_wait,
+    attribute_elapsed_time,
+)
+from netsim.simulation.dataplane.handlers.nic_rx import receive_skb
+from netsim.simulation.dataplane.handlers.nic_tx import transmit
+from netsim.simulation.dataplane.handlers.opcodes import (
+    FIRST_ATTEMPT_OP,
+    FIRST_TRANSFER_OP,
+    LAST_RESOURCE_OP,
+    DropCause,
+    LoopStatus,
+    MessageKind,
+    Opcode,
+    PacketKind,
+)
 from netsim.simulation.dataplane.handlers.primitives import (
-    find_slice,
+    advance_time_slice,
     free_row,
-    push,
-    push_held,
-    release,
+    push_operation,
+    push_retained_operation,
+    release_subject,
 )
-from netsim.simulation.dataplane.handlers.skb import datagram, next_visit, spend, untold
+from netsim.simulation.dataplane.handlers.skb import (
+    attribute_skb_time,
+    get_next_hop,
+    send_stream_packet,
+)
 from netsim.simulation.dataplane.handlers.tcp_handshake import (
-    NO_WAYS,
+    ROUTES_MISSING,
     balance_syn,
-    hindered,
-    launch,
-    syn,
+    get_connect_failure,
+    send_syn,
+    start_syn,
 )
-from netsim.simulation.dataplane.handlers.tcp_loss import acked, thinned, timer
-from netsim.simulation.dataplane.handlers.tcp_send import paid, pump, start_transfer
-from netsim.simulation.dataplane.keys import Tag, fold
-from netsim.simulation.dataplane.tables import NEVER
+from netsim.simulation.dataplane.handlers.tcp_loss import handle_ack, handle_retransmit_timer
+from netsim.simulation.dataplane.handlers.tcp_send import (
+    finish_skb_write,
+    send_pending_data,
+    start_transfer,
+)
+from netsim.simulation.dataplane.keys import KeyTag, derive_key
+from netsim.simulation.dataplane.tables import NEVER, UNSET, RunState
 
-GONE_PS = 10**12
+#: How long a closed-loop user waits before trying again while its client is not running.
+CLIENT_DOWN_RETRY_PS = 10**12
 
 
-def at_link(run, skb_id, visit_id):
-    """What happens most, apart from the rest: a function's way in grows with all that it may do. (Inside the loop itself it is no
-    faster, and LLVM takes five times as long.)"""
-    if run.troubles:
-        goes_on = call_at(run.trouble_code, run, skb_id, visit_id, 0) != 0
+def handle_link_arrival(run: RunState, skb_id: int, hop_id: int) -> None:
+    """Pass an skb to a link. This most frequent event bypasses `dispatch` and its prologue."""
+    if run.link_fault_count:
+        cause = call_at(run.link_fault_code_address, run, skb_id, hop_id, 0)
     else:
-        goes_on = link(run, skb_id, visit_id, 0)
-        if run.gone > 0:
-            thinned(run, skb_id, run.gone, 1)
-            run.gone = 0
-    if not goes_on:
-        messages.skb_dropped(run, skb_id)
+        cause = transmit(run, skb_id, hop_id, 0)
+    if cause != DropCause.NONE:
+        messages.handle_dropped_skb(run, skb_id, cause)
 
 
-def at_station(run, op, a, b):
-    """The same at rings and cores. False: ways have to be made, then the same again."""
-    if op == Op.SOFTIRQ:
-        return softirq_visit(run, a, b)
-    if op == Op.DATAGRAM:
-        datagram(run, a, b)
+def dispatch_resource_event(run: RunState, op: int, subject_id: int, operand: int) -> bool:
+    """Run an event of a receive ring, a packet stream or a core. False means a missing route."""
+    if op == Opcode.RING_ARRIVAL:
+        return handle_ring_arrival(run, skb_id=subject_id, hop_id=operand)
+    if op == Opcode.STREAM_PACKET:
+        send_stream_packet(run, stream_id=subject_id, number=operand)
     else:
-        core_end(run, a, b)
+        end_turn(run, core_id=subject_id, turn_number=operand)
     return True
 
 
-def do(run, op, a, b, c):
-    """One operation that is not at a station. False: ways have to be made, then the same again."""
-    if op == Op.ARRIVED:
-        spend(run, a, LatencyComponent.WIRE, run.skbs[a].last_in)
-        if is_flow_skb(run, a):
-            call_at(run.bulk_code, run, op, a, b)
-        else:
-            messages.skb_arrived(run, a)
-    elif op == Op.START_TRANSFER:
-        start_transfer(run, a)
-    elif op == Op.ATTEMPT:
-        requests.next_attempt(run, a)
-    elif op == Op.WITH_SLOT:
-        return with_slot(run, a, b)
-    elif op == Op.SEND:
-        if is_flow(run, a):
-            call_at(run.bulk_code, run, op, a, b)
-        else:
-            messages.send_request(run, a)
-    elif op == Op.SERVE:
-        server.acquire_worker(run, a, Op.START_SERVICE)
-    elif op == Op.START_SERVICE:
-        server.service_starts(run, a, b)
-    elif op == Op.DID_WORK:
-        worked(run, a)
-        server.waits(run, a)
-    elif op == Op.WAITED:
-        server.waited_for(run, a)
-    elif op == Op.NEXT_CALLS:
-        server.next_calls(run, a)
-    elif op == Op.CALL:
-        requests.new_call(run, a, server.work_of(run, a).first_call + b, b, c, waited_for=True)
-    elif op == Op.BACK:
-        if run.attempts[a].worker < 0:
-            server.acquire_worker(run, a, Op.ANSWER)
-        else:
-            server.answer(run, a)
-    elif op == Op.ANSWER:
-        server.waited_in_line(run, a)
-        server.answer(run, a)
-    elif op == Op.DID_WRITE:
-        worked(run, a)
-        run.connections[run.attempts[a].connection].stage = Serving.WRITTEN
-        messages.begin_transfer(run, a, 1, b, Tag.ANSWER, Content.ANSWER)
-        messages.worker_done(run, a)
-    elif op == Op.RELEASE_WORKER:
-        server.release_worker(run, a, b)
-    elif op == Op.DID_READ:
-        worked(run, a)
-        if alive(run, a):
-            requests.end(run, a, run.attempts[a].outcome, 1)
-    elif op == Op.DID_SEND:
-        worked(run, a)
-        if alive(run, a):
-            size = client_of(run, a).request
-            messages.begin_transfer(run, a, 0, size, Tag.REQUEST, Content.REQUEST)
-    elif op == Op.END:
-        if is_flow(run, a):
-            call_at(run.bulk_code, run, op, a, b)
-        else:
-            requests.end(run, a, b, c)
-    elif op == Op.RELEASE_SLOT:
-        release_slot(run, a, b, c)
-    elif op == Op.OWNER_ENDED:
-        requests.owner_ended(run, a, b)
-    elif op == Op.ARRIVAL:
-        arrival(run, a, b)
-    elif op == Op.TIMEOUT:
-        timed_out(run, a, b, c)
+def dispatch(
+    run: RunState, op: int, subject_id: int, first_operand: int, second_operand: int
+) -> bool:
+    """Run any operation after `LAST_RESOURCE_OP`. False means a missing route."""
+    if op >= FIRST_ATTEMPT_OP:
+        return dispatch_request_op(run, op, subject_id, first_operand, second_operand)
+    if op == Opcode.SKB_DELIVERED:
+        deliver_skb(run, skb_id=subject_id)
+    elif op == Opcode.START_TRANSFER:
+        start_transfer(run, transfer_id=subject_id)
+    elif op == Opcode.START_ATTEMPT:
+        requests.start_attempt(run, request_id=subject_id)
+    elif op == Opcode.RELEASE_WORKER:
+        server.release_worker(run, server_id=subject_id, worker_id=first_operand)
+    elif op == Opcode.RELEASE_SLOT:
+        release_slot(run, subject_id, slot_id=first_operand, keep_alive=second_operand != 0)
+    elif op == Opcode.REQUEST_ARRIVAL:
+        handle_arrival(run, workload_id=subject_id, index=first_operand)
+    elif op == Opcode.TIMEOUT:
+        handle_timeout_timer(
+            run, queue_id=subject_id, deadline_ps=first_operand, key=second_operand
+        )
+    elif op >= FIRST_TRANSFER_OP:
+        dispatch_transfer_op(run, op, subject_id, first_operand, second_operand)
     else:
-        return rare(run, op, a, b, c)
+        dispatch_rare_op(run, op, subject_id, first_operand, second_operand)
     return True
 
 
-def rare(run, op, a, b, c):
-    """What happens seldom: handshakes, losses, retries."""
-    if op == Op.SYN:
-        return syn(run, a, b)
-    if op == Op.DID_SYN:
-        launch(run, a, b, c)
-    elif op == Op.DID_ASK_NAME:
-        engine_asked(run, a)
-    elif op == Op.DID_ANSWER_NAME:
-        engine_answered(run, a, b)
-    elif op == Op.ADDRESS:
-        return address(run, a)
-    elif op == Op.SYN_RETRY:
-        if alive(run, a):
-            fill(run, a, LatencyComponent.SYN_RETRY)
-            run.attempts[a].sent = run.now
-            push(run, Op.SYN, a, b)
-    elif op == Op.DID_HELLO:
-        if b >= 0:
-            worked(run, a)
-        if b < 0 or alive(run, a):
-            messages.begin_transfer(run, a, 0, run.tls_hello_bytes, Tag.HELLO, Content.HELLO)
-    elif op == Op.DID_SERVER_TLS:
-        worked(run, a)
-        free_row(run, run.threads, b)
+def dispatch_request_op(
+    run: RunState, op: int, attempt_id: int, first_operand: int, second_operand: int
+) -> bool:
+    """Run one step of an attempt at its client or server. False means a missing route."""
+    if op == Opcode.USE_SLOT:
+        return use_pool_slot(run, attempt_id, slot_id=first_operand)
+    if op in (Opcode.SEND_REQUEST, Opcode.END_ATTEMPT) and is_bulk_flow(run, attempt_id):
+        call_at(run.bulk_code_address, run, op, attempt_id, first_operand)
+    elif op == Opcode.SEND_REQUEST:
+        messages.send_request(run, attempt_id)
+    elif op == Opcode.ACQUIRE_WORKER:
+        server.acquire_worker(run, attempt_id, Opcode.START_SERVICE)
+    elif op == Opcode.START_SERVICE:
+        server.start_service(run, attempt_id, worker_id=first_operand)
+    elif op == Opcode.APP_WORK_DONE:
+        attribute_cpu_wait(run, attempt_id)
+        server.start_app_wait(run, attempt_id)
+    elif op == Opcode.APP_WAIT_END:
+        server.finish_app_wait(run, attempt_id)
+    elif op == Opcode.NEXT_CALLS:
+        server.start_next_calls(run, attempt_id)
+    elif op == Opcode.START_CALL:
+        call_index, repeat_index = first_operand, second_operand
+        client_id = server.get_route_work(run, attempt_id).first_client_id + call_index
+        requests.start_call(run, attempt_id, client_id, call_index, repeat_index, is_blocking=True)
+    elif op == Opcode.CALLS_FINISHED:
+        if run.attempts[attempt_id].worker_id == NO_ROW:
+            server.acquire_worker(run, attempt_id, Opcode.SEND_RESPONSE)
+        else:
+            server.send_response(run, attempt_id)
+    elif op == Opcode.SEND_RESPONSE:
+        server.record_worker_wait(run, attempt_id)
+        server.send_response(run, attempt_id)
+    elif op == Opcode.RESPONSE_WRITE_DONE:
+        messages.finish_response_write(run, attempt_id, size_bytes=first_operand)
+    elif op == Opcode.RESPONSE_READ_DONE:
+        attribute_cpu_wait(run, attempt_id)
+        if is_connection_open(run, attempt_id):
+            requests.end_attempt(
+                run, attempt_id, run.attempts[attempt_id].response_outcome, has_response=True
+            )
+    elif op == Opcode.REQUEST_WRITE_DONE:
+        attribute_cpu_wait(run, attempt_id)
+        if is_connection_open(run, attempt_id):
+            size_bytes = get_client(run, attempt_id).request_bytes
+            messages.begin_transfer(
+                run, attempt_id, size_bytes, KeyTag.REQUEST, MessageKind.REQUEST
+            )
+    elif op in (Opcode.END_ATTEMPT, Opcode.CONNECT_REFUSED):
+        requests.end_attempt(
+            run, attempt_id, outcome=first_operand, has_response=second_operand != 0
+        )
+    elif op == Opcode.ATTEMPT_ENDED:
+        requests.finish_or_retry_request(run, attempt_id, outcome=first_operand)
+    else:
+        return dispatch_connect_op(run, op, attempt_id, first_operand, second_operand)
+    return True
+
+
+def dispatch_connect_op(
+    run: RunState, op: int, attempt_id: int, first_operand: int, second_operand: int
+) -> bool:
+    """Run one step of DNS, a TCP or TLS handshake, or a UDP send. False means a missing route."""
+    if op == Opcode.SEND_SYN:
+        return start_syn(run, attempt_id, retry_count=first_operand)
+    if op == Opcode.DNS_RESOLVED:
+        return handle_dns_answer(run, attempt_id)
+    if op == Opcode.SYN_SEND_DONE:
+        send_syn(run, attempt_id, retry_count=first_operand, cpu_wait_ps=second_operand)
+    elif op == Opcode.DNS_QUERY_DONE:
+        start_dns_answer(run, attempt_id)
+    elif op == Opcode.DNS_ANSWER_DONE:
+        finish_dns_answer(run, attempt_id, thread_id=first_operand)
+    elif op == Opcode.SYN_RETRY:
+        if is_connection_open(run, attempt_id):
+            attribute_elapsed_time(run, attempt_id, LatencyComponent.SYN_RETRY)
+            run.attempts[attempt_id].syn_sent_at_ps = run.now_ps
+            push_operation(run, Opcode.SEND_SYN, attempt_id, first_operand)
+    elif op == Opcode.CLIENT_HELLO_DONE:
+        messages.send_client_hello(run, attempt_id, thread_id=first_operand)
+    elif op == Opcode.SERVER_TLS_DONE:
+        attribute_cpu_wait(run, attempt_id)
+        free_row(run, run.threads, row_id=first_operand)
+        size_bytes = run.tls_server_hello_bytes
         messages.begin_transfer(
-            run, a, 1, run.tls_answer_bytes, Tag.HELLO_ANSWER, Content.HELLO_ANSWER
+            run, attempt_id, size_bytes, KeyTag.SERVER_HELLO, MessageKind.SERVER_HELLO
         )
-    elif op == Op.DID_CLIENT_TLS:
-        worked(run, a)
-        if alive(run, a):
-            push(run, Op.SEND, a)
-    elif op == Op.RTO:
-        timer(run, a, b)
-    elif op == Op.PACE:
-        run.transfers[a].waits = 0
-        pump(run, a, False)
-    elif op == Op.ACKED:
-        acked(run, a, b // 2, c, -1, b % 2)
-    elif op == Op.RETRY:
-        requests.in_vain(run, a)
-        request = run.requests[a]
-        life = run.clients[request.client].life
-        if life & 1 or life != request.life:
-            requests.finished(run, a, RequestOutcome.RESET)
-        else:
-            requests.next_attempt(run, a)
-    elif op == Op.DID_PAY:
-        if paid(run, a, b):
-            messages.release_writer(run, a)
-    elif op == Op.DID_READ_SKB:
-        call_at(run.bulk_code, run, op, a, b)
-    elif op == Op.FLOW:
-        request_id = call_at(run.bulk_code, run, op, a, b)
-        if request_id >= 0:
-            count(run, request_id)
-            run.open_requests -= run.requests[
-                request_id
-            ].counted  # nobody waits for it at the end of a run
-    elif op == Op.ABORT:
-        if not run.transfers[a].sending:
-            messages.release_writer(run, a)
-    elif op == Op.LOST:
-        untold(run, a)
-        messages.skb_dropped(run, a)
-    elif op in (Op.DID_COMPUTE, Op.DID_DAEMON_WORK):
-        free_row(run, run.threads, a)
-    elif op == Op.REFUSED:
-        requests.end(run, a, b)
-    elif op in (Op.SENDMSG, Op.DID_SENDMSG):
-        return call_at(run.datagram_code, run, op, a, b) != 0
-    elif op == Op.ENQUEUE:
-        back(run, a, b)
-    elif op == Op.USER_ASK:
-        workload = run.workloads[a]
-        client_id = requests.source(run, workload, b)
-        if client_id < 0:
-            requests.think(run, a, b, c + 1, GONE_PS)
-        else:
-            key = fold(fold(workload.key, Tag.USER, b), Tag.ARRIVAL, c)
-            count(run, requests.new_request(run, client_id, key, a, c, b))
+    elif op == Opcode.CLIENT_TLS_DONE:
+        attribute_cpu_wait(run, attempt_id)
+        if is_connection_open(run, attempt_id):
+            push_operation(run, Opcode.SEND_REQUEST, attempt_id)
+    else:
+        return call_at(run.udp_code_address, run, op, attempt_id, first_operand) != 0
     return True
 
 
-def timed_out(run, fifo_id, due, key):
-    """The event of a row of time-outs: its first one, if that was not given up meanwhile."""
-    fifo = run.fifos[fifo_id]
-    if due != fifo.time or key != fifo.key:
-        return
-    attempt_id = fifo.first
-    fifo.time = NEVER
-    if (
-        attempt_id >= 0
-        and run.attempts[attempt_id].due == due
-        and run.attempts[attempt_id].due_key == key
-    ):
-        give_up(run, attempt_id)
-    requests.look_at(run, fifo_id)
-
-
-def give_up(run, attempt_id):
-    """The client's time is over."""
-    attempt = run.attempts[attempt_id]
-    fate = RequestOutcome.TIMEOUT
-    if attempt.slot >= 0:
-        conn_id = run.slots[attempt.slot].connection
-        if conn_id >= 0:
-            conn = run.connections[conn_id]
-            if conn.server < 0:
-                fate = hindered(conn)
-            if fate == RequestOutcome.TIMEOUT and conn.too_large:
-                fate = RequestOutcome.MTU
-    requests.end(run, attempt_id, fate)
-
-
-def softirq_visit(run, skb_id, visit_id):
-    """An skb comes to a node's receive work, where a balancer may choose for it. False: ways have to be made, then again."""
-    skb, visit, met = run.skbs[skb_id], run.visit_rows[visit_id], ACCEPTED
-    if run.nodes[visit.where].down:
-        untold(run, skb_id)
-        messages.skb_dropped(run, skb_id)
-        return True
-    if visit.chooses and skb.kind in (Carried.SYN, Carried.UDP):
-        is_syn = skb.kind == Carried.SYN
-        met = (
-            balance_syn(run, skb)
-            if is_syn
-            else call_at(run.datagram_code, run, Op.SOFTIRQ, skb_id, 0)
+def dispatch_transfer_op(
+    run: RunState, op: int, transfer_id: int, first_operand: int, second_operand: int
+) -> None:
+    """Run a timer of a TCP transfer, or continue after its thread has written or read an skb."""
+    if op == Opcode.RETRANSMIT_TIMER:
+        handle_retransmit_timer(run, transfer_id, timer_number=first_operand)
+    elif op == Opcode.RESUME_TRANSFER:
+        run.transfers[transfer_id].is_paused = 0
+        send_pending_data(run, transfer_id, is_new_write=False)
+    elif op in (Opcode.LATE_ACK, Opcode.LATE_RETRANSMIT_ACK):
+        size_bytes, sent_at_ps, was_retransmitted = (
+            first_operand,
+            second_operand,
+            op == Opcode.LATE_RETRANSMIT_ACK,
         )
-        if met == NO_WAYS:
+        handle_ack(
+            run, transfer_id, size_bytes, sent_at_ps, UNSET, was_retransmitted=was_retransmitted
+        )
+    elif op == Opcode.SKB_WRITE_DONE:
+        if not finish_skb_write(run, transfer_id, size_bytes=first_operand):
+            messages.release_writing_worker(run, transfer_id)
+    elif op == Opcode.SKB_READ_DONE:
+        call_at(run.bulk_code_address, run, op, transfer_id, 0)
+    elif op == Opcode.ABORT_TRANSFER and not run.transfers[transfer_id].is_writing:
+        messages.release_writing_worker(run, transfer_id)
+
+
+def dispatch_rare_op(
+    run: RunState, op: int, subject_id: int, first_operand: int, second_operand: int
+) -> None:
+    """Run an infrequent operation whose subject is neither an attempt nor a transfer."""
+    if op == Opcode.RETRY_REQUEST:
+        requests.retry_request(run, request_id=subject_id)
+    elif op == Opcode.START_BULK_FLOW:
+        request_id = call_at(run.bulk_code_address, run, op, subject_id, first_operand)
+        if request_id != NO_ROW:
+            mark_if_measured(run, request_id)
+            # The run does not wait for bulk flows to finish.
+            run.open_request_count -= run.requests[request_id].is_measured
+    elif op == Opcode.SKB_LOST:
+        messages.handle_dropped_skb(run, skb_id=subject_id, cause=DropCause.SILENT)
+    elif op in (Opcode.BACKGROUND_WORK_DONE, Opcode.DOCKERD_WORK_DONE):
+        free_row(run, run.threads, subject_id)
+    elif op == Opcode.UNTHROTTLE_THREAD:
+        unthrottle_thread(run, core_id=subject_id, thread_id=first_operand)
+    elif op == Opcode.USER_REQUEST:
+        start_user_request(run, subject_id, user_index=first_operand, index=second_operand)
+
+
+def deliver_skb(run: RunState, skb_id: int) -> None:
+    """Deliver an skb that has reached the end of its route."""
+    attribute_skb_time(run, skb_id, LatencyComponent.WIRE, run.skbs[skb_id].last_packet_at_ps)
+    if is_bulk_skb(run, skb_id):
+        call_at(run.bulk_code_address, run, Opcode.SKB_DELIVERED, skb_id, 0)
+    else:
+        messages.handle_arrived_skb(run, skb_id)
+
+
+def start_user_request(run: RunState, workload_id: int, user_index: int, index: int) -> None:
+    """Start a closed-loop user's next request, or skip it while the user's client is down."""
+    workload = run.workloads[workload_id]
+    client_id = requests.select_workload_client(run, workload, user_index)
+    if client_id == NO_ROW:
+        requests.schedule_user_request(
+            run, workload_id, user_index, index + 1, CLIENT_DOWN_RETRY_PS
+        )
+    else:
+        key = derive_key(derive_key(workload.key, KeyTag.USER, user_index), KeyTag.ARRIVAL, index)
+        mark_if_measured(
+            run, requests.start_request(run, client_id, key, workload_id, index, user_index)
+        )
+
+
+def handle_timeout_timer(run: RunState, queue_id: int, deadline_ps: int, key: int) -> None:
+    """Time out the first attempt of a timeout queue, unless it has finished meanwhile."""
+    timeouts = run.timeout_queues[queue_id]
+    if deadline_ps != timeouts.timer_at_ps or key != timeouts.timer_key:
+        return
+    attempt_id = timeouts.first_attempt_id
+    timeouts.timer_at_ps = NEVER
+    if (
+        attempt_id != NO_ROW
+        and run.attempts[attempt_id].deadline_ps == deadline_ps
+        and run.attempts[attempt_id].deadline_key == key
+    ):
+        time_out_attempt(run, attempt_id)
+    requests.arm_timeout_timer(run, queue_id)
+
+
+def time_out_attempt(run: RunState, attempt_id: int) -> None:
+    """Fail an attempt whose timeout has expired, with the most specific outcome known."""
+    attempt = run.attempts[attempt_id]
+    outcome = RequestOutcome.TIMEOUT
+    if attempt.slot_id != NO_ROW:
+        conn_id = run.pool_slots[attempt.slot_id].connection_id
+        if conn_id != NO_ROW:
+            conn = run.connections[conn_id]
+            if conn.server_id == NO_ROW:
+                outcome = get_connect_failure(conn)
+            if outcome == RequestOutcome.TIMEOUT and conn.exceeded_mtu:
+                outcome = RequestOutcome.MTU
+    requests.end_attempt(run, attempt_id, outcome)
+
+
+def handle_ring_arrival(run: RunState, skb_id: int, hop_id: int) -> bool:
+    """Receive an skb on a node, where IPVS may pick its backend. False means a missing route."""
+    skb, hop, verdict = run.skbs[skb_id], run.hops[hop_id], ACCEPTED
+    if run.nodes[hop.location_id].is_down:
+        messages.handle_dropped_skb(run, skb_id, DropCause.SILENT)
+        return True
+    if hop.selects_backend and skb.kind in (PacketKind.SYN, PacketKind.UDP):
+        if skb.kind == PacketKind.SYN:
+            verdict = balance_syn(run, skb)
+        else:
+            verdict = call_at(run.udp_code_address, run, Opcode.RING_ARRIVAL, skb_id, 0)
+        if verdict == ROUTES_MISSING:
             return False
-        visit = next_visit(run, skb)
-    run.visits += 1
-    if met < 0 or not receive(run, skb_id, visit):
-        messages.skb_dropped(run, skb_id, met == NO_DESTINATION)
+        hop = get_next_hop(run, skb)
+    run.event_count += 1
+    if verdict < 0:
+        cause = DropCause.NO_BACKEND if verdict == NO_DESTINATION else DropCause.FLOW_TABLES
+        messages.handle_dropped_skb(run, skb_id, cause)
+    elif not receive_skb(run, skb_id, hop):
+        messages.handle_dropped_skb(run, skb_id, DropCause.RESOURCE)
     return True
 
 
 @entry_point
-def advance(run, until, room, max_events, max_ended):
-    """Run events before ``until``, at most ``max_events``. Returns Status.DONE (with what is left of ``max_events`` unused), Status.GROW
-    when less than ``room`` rows are left somewhere, Status.FULL when ended requests have to be counted, or Status.NEED_WAYS."""
-    run.until = until
-    sure = 0  # events that find room whatever they do
+def advance(
+    run: RunState, until_ps: int, reserve_rows: int, max_events: int, max_finished: int
+) -> int:
+    """Run the events that are due before `until_ps`.
+
+    Args:
+        run: The data plane's memory.
+        until_ps: The simulation time to advance to.
+        reserve_rows: The most rows of any table that one event can allocate.
+        max_events: The number of events after which to return, so that Python can report progress.
+        max_finished: The capacity of `run.finished_requests`.
+
+    Returns:
+        A `LoopStatus`. Unless it is `DONE`, the caller resolves it and calls again.
+    """
+    run.batch_end_ps = until_ps
+    unchecked_events = 0  # Events that can run before the free rows must be checked again.
     while True:
         if run.stack_depth > 0:
             run.stack_depth -= 1
-            top = run.stack[run.stack_depth]
-            op, a, b, c = top.operation, top.a, top.b, top.c
+            top = run.operation_stack[run.stack_depth]
+            op, subject_id = top.opcode, top.subject_id
+            first_operand, second_operand = top.first_operand, top.second_operand
         else:
-            event_id = first(run)
-            if event_id < 0 or run.events[event_id].time >= until:
-                run.now = max(run.now, until)
-                return Status.DONE
+            event_id = peek_next_event(run)
+            if event_id == NO_ROW or run.events[event_id].time_ps >= until_ps:
+                run.now_ps = max(run.now_ps, until_ps)
+                return LoopStatus.DONE
             if max_events == 0:
-                return Status.PAUSE
-            if sure == 0:
-                sure = min_left(run) // room
-                if sure <= 0:
-                    return Status.GROW
-                sure = min(sure, (max_ended - run.ended_count) // room)
-                if sure == 0:
-                    return Status.FULL
-                run.until_tuning -= sure
-                if run.until_tuning <= 0:
-                    tune(run)
+                return LoopStatus.BATCH_FINISHED
+            if unchecked_events == 0:
+                unchecked_events = count_min_free_rows(run) // reserve_rows
+                if unchecked_events <= 0:
+                    return LoopStatus.NEEDS_ROWS
+                unchecked_events = min(
+                    unchecked_events, (max_finished - run.finished_request_count) // reserve_rows
+                )
+                if unchecked_events == 0:
+                    return LoopStatus.NEEDS_FLUSH
+                run.events_until_tuning -= unchecked_events
+                if run.events_until_tuning <= 0:
+                    tune_bucket_width(run)
                     continue
-            if run.now >= run.looked_until:
-                call_at(run.lookahead_code, run, 0, 0, 0)
+            if run.now_ps >= run.prefetched_until_ps:
+                call_at(run.prefetch_code_address, run, 0, 0, 0)
             max_events -= 1
-            sure -= 1
-            event = take(run, event_id)
-            run.now = event.time
-            if run.now >= run.slice_to:
-                find_slice(run)
-            op, a, b, c = event.operation, event.a, event.b, event.c
-        if op == Op.LINK:
-            at_link(run, a, b)
-        elif op <= Op.CORE_END:
-            if not at_station(run, op, a, b):
-                push_held(run, op, a, b, c)
-                return Status.NEED_WAYS
-        elif do(run, op, a, b, c):
-            release(run, op, a)
+            unchecked_events -= 1
+            event = pop_event(run, event_id)
+            run.now_ps = event.time_ps
+            if run.now_ps >= run.slice_end_ps:
+                advance_time_slice(run)
+            op, subject_id = event.opcode, event.subject_id
+            first_operand, second_operand = event.first_operand, event.second_operand
+        if op == Opcode.LINK_ARRIVAL:
+            handle_link_arrival(run, skb_id=subject_id, hop_id=first_operand)
+        elif op <= LAST_RESOURCE_OP:
+            if not dispatch_resource_event(run, op, subject_id, first_operand):
+                push_retained_operation(run, op, subject_id, first_operand, second_operand)
+                return LoopStatus.NEEDS_ROUTES
+        elif dispatch(run, op, subject_id, first_operand, second_operand):
+            release_subject(run, op, subject_id)
         else:
-            push_held(run, op, a, b, c)
-            return Status.NEED_WAYS
+            push_retained_operation(run, op, subject_id, first_operand, second_operand)
+            return LoopStatus.NEEDS_ROUTES
 
 
-def events_left(run: Any) -> Any:
-    """The free rows of events, less one for each thread where limits of processor time may hold all that wait back at once."""
-    held_back = run.threads.rows - run.threads.left if run.quotas.rows > 0 else 0
-    return run.events.left - held_back
+def count_free_events(run: RunState) -> int:
+    """Count the free event rows, less one for each thread that a CPU quota could throttle."""
+    throttled_count = run.threads.rows - run.threads.left if run.cpu_quotas.rows > 0 else 0
+    return run.events.left - throttled_count
 
 
-def min_left(run: Any) -> Any:
-    """The fewest free rows of any table."""
-    packets = min(run.skbs.left, run.queued.left, events_left(run), run.transfers.left)
-    asked = min(run.attempts.left, run.requests.left, run.connections.left, run.slots.left)
+def count_min_free_rows(run: RunState) -> int:
+    """Return the smallest number of free rows among the tables that grow."""
+    packet_rows = min(
+        run.skbs.left, run.queue_entries.left, count_free_events(run), run.transfers.left
+    )
+    request_rows = min(
+        run.attempts.left, run.requests.left, run.connections.left, run.pool_slots.left
+    )
     return min(
-        packets, asked, run.threads.left, run.workers.left, tables_at(run.flow_table).free_count
+        packet_rows,
+        request_rows,
+        run.threads.left,
+        run.workers.left,
+        tables_at(run.flow_tables_address).free_count,
     )
 
 
-def no_room(run, room, max_ended):
-    """Whether Python has to make room before more is begun or ended (`netsim.simulation.dataplane.memory.Memory.repeat`)."""
-    return min_left(run) < room or run.ended_count + room > max_ended
+def is_out_of_rows(run: RunState, reserve_rows: int, max_finished: int) -> bool:
+    """Return whether Python must grow or flush a table before another request is finished."""
+    return (
+        count_min_free_rows(run) < reserve_rows
+        or run.finished_request_count + reserve_rows > max_finished
+    )

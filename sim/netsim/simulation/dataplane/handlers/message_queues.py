@@ -1,158 +1,181 @@
-"""Queues of messages at a broker: who publishes goes on once the broker has the message, and consumers work off what waits.
+"""Message queues at a broker task, from which consumer tasks take their work.
 
-A message is published by a request to the broker's task. The broker hands it to one of the consumers' tasks, in turn, over connections that
-are kept, and as many at a time as that task has workers (RabbitMQ's prefetch). The answer to that is its acknowledgement: whose
-process ends before has not done it, and the message goes back to the front. So what waits here waits as in M/M/c.
+A publisher sends a request to the broker and continues once the broker has the message. The broker
+delivers messages to the consumers in turn over pooled connections, with at most one message per
+consumer worker (RabbitMQ's prefetch). The response is the acknowledgment. If the consumer exits
+first, the message returns to the front of the queue. The queue therefore behaves like M/M/c.
 """
 
 from netsim.core.jit.compiled import entry_point
+from netsim.core.jit.records import NO_ROW
 from netsim.results.records.run_record import RequestOutcome
-from netsim.simulation.dataplane.handlers import primitives as rows
-from netsim.simulation.dataplane.handlers.opcodes import Op
-from netsim.simulation.dataplane.handlers.requests import new_request
-from netsim.simulation.dataplane.keys import Tag, fold
-from netsim.simulation.dataplane.tables import BLOCK, REJECT
+from netsim.simulation.dataplane.handlers import primitives
+from netsim.simulation.dataplane.handlers.opcodes import Opcode
+from netsim.simulation.dataplane.handlers.requests import start_request
+from netsim.simulation.dataplane.keys import KeyTag, derive_key
+from netsim.simulation.dataplane.tables import (
+    OVERFLOW_BLOCK,
+    OVERFLOW_REJECT,
+    MessageQueue,
+    RunState,
+    has_exited,
+)
 
 
-def publish(run, attempt_id, queue_id):
-    """A request brings a message. False: it is answered once there is room."""
+def publish_message(run: RunState, attempt_id: int, queue_id: int) -> bool:
+    """Add a request's message to a queue. Return False if the publisher must wait for space."""
     queue = run.message_queues[queue_id]
-    if queue.depth >= queue.size:
-        if queue.full == BLOCK:
-            run.attempts[attempt_id].refs += 1
-            rows.append(run, queue.blocked, attempt_id)
+    if queue.depth >= queue.max_depth:
+        if queue.overflow_policy == OVERFLOW_BLOCK:
+            run.attempts[attempt_id].reference_count += 1
+            primitives.append_entry(run, queue.blocked_publishers, attempt_id)
             return False
-        if queue.full == REJECT:
-            queue.rejected += rows.measuring(run)
-            run.attempts[attempt_id].served_outcome = RequestOutcome.REJECTED
+        if queue.overflow_policy == OVERFLOW_REJECT:
+            queue.rejected_count += primitives.is_measuring(run)
+            run.attempts[attempt_id].server_outcome = RequestOutcome.REJECTED
             return True
-        lose_first(run, queue)
-        queue.dropped += rows.measuring(run)
-    put_in(run, queue)
-    while work_off(run, queue_id):
+        drop_oldest_message(run, queue)
+        queue.dropped_count += primitives.is_measuring(run)
+    append_message(run, queue)
+    while try_advance_queue(run, queue_id):
         pass
     return True
 
 
-def put_in(run, queue):
-    """A new message stands at the end."""
-    rows.append(run, queue.messages, run.now, queue.number)
-    queue.number += 1
-    queue.published += rows.measuring(run)
-    longer(run, queue)
+def append_message(run: RunState, queue: MessageQueue) -> None:
+    """Append a new message to a queue."""
+    primitives.append_entry(run, queue.messages, run.now_ps, queue.next_message_number)
+    queue.next_message_number += 1
+    queue.published_count += primitives.is_measuring(run)
+    increment_depth(run, queue)
 
 
-def longer(run, queue):
-    """One message more waits."""
-    rows.came(run, queue.station)
+def increment_depth(run: RunState, queue: MessageQueue) -> None:
+    """Count one more waiting message."""
+    primitives.record_arrival(run, queue.resource_id)
     queue.depth += 1
-    queue.max_depth = max(queue.max_depth, queue.depth * rows.measuring(run))
+    queue.peak_depth = max(queue.peak_depth, queue.depth * primitives.is_measuring(run))
 
 
-def lose_first(run, queue):
-    """The message that has waited longest is gone."""
-    since = rows.pop_front(run, queue.messages).first
+def drop_oldest_message(run: RunState, queue: MessageQueue) -> None:
+    """Discard the oldest message of a queue."""
+    published_at_ps, _, _ = primitives.pop_front(run, queue.messages)
     queue.depth -= 1
-    rows.busy(run, queue.station, since, run.now)
-    rows.dropped(run, queue.station)
+    primitives.record_busy_time(run, queue.resource_id, published_at_ps, run.now_ps)
+    primitives.record_drop(run, queue.resource_id)
 
 
-def work_off(run, queue_id):
-    """One message goes to a consumer, or one that waited for room comes in. False: nothing can be done."""
+def try_advance_queue(run: RunState, queue_id: int) -> bool:
+    """Admit a blocked publisher or deliver one message. Return False if neither is possible."""
     queue = run.message_queues[queue_id]
-    if queue.blocked.head >= 0 and queue.depth < queue.size:
-        attempt_id = rows.pop_front(run, queue.blocked).first
-        put_in(run, queue)
-        rows.push(run, Op.BACK, attempt_id)
-        rows.release_attempt(run, attempt_id)
+    if queue.blocked_publishers.head != NO_ROW and queue.depth < queue.max_depth:
+        attempt_id, _, _ = primitives.pop_front(run, queue.blocked_publishers)
+        append_message(run, queue)
+        primitives.push_operation(run, Opcode.CALLS_FINISHED, attempt_id)
+        primitives.release_attempt(run, attempt_id)
         return True
-    client_id = ready(run, queue) if queue.depth else -1
-    if client_id < 0:
+    client_id = pick_free_consumer(run, queue) if queue.depth else NO_ROW
+    if client_id == NO_ROW:
         return False
-    deliver(run, queue_id, client_id)
+    deliver_message(run, queue_id, client_id)
     return True
 
 
-def ready(run, queue):
-    """The consumer whose turn it is, of those that have a free worker; -1 if none has."""
-    for step in range(queue.consumers):
-        place = (queue.turn + step) % queue.consumers
-        client_id = run.lists[queue.first_consumer + place]
-        server = run.servers[run.clients[client_id].consumer]
-        if run.clients[client_id].free_workers > 0 and server.listens and not server.life & 1:
-            queue.turn = place + 1
+def pick_free_consumer(run: RunState, queue: MessageQueue) -> int:
+    """Return the client of the next consumer that has a free worker, or `NO_ROW`."""
+    for step in range(queue.consumer_count):
+        index = (queue.next_consumer_index + step) % queue.consumer_count
+        client_id = run.int_lists[queue.consumers_offset + index]
+        server = run.servers[run.clients[client_id].consumer_server_id]
+        if (
+            run.clients[client_id].free_consumer_workers > 0
+            and server.is_listening
+            and not has_exited(server.process_epoch)
+        ):
+            queue.next_consumer_index = index + 1
             return client_id
-    return -1
+    return NO_ROW
 
 
-def deliver(run, queue_id, client_id):
-    """The first message goes to a consumer."""
+def deliver_message(run: RunState, queue_id: int, client_id: int) -> None:
+    """Send the oldest message of a queue to a consumer."""
     queue, client = run.message_queues[queue_id], run.clients[client_id]
-    message = rows.pop_front(run, queue.messages)
-    since, number, tries = message.first, message.second, message.third
+    published_at_ps, message_number, redelivery_count = primitives.pop_front(run, queue.messages)
     queue.depth -= 1
-    client.free_workers -= 1
-    if rows.measuring(run):
-        queue.oldest = max(queue.oldest, run.now - since)
-    run.stations[queue.station].served += 1
-    rows.busy(run, queue.station, since, run.now)
-    rows.waited(run, queue.station, since, run.now - since)
-    key = fold(fold(queue.key, Tag.MESSAGE, number), Tag.MESSAGE, tries)
-    request = run.requests[new_request(run, client_id, key, -1, number, since)]
-    request.call, request.copy, request.serial = queue_id, tries, run.servers[client.consumer].life
+    client.free_consumer_workers -= 1
+    if primitives.is_measuring(run):
+        queue.max_wait_ps = max(queue.max_wait_ps, run.now_ps - published_at_ps)
+    run.resources[queue.resource_id].served_count += 1
+    primitives.record_busy_time(run, queue.resource_id, published_at_ps, run.now_ps)
+    primitives.record_wait(run, queue.resource_id, published_at_ps, run.now_ps - published_at_ps)
+    key = derive_key(
+        derive_key(queue.key, KeyTag.MESSAGE, message_number), KeyTag.MESSAGE, redelivery_count
+    )
+    request = run.requests[start_request(run, client_id, key, -1, message_number)]
+    request.published_at_ps, request.redelivery_count = published_at_ps, redelivery_count
+    request.consumer_epoch = run.servers[client.consumer_server_id].process_epoch
 
 
-def delivered(run, request_id, fate):
-    """A consumer has acknowledged a message, failed at it, or ended."""
+def finish_delivery(run: RunState, request_id: int, outcome: int) -> None:
+    """Count a finished delivery, or requeue its message if the consumer has exited."""
     request = run.requests[request_id]
-    client, queue = run.clients[request.client], run.message_queues[request.call]
-    if client.life & 1:  # the broker's process has ended, and it with it
-        queue.lost += rows.measuring(run)
+    client = run.clients[request.client_id]
+    queue = run.message_queues[client.message_queue_id]
+    if has_exited(client.process_epoch):  # The broker has exited, and the message is gone with it.
+        queue.lost_count += primitives.is_measuring(run)
         return
-    client.free_workers += 1
-    if fate == RequestOutcome.COMPLETED:
-        queue.done += rows.measuring(run)
-    elif run.servers[client.consumer].life != request.serial:
-        back_in_front(run, queue, request.user, request.index, request.copy + 1)
+    client.free_consumer_workers += 1
+    if outcome == RequestOutcome.COMPLETED:
+        queue.done_count += primitives.is_measuring(run)
+    elif run.servers[client.consumer_server_id].process_epoch != request.consumer_epoch:
+        redeliveries = request.redelivery_count + 1
+        requeue_message(run, queue, request.published_at_ps, request.sequence_number, redeliveries)
     else:
-        queue.failed += rows.measuring(run)
-    while work_off(run, request.call):
+        queue.failed_count += primitives.is_measuring(run)
+    while try_advance_queue(run, client.message_queue_id):
         pass
 
 
-def back_in_front(run, queue, since, number, tries):
-    """A message waits again, before all others."""
-    behind = queue.messages.head
-    queue.messages.head = -1
-    last = queue.messages.tail
-    rows.append(run, queue.messages, since, number, tries)
-    if behind >= 0:
-        run.queued[queue.messages.head].next = behind
-        queue.messages.tail = last
-    longer(run, queue)
+def requeue_message(
+    run: RunState,
+    queue: MessageQueue,
+    published_at_ps: int,
+    message_number: int,
+    redelivery_count: int,
+) -> None:
+    """Put an unacknowledged message back at the front of its queue."""
+    old_head_id = queue.messages.head
+    queue.messages.head = NO_ROW
+    old_tail_id = queue.messages.tail
+    primitives.append_entry(run, queue.messages, published_at_ps, message_number, redelivery_count)
+    if old_head_id != NO_ROW:
+        run.queue_entries[queue.messages.head].next_id = old_head_id
+        queue.messages.tail = old_tail_id
+    increment_depth(run, queue)
 
 
 @entry_point
-def broker_ended(run, server_id):
-    """The process of a broker has ended: what waits there is lost."""
+def discard_broker_queues(run: RunState, server_id: int) -> None:
+    """Discard the messages and blocked publishers of a broker that has exited."""
     for queue_id in range(run.message_queues.rows):
         queue = run.message_queues[queue_id]
-        if queue.server != server_id:
+        if queue.server_id != server_id:
             continue
         while queue.depth:
-            lose_first(run, queue)
-            queue.lost += rows.measuring(run)
-        while queue.blocked.head >= 0:
-            rows.release_attempt(run, rows.pop_front(run, queue.blocked).first)
+            drop_oldest_message(run, queue)
+            queue.lost_count += primitives.is_measuring(run)
+        while queue.blocked_publishers.head != NO_ROW:
+            attempt_id, _, _ = primitives.pop_front(run, queue.blocked_publishers)
+            primitives.release_attempt(run, attempt_id)
 
 
 @entry_point
-def go_on(run, most):
-    """Consumers have begun: up to so many messages of each queue go to them. Whether there are more."""
-    more = 0
+def deliver_pending_messages(run: RunState, max_messages: int) -> int:
+    """Deliver up to `max_messages` from each queue. Return nonzero if more may be deliverable."""
+    has_more = 0
     for queue_id in range(run.message_queues.rows):
         count = 0
-        while count < most and work_off(run, queue_id):
+        while count < max_messages and try_advance_queue(run, queue_id):
             count += 1
-        more |= count == most
-    return more
+        has_more |= count == max_messages
+    return has_more

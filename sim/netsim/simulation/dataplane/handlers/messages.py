@@ -1,237 +1,351 @@
-"""Skbs arrive or are lost, and what follows when a whole message is there."""
+"""Handles skbs that arrive or are dropped, and continues a request once a message is complete."""
 
 from netsim.core.jit.compiled import call_at
+from netsim.core.jit.records import NO_ROW
 from netsim.network.linux.conntrack.layout import tables_at
 from netsim.network.linux.conntrack.steps import use_connection
 from netsim.network.linux.conntrack.timers import reset_connection
 from netsim.results.records.latency_components import LatencyComponent
 from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers.attempt import (
-    alive,
-    client_of,
-    server_ended,
-    server_of,
-    thread_of,
+    get_client,
+    get_client_thread_id,
+    get_server_id,
+    has_server_exited,
+    is_connection_open,
 )
-from netsim.simulation.dataplane.handlers.connection_pool import spare_thread
-from netsim.simulation.dataplane.handlers.cpu import start_work
+from netsim.simulation.dataplane.handlers.connection_pool import create_extra_thread
+from netsim.simulation.dataplane.handlers.cpu import start_cpu_work
 from netsim.simulation.dataplane.handlers.latency_breakdown import (
-    add_cost,
-    message_cost,
-    stages_cost,
-    take,
+    attribute_cpu_cost,
+    attribute_cpu_wait,
+    attribute_message_cost,
+    attribute_stage_costs,
+    merge_attempt_breakdown,
 )
-from netsim.simulation.dataplane.handlers.opcodes import Carried, Content, Op, Peer, Serving
-from netsim.simulation.dataplane.handlers.primitives import push, release_transfer
-from netsim.simulation.dataplane.handlers.skb import free_skb, new_skb, onward
-from netsim.simulation.dataplane.handlers.tcp_handshake import opened, syn_again, syn_arrived
-from netsim.simulation.dataplane.handlers.tcp_loss import ack_lost, acked, data_lost
+from netsim.simulation.dataplane.handlers.opcodes import (
+    CLIENT_FIN,
+    SERVER_FIN,
+    DropCause,
+    MessageKind,
+    Opcode,
+    PacketKind,
+    PeerState,
+    ServerPhase,
+)
+from netsim.simulation.dataplane.handlers.primitives import push_operation, release_transfer
+from netsim.simulation.dataplane.handlers.skb import (
+    create_skb,
+    forward_skb,
+    free_skb,
+    get_loss_count,
+)
+from netsim.simulation.dataplane.handlers.tcp_handshake import (
+    handle_syn,
+    handle_syn_ack,
+    schedule_syn_retry,
+)
+from netsim.simulation.dataplane.handlers.tcp_loss import (
+    handle_ack,
+    handle_lost_ack,
+    record_lost_segment,
+)
 from netsim.simulation.dataplane.handlers.tcp_send import (
-    close,
-    data_read,
-    leaves_server,
-    new_transfer,
+    acknowledge_segment,
+    close_connection,
+    create_transfer,
+    detach_from_server,
+    get_route_set,
     send_fin,
-    ways_of,
 )
-from netsim.simulation.dataplane.handlers.tsq import dropped_inside
-from netsim.simulation.dataplane.keys import Tag, fold
-from netsim.simulation.dataplane.tables import SPLIT_QUEUED
+from netsim.simulation.dataplane.handlers.tsq import release_dropped_bytes
+from netsim.simulation.dataplane.keys import KeyTag, derive_key
+from netsim.simulation.dataplane.tables import TRACKS_LATENCY_AND_TSQ, RunState
 
 
-def begin_transfer(run, attempt_id, back, size, tag, kind):
-    attempt = run.attempts[attempt_id]
-    key = fold(attempt.key, tag, 0)
-    transfer_id = new_transfer(run, attempt.connection, back, size, key, kind, attempt_id)
-    push(run, Op.START_TRANSFER, transfer_id)
+def begin_transfer(run: RunState, attempt_id: int, size_bytes: int, tag: int, kind: int) -> int:
+    """Start to send a message of this `MessageKind` for an attempt, and return the transfer ID."""
+    key = derive_key(run.attempts[attempt_id].key, tag, 0)
+    transfer_id = create_transfer(run, attempt_id, size_bytes, key, kind)
+    push_operation(run, Opcode.START_TRANSFER, transfer_id)
     return transfer_id
 
 
-def worker_done(run, attempt_id):
-    """The worker of an attempt is free next."""
-    push(run, Op.RELEASE_WORKER, server_of(run, attempt_id), run.attempts[attempt_id].worker)
+def send_client_hello(run: RunState, attempt_id: int, thread_id: int) -> None:
+    """Send the TLS ClientHello that a thread, or an external client (`NO_ROW`), has prepared."""
+    if thread_id != NO_ROW:
+        attribute_cpu_wait(run, attempt_id)
+    if thread_id == NO_ROW or is_connection_open(run, attempt_id):
+        begin_transfer(
+            run,
+            attempt_id,
+            run.tls_client_hello_bytes,
+            KeyTag.CLIENT_HELLO,
+            MessageKind.CLIENT_HELLO,
+        )
 
 
-def release_writer(run, transfer_id):
-    """A large answer is there, or its client is gone: the worker that wrote it is free, once."""
+def finish_response_write(run: RunState, attempt_id: int, size_bytes: int) -> None:
+    """Send a response that a worker has written to the socket, and release the worker."""
+    attribute_cpu_wait(run, attempt_id)
+    run.connections[
+        run.attempts[attempt_id].connection_id
+    ].server_phase = ServerPhase.RESPONSE_WRITTEN
+    begin_transfer(run, attempt_id, size_bytes, KeyTag.RESPONSE, MessageKind.RESPONSE)
+    push_worker_release(run, attempt_id)
+
+
+def push_worker_release(run: RunState, attempt_id: int) -> None:
+    """Release an attempt's worker as the next operation."""
+    push_operation(
+        run,
+        Opcode.RELEASE_WORKER,
+        get_server_id(run, attempt_id),
+        run.attempts[attempt_id].worker_id,
+    )
+
+
+def release_writing_worker(run: RunState, transfer_id: int) -> None:
+    """Release the worker that a large response occupies, if this transfer holds one."""
     transfer = run.transfers[transfer_id]
-    if not transfer.writes:
+    if not transfer.holds_worker:
         return
-    transfer.writes = 0
-    run.connections[transfer.connection].writer = -1
-    attempt_id = transfer.attempt
-    if not server_ended(run, attempt_id):
-        worker_done(run, attempt_id)
+    transfer.holds_worker = 0
+    run.connections[transfer.connection_id].blocking_transfer_id = NO_ROW
+    attempt_id = transfer.attempt_id
+    if not has_server_exited(run, attempt_id):
+        push_worker_release(run, attempt_id)
     release_transfer(run, transfer_id)
 
 
-def send_request(run, attempt_id):
-    client = client_of(run, attempt_id)
-    thread_id = thread_of(run, attempt_id)
-    if thread_id < 0 or client.request > run.send_buffer_bytes:
+def send_request(run: RunState, attempt_id: int) -> None:
+    """Write the request to the socket. A large one is written as the window opens."""
+    client = get_client(run, attempt_id)
+    thread_id = get_client_thread_id(run, attempt_id)
+    if thread_id == NO_ROW or client.request_bytes > run.send_buffer_bytes:
         transfer_id = begin_transfer(
-            run, attempt_id, 0, client.request, Tag.REQUEST, Content.REQUEST
+            run, attempt_id, client.request_bytes, KeyTag.REQUEST, MessageKind.REQUEST
         )
-        run.transfers[transfer_id].thread = thread_id
+        run.transfers[transfer_id].writer_thread_id = thread_id
         return
-    conn_id = run.attempts[attempt_id].connection
-    cost = message_cost(run, attempt_id, ways_of(run, conn_id).request, client.request, True)
-    start_work(run, thread_id, cost, Op.DID_SEND, attempt_id)
+    conn_id = run.attempts[attempt_id].connection_id
+    cost_ps = attribute_message_cost(
+        run,
+        attempt_id,
+        get_route_set(run, conn_id).request_route_id,
+        client.request_bytes,
+        is_sender=True,
+    )
+    start_cpu_work(run, thread_id, cost_ps, Opcode.REQUEST_WRITE_DONE, attempt_id)
 
 
-def record_cost(run, attempt_id, node_id, size):
+def attribute_tls_record_cost(run: RunState, attempt_id: int, node_id: int, size_bytes: int) -> int:
+    """Attribute and return the CPU time that TLS needs for this many bytes on a node."""
     node = run.nodes[node_id]
-    return add_cost(
+    return attribute_cpu_cost(
         run,
         attempt_id,
         LatencyComponent.TLS_RECORD,
-        node.tls_record + node.tls_record_fs * size // 1000,
+        node.tls_record_ps + node.tls_per_byte_fs * size_bytes // 1000,
     )
 
 
-def transferred(run, transfer_id, skb_id):
-    """A whole message is there."""
+def handle_complete_message(run: RunState, transfer_id: int, skb_id: int) -> None:
+    """Continue an attempt whose request, response or TLS message has arrived completely."""
     transfer = run.transfers[transfer_id]
-    attempt_id, kind, conn_id = transfer.attempt, transfer.kind, transfer.connection
+    attempt_id, kind, conn_id = transfer.attempt_id, transfer.kind, transfer.connection_id
     attempt, conn = run.attempts[attempt_id], run.connections[conn_id]
-    if kind == Content.ANSWER and attempt.over:
+    if kind == MessageKind.RESPONSE and attempt.is_finished:
         return
-    client = client_of(run, attempt_id)
-    take(run, attempt_id, run.skb_parts[skb_id], LatencyComponent.QUEUE_TCP_WINDOW)
-    if kind == Content.REQUEST:
-        if conn.server >= 0:
-            conn.stage = Serving.SERVED
-            push(run, Op.SERVE, attempt_id)
+    client = get_client(run, attempt_id)
+    merge_attempt_breakdown(
+        run, attempt_id, run.skb_breakdowns[skb_id], LatencyComponent.QUEUE_TCP_WINDOW
+    )
+    if kind == MessageKind.REQUEST:
+        if conn.server_id != NO_ROW:
+            conn.server_phase = ServerPhase.PROCESSING
+            push_operation(run, Opcode.ACQUIRE_WORKER, attempt_id)
         else:
-            begin_transfer(run, attempt_id, 1, client.response, Tag.ANSWER, Content.ANSWER)
-    elif kind == Content.ANSWER:
-        conn.last = run.now
-        if not conn.closed:
-            use_connection(tables_at(run.flow_table), conn.flow, run.now)
-        thread_id = thread_of(run, attempt_id)
-        if thread_id < 0:
-            push(run, Op.END, attempt_id, attempt.outcome, 1)
-            return
-        size = client.response if attempt.outcome == RequestOutcome.COMPLETED else 0
-        cost = message_cost(run, attempt_id, ways_of(run, conn_id).reply, size, False)
-        if client.tls:
-            cost += record_cost(run, attempt_id, client.node, client.request + size)
-        start_work(run, thread_id, cost, Op.DID_READ, attempt_id)
-    elif kind == Content.HELLO:
-        server_id = conn.server
-        if server_id < 0:
             begin_transfer(
-                run, attempt_id, 1, run.tls_answer_bytes, Tag.HELLO_ANSWER, Content.HELLO_ANSWER
+                run, attempt_id, client.response_bytes, KeyTag.RESPONSE, MessageKind.RESPONSE
+            )
+    elif kind == MessageKind.RESPONSE:
+        conn.last_used_ps = run.now_ps
+        if not conn.is_closed:
+            use_connection(tables_at(run.flow_tables_address), conn.flow_id, run.now_ps)
+        thread_id = get_client_thread_id(run, attempt_id)
+        if thread_id == NO_ROW:
+            push_operation(run, Opcode.END_ATTEMPT, attempt_id, attempt.response_outcome, 1)
+            return
+        size_bytes = (
+            client.response_bytes if attempt.response_outcome == RequestOutcome.COMPLETED else 0
+        )
+        cost_ps = attribute_message_cost(
+            run,
+            attempt_id,
+            get_route_set(run, conn_id).response_route_id,
+            size_bytes,
+            is_sender=False,
+        )
+        if client.uses_tls:
+            cost_ps += attribute_tls_record_cost(
+                run, attempt_id, client.node_id, client.request_bytes + size_bytes
+            )
+        start_cpu_work(run, thread_id, cost_ps, Opcode.RESPONSE_READ_DONE, attempt_id)
+    elif kind == MessageKind.CLIENT_HELLO:
+        server_id = conn.server_id
+        if server_id == NO_ROW:
+            begin_transfer(
+                run,
+                attempt_id,
+                run.tls_server_hello_bytes,
+                KeyTag.SERVER_HELLO,
+                MessageKind.SERVER_HELLO,
             )
             return
-        node_id = run.servers[server_id].node
-        cost = add_cost(run, attempt_id, LatencyComponent.TLS_HANDSHAKE, run.nodes[node_id].tls)
-        thread_id = spare_thread(run, server_id)
-        start_work(run, thread_id, cost, Op.DID_SERVER_TLS, attempt_id, thread_id)
-    else:
-        thread_id = thread_of(run, attempt_id)
-        if thread_id < 0:
-            push(run, Op.SEND, attempt_id)
-            return
-        cost = add_cost(run, attempt_id, LatencyComponent.TLS_HANDSHAKE, run.nodes[client.node].tls)
-        route = run.routes[ways_of(run, conn_id).reply]
-        cost += stages_cost(
-            run, attempt_id, route, route.first_recv, route.recvs, run.tls_answer_bytes
+        node_id = run.servers[server_id].node_id
+        cost_ps = attribute_cpu_cost(
+            run, attempt_id, LatencyComponent.TLS_HANDSHAKE, run.nodes[node_id].tls_handshake_ps
         )
-        start_work(run, thread_id, cost, Op.DID_CLIENT_TLS, attempt_id)
-
-
-def reset_flow(run, conn_id):
-    """The tables on the way see the server's RST."""
-    flow = run.connections[conn_id].flow
-    if flow >= 0 and not run.connections[conn_id].closed:
-        reset_connection(tables_at(run.flow_table), flow, run.now)
-
-
-def send_reset(run, conn_id, key):
-    """The server's kernel says that its end is gone."""
-    route_id = ways_of(run, conn_id).request_ack
-    skb_id = new_skb(
-        run, route_id, 0, key, run.connections[conn_id].hash, Carried.RESET, conn_id, 0, 0, 0
-    )
-    onward(run, skb_id, run.now)
-
-
-def broken(run, conn_id):
-    """The client hears that the server's end is gone: a request fails, an idle connection is forgotten."""
-    conn = run.connections[conn_id]
-    if conn.closed:
-        return
-    close(run, conn_id)
-    if conn.attempt >= 0:
-        push(run, Op.END, conn.attempt, RequestOutcome.RESET)
-
-
-def reaches_peer(run, transfer_id, size, code, sent):
-    """Whether the end that an skb of data came to is still there: then it has arrived."""
-    transfer = run.transfers[transfer_id]
-    conn_id = transfer.connection
-    peer = run.connections[conn_id].peer
-    if transfer.back or peer < Peer.RESET:
-        transfer.arrived += size
-        return True
-    if peer == Peer.RESET:
-        reset_flow(run, conn_id)
-        send_reset(run, conn_id, fold(transfer.key, Tag.RESET, code))
+        thread_id = create_extra_thread(run, server_id)
+        start_cpu_work(run, thread_id, cost_ps, Opcode.SERVER_TLS_DONE, attempt_id, thread_id)
     else:
-        data_lost(run, transfer_id, size, code, sent)
+        thread_id = get_client_thread_id(run, attempt_id)
+        if thread_id == NO_ROW:
+            push_operation(run, Opcode.SEND_REQUEST, attempt_id)
+            return
+        cost_ps = attribute_cpu_cost(
+            run,
+            attempt_id,
+            LatencyComponent.TLS_HANDSHAKE,
+            run.nodes[client.node_id].tls_handshake_ps,
+        )
+        route = run.routes[get_route_set(run, conn_id).response_route_id]
+        cost_ps += attribute_stage_costs(
+            run,
+            attempt_id,
+            route,
+            route.first_receive_stage_id,
+            route.receive_stage_count,
+            run.tls_server_hello_bytes,
+        )
+        start_cpu_work(run, thread_id, cost_ps, Opcode.CLIENT_TLS_DONE, attempt_id)
+
+
+def track_server_reset(run: RunState, conn_id: int) -> None:
+    """Update conntrack and IPVS for an RST from the server."""
+    flow_id = run.connections[conn_id].flow_id
+    if flow_id >= 0 and not run.connections[conn_id].is_closed:
+        reset_connection(tables_at(run.flow_tables_address), flow_id, run.now_ps)
+
+
+def send_reset(run: RunState, conn_id: int, key: int) -> None:
+    """Send an RST from the server's kernel to the client."""
+    route_id = get_route_set(run, conn_id).request_ack_route_id
+    flow_hash = run.connections[conn_id].flow_hash
+    skb_id = create_skb(run, route_id, key, flow_hash, PacketKind.RESET, conn_id)
+    forward_skb(run, skb_id, run.now_ps)
+
+
+def handle_reset(run: RunState, conn_id: int) -> None:
+    """Close a connection whose client has received an RST, and fail the attempt that uses it."""
+    conn = run.connections[conn_id]
+    if conn.is_closed:
+        return
+    close_connection(run, conn_id)
+    if conn.attempt_id != NO_ROW:
+        push_operation(run, Opcode.END_ATTEMPT, conn.attempt_id, RequestOutcome.RESET)
+
+
+def try_deliver_segment(
+    run: RunState, transfer_id: int, size_bytes: int, segment_id: int, sent_at_ps: int
+) -> bool:
+    """Count data as arrived and return True, or reset or lose it if the server is gone."""
+    transfer = run.transfers[transfer_id]
+    conn_id = transfer.connection_id
+    peer = run.connections[conn_id].peer_state
+    if transfer.is_to_client or peer < PeerState.RESET:
+        transfer.arrived_bytes += size_bytes
+        return True
+    if peer == PeerState.RESET:
+        track_server_reset(run, conn_id)
+        send_reset(run, conn_id, derive_key(transfer.key, KeyTag.RESET, segment_id))
+    else:
+        record_lost_segment(run, transfer_id, size_bytes, segment_id, sent_at_ps)
     return False
 
 
-def skb_dropped(run, skb_id, refused=False):
-    """An skb gets no further; ``refused``: a SYN for which its balancer has nobody."""
+def handle_dropped_skb(run: RunState, skb_id: int, cause: int) -> None:
+    """Start the recovery that fits a dropped skb's kind and `DropCause`, and free the skb."""
     skb = run.skbs[skb_id]
-    kind, a, b, c = skb.kind, skb.owner, skb.size, skb.code
-    if kind == Carried.SYN and refused:
-        push(run, Op.END, a, RequestOutcome.NO_BACKEND)
-    elif kind in (Carried.SYN, Carried.REFUSED):
-        syn_again(run, a, b)
-    elif kind == Carried.SYN_ACK:
-        conn = run.connections[run.attempts[a].connection]
-        if not conn.closed:
-            leaves_server(run, conn)
-            conn.server = -1
-        syn_again(run, a, b)
-    elif kind == Carried.DATA:
-        if skb.split == SPLIT_QUEUED:
-            dropped_inside(run, skb_id)
-        data_lost(run, a, b, c, skb.sent)
-    elif kind == Carried.DATAGRAM:
-        run.streams[a].lost += 1
-    elif kind == Carried.ACK:
-        ack_lost(run, a, b, c, skb.sent)
-    elif kind == Carried.UDP:
-        call_at(run.datagram_code, run, Op.LOST, skb_id, 0)
+    kind, owner_id, size_bytes, segment_id = (
+        skb.kind,
+        skb.owner_id,
+        skb.transfer_bytes,
+        skb.segment_id,
+    )
+    if kind == PacketKind.SYN and cause == DropCause.NO_BACKEND:
+        push_operation(run, Opcode.END_ATTEMPT, owner_id, RequestOutcome.NO_BACKEND)
+    elif kind in (PacketKind.SYN, PacketKind.SYN_RESET):
+        schedule_syn_retry(run, owner_id, retry_count=segment_id)
+    elif kind == PacketKind.SYN_ACK:
+        conn = run.connections[run.attempts[owner_id].connection_id]
+        if not conn.is_closed:
+            detach_from_server(run, conn)
+            conn.server_id = NO_ROW
+        schedule_syn_retry(run, owner_id, retry_count=segment_id)
+    elif kind == PacketKind.DATA:
+        if skb.accounting == TRACKS_LATENCY_AND_TSQ:
+            release_dropped_bytes(run, skb_id)
+        record_lost_segment(run, owner_id, size_bytes, segment_id, skb.sent_at_ps)
+    elif kind == PacketKind.STREAM:
+        run.packet_streams[owner_id].lost_count += 1
+    elif kind == PacketKind.ACK:
+        handle_lost_ack(run, owner_id, size_bytes, segment_id, skb.sent_at_ps)
+    elif kind == PacketKind.UDP:
+        call_at(run.udp_code_address, run, Opcode.SKB_LOST, skb_id, cause)
     free_skb(run, skb_id)
 
 
-def skb_arrived(run, skb_id):
+def handle_arrived_skb(run: RunState, skb_id: int) -> None:
+    """Deliver an skb to the protocol handler for its kind, and free it."""
     skb = run.skbs[skb_id]
-    kind, a, b, c = skb.kind, skb.owner, skb.size, skb.code
-    if kind == Carried.DATA:
-        if reaches_peer(run, a, b, c, skb.sent) and data_read(run, a, b, c, skb.sent):
-            release_writer(run, a)  # after all that follows from its arrival
-            transferred(run, a, skb_id)
-    elif kind == Carried.ACK:
-        acked(run, a, b, skb.sent, run.now - skb.sent, c & 63 > 0)
-    elif kind == Carried.DATAGRAM:
-        run.streams[a].arrived += 1
-    elif kind == Carried.SYN:
-        syn_arrived(run, a, b, skb_id)
-    elif kind == Carried.SYN_ACK:
-        opened(run, a, skb_id)
-    elif kind == Carried.RESET:
-        broken(run, a)
-    elif kind == Carried.FIN:
-        if b == 0:
-            send_fin(run, a, 1)
-    elif kind == Carried.UDP:
-        call_at(run.datagram_code, run, Op.ARRIVED, skb_id, 0)
-    elif alive(run, a):
-        push(run, Op.END, a, RequestOutcome.REFUSED)
+    kind, owner_id, size_bytes, segment_id = (
+        skb.kind,
+        skb.owner_id,
+        skb.transfer_bytes,
+        skb.segment_id,
+    )
+    if kind == PacketKind.DATA:
+        if try_deliver_segment(
+            run, owner_id, size_bytes, segment_id, skb.sent_at_ps
+        ) and acknowledge_segment(run, owner_id, size_bytes, segment_id, skb.sent_at_ps):
+            # Pushed first, so that it runs after the arrival's follow-up operations.
+            release_writing_worker(run, owner_id)
+            handle_complete_message(run, owner_id, skb_id)
+    elif kind == PacketKind.ACK:
+        again = get_loss_count(segment_id) > 0
+        handle_ack(
+            run,
+            owner_id,
+            size_bytes,
+            skb.sent_at_ps,
+            run.now_ps - skb.sent_at_ps,
+            was_retransmitted=again,
+        )
+    elif kind == PacketKind.STREAM:
+        run.packet_streams[owner_id].arrived_count += 1
+    elif kind == PacketKind.SYN:
+        handle_syn(run, owner_id, segment_id, skb_id)
+    elif kind == PacketKind.SYN_ACK:
+        handle_syn_ack(run, owner_id, skb_id)
+    elif kind == PacketKind.RESET:
+        handle_reset(run, owner_id)
+    elif kind == PacketKind.FIN:
+        if segment_id == CLIENT_FIN:
+            send_fin(run, owner_id, SERVER_FIN)
+    elif kind == PacketKind.UDP:
+        call_at(run.udp_code_address, run, Opcode.SKB_DELIVERED, skb_id, 0)
+    elif is_connection_open(run, owner_id):
+        push_operation(run, Opcode.END_ATTEMPT, owner_id, RequestOutcome.REFUSED)
     free_skb(run, skb_id)

@@ -1,58 +1,84 @@
-"""What Python reads of stations: what a packet would meet now, what cores have done, and the books at the end."""
+"""Reads the current state of links and cores for Python, and finalizes the statistics."""
 
+from netsim.core.arrays import Ints
 from netsim.core.jit.compiled import entry_point
-from netsim.simulation.dataplane.handlers.eevdf import ran
-from netsim.simulation.dataplane.handlers.nic_rx import settle_ring
-from netsim.simulation.dataplane.handlers.nic_tx import front_at, no_room, ring_full, settle_link
-from netsim.simulation.dataplane.handlers.opcodes import Op
-from netsim.simulation.dataplane.handlers.primitives import busy, fill_slice
-from netsim.simulation.dataplane.handlers.run_queue import queue_length, threads
+from netsim.core.jit.records import NO_ROW
+from netsim.simulation.dataplane.handlers.eevdf import compute_turn_elapsed_ps
+from netsim.simulation.dataplane.handlers.nic_rx import dequeue_processed_skbs
+from netsim.simulation.dataplane.handlers.nic_tx import (
+    compute_sparse_start_ps,
+    dequeue_departed,
+    is_buffer_full,
+    is_ring_full,
+)
+from netsim.simulation.dataplane.handlers.opcodes import Opcode
+from netsim.simulation.dataplane.handlers.primitives import flush_time_slice, record_busy_time
+from netsim.simulation.dataplane.handlers.run_queue import compute_load_score, count_threads
+from netsim.simulation.dataplane.tables import RunState
 
 
-def link_free_at(run, link_id):
-    """When an skb of a flow with nothing at a transmitter would be served there, if that is later than now."""
-    settle_link(run, link_id)
-    return front_at(run, run.links[link_id])
+def get_link_free_time_ps(run: RunState, link_id: int) -> int:
+    """Return when a link would start to send the first skb of a new flow."""
+    dequeue_departed(run, link_id)
+    return compute_sparse_start_ps(run, run.links[link_id])
 
 
 @entry_point
-def look_at_links(run, wire, looks):
-    """What a packet of so many bytes would meet now at each link: its wait, whether it finds no room, and bytes sent."""
+def sample_links(run: RunState, wire_bytes: int, samples: Ints) -> None:
+    """Write each link's queueing delay, overflow flag and sent bytes to a row of `samples`."""
     for link_id in range(run.links.rows):
         link = run.links[link_id]
-        looks[link_id, 0] = max(0, link_free_at(run, link_id) - run.now)
-        looks[link_id, 1] = no_room(run, link, wire) or ring_full(link, 1)
-        looks[link_id, 2] = run.stations[link.station].bytes - link.bytes
+        samples[link_id, 0] = max(0, get_link_free_time_ps(run, link_id) - run.now_ps)
+        samples[link_id, 1] = is_buffer_full(run, link, wire_bytes) or is_ring_full(link, 1)
+        samples[link_id, 2] = run.resources[link.resource_id].sent_bytes - link.backlog_bytes
 
 
 @entry_point
-def look_at_cores(run, looks):
-    """Of each core, how long it was busy, what threads that compute and those of dockerd have had there, how many others want it."""
+def sample_cores(run: RunState, samples: Ints) -> None:
+    """Write one row of `samples` for each core.
+
+    The columns are the busy time, the background threads' time, dockerd's time, and the number of
+    other runnable threads.
+    """
     for core_id in range(run.cores.rows):
         core = run.cores[core_id]
-        station, so_far = run.stations[core.station], ran(run, core)
-        kind = run.threads[core.thread].kind if core.thread >= 0 else Op.NOTHING
-        looks[core_id, 0] = station.busy + min(so_far, max(0, run.now))
-        looks[core_id, 1] = station.computed + (so_far if kind == Op.DID_COMPUTE else 0)
-        looks[core_id, 2] = station.daemon + (so_far if kind == Op.DID_DAEMON_WORK else 0)
-        apart = threads(run, core, Op.DID_COMPUTE) + threads(run, core, Op.DID_DAEMON_WORK)
-        looks[core_id, 3] = queue_length(run, core) // 2 - apart
+        resource, ran_ps = run.resources[core.resource_id], compute_turn_elapsed_ps(run, core)
+        done_opcode = (
+            run.threads[core.running_thread_id].done_opcode
+            if core.running_thread_id != NO_ROW
+            else Opcode.NO_OP
+        )
+        samples[core_id, 0] = resource.busy_ps + min(ran_ps, max(0, run.now_ps))
+        samples[core_id, 1] = resource.background_cpu_ps + (
+            ran_ps if done_opcode == Opcode.BACKGROUND_WORK_DONE else 0
+        )
+        samples[core_id, 2] = resource.dockerd_cpu_ps + (
+            ran_ps if done_opcode == Opcode.DOCKERD_WORK_DONE else 0
+        )
+        special_count = count_threads(run, core, Opcode.BACKGROUND_WORK_DONE) + count_threads(
+            run, core, Opcode.DOCKERD_WORK_DONE
+        )
+        samples[core_id, 3] = compute_load_score(run, core) // 2 - special_count
 
 
 @entry_point
-def close_books(run):
-    """Count what has left the stations, and what workers and cores are doing, until now."""
+def finalize_counters(run: RunState) -> None:
+    """Bring the counters of all links, rings, cores and workers up to the current time."""
     for link_id in range(run.links.rows):
-        settle_link(run, link_id)
+        dequeue_departed(run, link_id)
     for ring_id in range(run.rings.rows):
-        settle_ring(run, run.rings[ring_id])
+        dequeue_processed_skbs(run, run.rings[ring_id])
     for core_id in range(run.cores.rows):
         core = run.cores[core_id]
-        busy(run, core.station, run.now - ran(run, core), run.now)
+        record_busy_time(
+            run, core.resource_id, run.now_ps - compute_turn_elapsed_ps(run, core), run.now_ps
+        )
     for server_id in range(run.servers.rows):
         server = run.servers[server_id]
-        worker_id = server.newest
-        while worker_id >= 0:
-            busy(run, server.station, run.workers[worker_id].since, run.now)
-            worker_id = run.workers[worker_id].older
-    fill_slice(run)
+        worker_id = server.newest_worker_id
+        while worker_id != NO_ROW:
+            record_busy_time(
+                run, server.resource_id, run.workers[worker_id].busy_since_ps, run.now_ps
+            )
+            worker_id = run.workers[worker_id].older_worker_id
+    flush_time_slice(run)

@@ -1,160 +1,204 @@
-"""Receive queues: skbs in a card's ring, or the backlog of a core, until softirq takes them off."""
+"""The receive path: skbs wait in a NIC ring or an RPS backlog until softirq processes them."""
 
+from netsim.core.jit.records import NO_ROW
 from netsim.network.linux.gro import count_merged_packets, get_interleave_slot
 from netsim.network.path.stage import select_rps_core
 from netsim.results.records.latency_components import LatencyComponent
-from netsim.simulation.dataplane.handlers.cpu import softirq, stretched
-from netsim.simulation.dataplane.handlers.opcodes import Carried, Content
+from netsim.simulation.dataplane.handlers.cpu import add_softirq_work, apply_steal_and_smt_ps
+from netsim.simulation.dataplane.handlers.opcodes import MessageKind, PacketKind
 from netsim.simulation.dataplane.handlers.primitives import (
-    append,
-    busy,
-    came,
-    dropped,
+    append_entry,
     pop_front,
-    waited,
+    record_arrival,
+    record_busy_time,
+    record_drop,
+    record_wait,
 )
-from netsim.simulation.dataplane.handlers.run_queue import core_row
+from netsim.simulation.dataplane.handlers.run_queue import get_core
 from netsim.simulation.dataplane.handlers.skb import (
-    crowded_cost,
-    onward,
-    spend,
-    spend_stages,
-    visit_cost,
+    attribute_hop_stages,
+    attribute_skb_time,
+    compute_contended_hop_ps,
+    compute_hop_ps,
+    forward_skb,
 )
-from netsim.simulation.dataplane.tables import TURN_BITS
+from netsim.simulation.dataplane.tables import (
+    INTERLEAVE_FLOW_BITS,
+    CpuCore,
+    HopRow,
+    ReceiveRing,
+    RunState,
+    Skb,
+)
 
 
-def beside(run, node_id, core):
-    """Note how many of a node's other cores do receive work now."""
+def count_other_softirq_cores(run: RunState, node_id: int, core_index: int) -> int:
+    """Count the other cores of a node that are doing softirq work now."""
     node, count = run.nodes[node_id], 0
-    first, rings = node.first_ring, node.rings if node.shared or node.softirq_until > run.now else 0
-    if rings > node.queues:  # the backlogs are those of all cores
-        first += node.queues
-    for ring_id in range(first, first + min(rings, node.cores)):
-        other = run.rings[ring_id].core
-        count += other != core and core_row(run, node_id, other).softirq_until > run.now
-    run.other_receivers = count
+    first, rings = (
+        node.first_ring_id,
+        node.ring_count if node.shares_cores or node.softirq_until_ps > run.now_ps else 0,
+    )
+    if rings > node.rx_queue_count:  # With RPS, every core has a backlog.
+        first += node.rx_queue_count
+    for ring_id in range(first, first + min(rings, node.core_count)):
+        other_index = run.rings[ring_id].core_index
+        count += (
+            other_index != core_index
+            and get_core(run, node_id, other_index).softirq_until_ps > run.now_ps
+        )
+    return count
 
 
-def settle_ring(run, ring):
-    """Count what softirq has taken off a ring by now."""
-    station = run.stations[ring.station]
-    while ring.queued.head >= 0 and run.queued[ring.queued.head].first <= run.now:
-        entry = pop_front(run, ring.queued)
-        ring.packets -= entry.second
-        station.served += 1
+def dequeue_processed_skbs(run: RunState, ring: ReceiveRing) -> None:
+    """Remove the skbs from a ring that softirq has finished by now."""
+    resource = run.resources[ring.resource_id]
+    while (
+        ring.waiting_skbs.head != NO_ROW
+        and run.queue_entries[ring.waiting_skbs.head].first <= run.now_ps
+    ):
+        _, packets, _ = pop_front(run, ring.waiting_skbs)
+        ring.backlog_packets -= packets
+        resource.served_count += 1
 
 
-def steered(run, skb, node_id, core):
-    """The core that receives an skb of this row at a card with RFS: that of a thread which has the connection for itself,
-    or the ring's own."""
-    if Carried.DATA <= skb.kind <= Carried.ACK:
-        transfer = run.transfers[skb.owner]
-        for thread_id in (transfer.reader, transfer.thread):
-            if thread_id >= 0 and transfer.kind == Content.BULK:
+def select_rfs_core(run: RunState, skb: Skb, node_id: int, core_index: int) -> int:
+    """Return the core that RFS picks: that of a bulk flow's thread, or else the ring's own."""
+    if PacketKind.DATA <= skb.kind <= PacketKind.ACK:
+        transfer = run.transfers[skb.owner_id]
+        for thread_id in (transfer.reader_thread_id, transfer.writer_thread_id):
+            if thread_id != NO_ROW and transfer.kind == MessageKind.BULK:
                 thread = run.threads[thread_id]
-                if thread.node == node_id and thread.core >= 0:
-                    return thread.core
-    return core
+                if thread.node_id == node_id and thread.core_index >= 0:
+                    return thread.core_index
+    return core_index
 
 
-def interrupt(run, ring, node_id, core, poll):
-    """What the interrupt costs that an skb raises: none while the core takes what came before off the ring (NAPI polls),
-    nor before the last one's time is over."""
-    now = run.now
-    if core_row(run, node_id, core).softirq_until > now or now < ring.raised + ring.moderation:
+def raise_interrupt(
+    run: RunState, ring: ReceiveRing, node_id: int, core_index: int, interrupt_ps: int
+) -> int:
+    """Return the CPU time of an skb's interrupt: 0 while NAPI polls or moderation applies."""
+    now_ps = run.now_ps
+    if (
+        get_core(run, node_id, core_index).softirq_until_ps > now_ps
+        or now_ps < ring.last_interrupt_ps + ring.moderation_ps
+    ):
         return 0
-    ring.raised = now
-    return poll
+    ring.last_interrupt_ps = now_ps
+    return interrupt_ps
 
 
-def flows_next(run, ring, flow):
-    """How many flows, this one among them, have some of the packets that the next poll takes."""
-    turns, left, entry_id = 1 << get_interleave_slot(flow), run.poll_packets, ring.queued.head
-    while entry_id >= 0 and left > 0:
-        entry = run.queued[entry_id]
-        turns |= 1 << entry.third
-        left -= entry.second
-        entry_id = entry.next
+def count_flows_in_next_poll(run: RunState, ring: ReceiveRing, flow_hash: int) -> int:
+    """Count the flows with packets in the next NAPI poll, including this one."""
+    flow_mask, remaining_budget, entry_id = (
+        1 << get_interleave_slot(flow_hash),
+        run.napi_budget_packets,
+        ring.waiting_skbs.head,
+    )
+    while entry_id != NO_ROW and remaining_budget > 0:
+        entry = run.queue_entries[entry_id]
+        flow_mask |= 1 << entry.third
+        remaining_budget -= entry.second
+        entry_id = entry.next_id
     count = 0
-    while turns != 0:
-        turns &= turns - 1
+    while flow_mask != 0:
+        flow_mask &= flow_mask - 1
         count += 1
     return count
 
 
-def apart(run, skb, visit, ring, core):
-    """What a unit costs more whose packets come in several skbs, since others' come between them: the rest of the stack for
-    each, and an interrupt where the queue is quiet. Packets without data are never merged, and nobody acknowledges them."""
-    if skb.payload == 0:
-        return (skb.packets - 1) * visit_cost(run, visit, 0, 1)
-    each = visit.again
-    if not visit.steered:
-        skb.skbs = 1
-        if each > 0 and visit.poll > 0 and skb.turns > 0:
-            behind = max(0, core.softirq_until - run.now)
+def compute_unmerged_cost_ps(
+    run: RunState, skb: Skb, hop: HopRow, ring: ReceiveRing, core: CpuCore
+) -> int:
+    """Return the extra CPU time of an skb whose packets GRO cannot merge into one.
+
+    Packets of other flows interrupt the merging. Each resulting skb passes through the stack again,
+    and raises an interrupt if the ring is idle. Packets without payload are never merged.
+    """
+    if skb.payload_bytes == 0:
+        return (skb.packet_count - 1) * compute_hop_ps(run, hop, 0, 1)
+    per_skb_ps = hop.extra_skb_ps
+    if not hop.rps_mode:
+        skb.gro_skb_count = 1
+        if per_skb_ps > 0 and hop.interrupt_ps > 0 and skb.interleaving > 0:
+            backlog_ps = max(0, core.softirq_until_ps - run.now_ps)
             flows = 1
-            if behind > 0:
-                flows = skb.turns & ((1 << TURN_BITS) - 1)
+            if backlog_ps > 0:
+                flows = skb.interleaving & ((1 << INTERLEAVE_FLOW_BITS) - 1)
                 if flows > 1:
-                    flows = min(flows, flows_next(run, ring, skb.flow))
+                    flows = min(flows, count_flows_in_next_poll(run, ring, skb.flow_hash))
             else:
-                each += visit.poll
-            window = max(ring.moderation, behind)
-            one = count_merged_packets(run.poll_packets, skb.turns >> TURN_BITS, window, flows)
-            skb.skbs = -(-skb.packets // one)
-    return (skb.skbs - 1) * each
+                per_skb_ps += hop.interrupt_ps
+            merge_window_ps = max(ring.moderation_ps, backlog_ps)
+            packets_per_skb = count_merged_packets(
+                run.napi_budget_packets,
+                skb.interleaving >> INTERLEAVE_FLOW_BITS,
+                merge_window_ps,
+                flows,
+            )
+            skb.gro_skb_count = -(-skb.packet_count // packets_per_skb)
+    return (skb.gro_skb_count - 1) * per_skb_ps
 
 
-def receive(run, skb_id, visit):
-    """An skb reaches softirq on its receive queue's core, at the visit of this row. Whether the ring took it."""
+def receive_skb(run: RunState, skb_id: int, hop: HopRow) -> bool:
+    """Queue an skb's softirq work and forward it. Return False if the ring drops it."""
     skb = run.skbs[skb_id]
-    now, packets, payload = run.now, skb.packets, skb.payload
-    taken = packets
-    spend(run, skb_id, LatencyComponent.WIRE, now)
-    node_id = visit.where
+    now_ps, packets, payload_bytes = run.now_ps, skb.packet_count, skb.payload_bytes
+    ring_slots = packets
+    attribute_skb_time(run, skb_id, LatencyComponent.WIRE, now_ps)
+    node_id = hop.location_id
     node = run.nodes[node_id]
-    ring = run.rings[node.first_ring + skb.flow % node.queues]
-    if visit.steered:
-        ring = run.rings[node.first_ring + node.queues + select_rps_core(skb.flow, node.cores)]
-        taken = 1 if visit.steered == 1 else packets
-    station_id = ring.station
-    came(run, station_id)
-    settle_ring(run, ring)
-    if payload > visit.max_bytes:  # its packets are larger than the card takes
-        if skb.kind == Carried.DATA:
-            run.connections[run.transfers[skb.owner].connection].too_large = 1
-        dropped(run, station_id)
+    ring = run.rings[node.first_ring_id + skb.flow_hash % node.rx_queue_count]
+    if hop.rps_mode:
+        ring = run.rings[
+            node.first_ring_id
+            + node.rx_queue_count
+            + select_rps_core(skb.flow_hash, node.core_count)
+        ]
+        ring_slots = 1 if hop.rps_mode == 1 else packets
+    resource_id = ring.resource_id
+    record_arrival(run, resource_id)
+    dequeue_processed_skbs(run, ring)
+    if payload_bytes > hop.max_payload_bytes:  # Its packets exceed the NIC's MTU.
+        if skb.kind == PacketKind.DATA:
+            run.connections[run.transfers[skb.owner_id].connection_id].exceeded_mtu = 1
+        record_drop(run, resource_id)
         return False
-    if ring.packets > 0 and ring.packets + taken > ring.size:
-        dropped(run, station_id)
+    if ring.backlog_packets > 0 and ring.backlog_packets + ring_slots > ring.size_packets:
+        record_drop(run, resource_id)
         return False
-    alike = packets if payload else 1  # packets without data are an skb each
-    cost = visit_cost(run, visit, payload, alike)
-    least, core = 1 if cost == 0 else 0, ring.core
-    if node.rfs:
-        core = steered(run, skb, node_id, core)
-    least += apart(run, skb, visit, ring, core_row(run, node_id, core))
-    if visit.poll > 0:
-        least += interrupt(run, ring, node_id, core, visit.poll)
-    if visit.crowded:
-        beside(run, node_id, core)
-        cost = crowded_cost(run, visit, payload, alike, least)
+    merged_packets = (
+        packets if payload_bytes else 1
+    )  # Each packet without payload is a separate skb.
+    cost_ps = compute_hop_ps(run, hop, payload_bytes, merged_packets)
+    extra_ps, core_index = 1 if cost_ps == 0 else 0, ring.core_index
+    if node.uses_rfs:
+        core_index = select_rfs_core(run, skb, node_id, core_index)
+    extra_ps += compute_unmerged_cost_ps(run, skb, hop, ring, get_core(run, node_id, core_index))
+    if hop.interrupt_ps > 0:
+        extra_ps += raise_interrupt(run, ring, node_id, core_index, hop.interrupt_ps)
+    other_cores = 0
+    if hop.has_contention_cost:
+        other_cores = count_other_softirq_cores(run, node_id, core_index)
+        cost_ps = compute_contended_hop_ps(
+            run, hop, payload_bytes, merged_packets, extra_ps, other_cores
+        )
     else:
-        cost += least
-    cost = stretched(run, node_id, cost)
-    start = softirq(run, node_id, core, cost)
-    append(run, ring.queued, start + cost, taken, get_interleave_slot(skb.flow))
-    ring.packets += taken
-    busy(run, station_id, start, start + cost)
-    waited(run, station_id, now, start - now)
-    if skb.split:
-        spend(run, skb_id, LatencyComponent.QUEUE_NIC_RX, start)
-        spend_stages(run, skb_id, visit, start, least)
-        spend(
-            run, skb_id, LatencyComponent.QUEUE_CPU, start + cost
-        )  # what others took of the core's time
-    skb.last_in = start + cost
-    skb.at += 1
-    onward(run, skb_id, start + cost)
+        cost_ps += extra_ps
+    cost_ps = apply_steal_and_smt_ps(run, node_id, cost_ps)
+    start_ps = add_softirq_work(run, node_id, core_index, cost_ps)
+    append_entry(
+        run, ring.waiting_skbs, start_ps + cost_ps, ring_slots, get_interleave_slot(skb.flow_hash)
+    )
+    ring.backlog_packets += ring_slots
+    record_busy_time(run, resource_id, start_ps, start_ps + cost_ps)
+    record_wait(run, resource_id, now_ps, start_ps - now_ps)
+    if skb.accounting:
+        attribute_skb_time(run, skb_id, LatencyComponent.QUEUE_NIC_RX, start_ps)
+        attribute_hop_stages(run, skb_id, hop, start_ps, extra_ps, other_cores)
+        # The remainder is the slowdown from CPU steal and SMT.
+        attribute_skb_time(run, skb_id, LatencyComponent.QUEUE_CPU, start_ps + cost_ps)
+    skb.last_packet_at_ps = start_ps + cost_ps
+    skb.next_hop_index += 1
+    forward_skb(run, skb_id, start_ps + cost_ps)
     return True

@@ -1,269 +1,335 @@
-"""Transmitters: NIC transmit queues and switch ports, FIFO, with trains of wire packets.
+"""The transmit path: NIC transmit queues and switch ports.
 
-An skb of several wire packets leaves as a train: the next hop sees its first packet as soon as that is out, and the
-station is busy until the last one is, which cannot be before that one has come in. All but the last are full.
+An skb of several packets leaves as a train. The next hop sees the first packet as soon as it has
+been sent. The link stays busy until the last packet has been sent, which cannot happen before that
+packet has arrived. All packets but the last are full.
 """
 
-from netsim.core.jit.records import view_ints
+from netsim.core.jit.compiled import always_inline
+from netsim.core.jit.records import NO_ROW, view_ints
 from netsim.network.linux import shaping
 from netsim.network.linux.gro import INTERLEAVE_SLOTS, get_interleave_slot
 from netsim.network.linux.qdisc import select_flow_queue
 from netsim.network.path.stage import select_link
 from netsim.results.records.latency_components import LatencyComponent
 from netsim.simulation.dataplane import tables
-from netsim.simulation.dataplane.handlers.opcodes import Carried
+from netsim.simulation.dataplane.handlers.opcodes import DropCause, PacketKind
 from netsim.simulation.dataplane.handlers.primitives import (
-    append,
-    busy,
-    came,
-    dropped,
+    append_entry,
     pop_front,
-    waited,
+    record_arrival,
+    record_busy_time,
+    record_drop,
+    record_wait,
 )
-from netsim.simulation.dataplane.handlers.skb import onward, spend
-from netsim.simulation.dataplane.handlers.tsq import leaves
-from netsim.simulation.dataplane.keys import Tag, fold
+from netsim.simulation.dataplane.handlers.skb import attribute_skb_time, forward_skb
+from netsim.simulation.dataplane.handlers.tcp_loss import record_partial_loss
+from netsim.simulation.dataplane.handlers.tsq import record_nic_departure
+from netsim.simulation.dataplane.keys import KeyTag, derive_key
 from netsim.simulation.dataplane.random_streams import DRAW_STEP, uniform
-from netsim.simulation.dataplane.setup.route import FRAGMENT_BYTES, MIN_FRAME_BYTES, PS_BITS
+from netsim.simulation.dataplane.setup.route import (
+    BYTE_PS_AT_1_BPS,
+    FRAGMENT_OVERHEAD_BYTES,
+    MIN_FRAME_BYTES,
+)
+from netsim.simulation.dataplane.tables import HopRow, RunState, Skb, Transmitter
 
 
-def link_of(run, skb_id, visit):
-    """The transmitter that an skb takes at a visit: one, or that of its flow among several side by side."""
-    first = visit.where
-    if visit.lanes == 1:
+def select_link_id(run: RunState, skb_id: int, hop: HopRow) -> int:
+    """Return the link that an skb takes at a hop. Parallel links are chosen by flow hash."""
+    first = hop.location_id
+    if hop.lane_count == 1:
         return first
-    place = select_link(run.skbs[skb_id].flow, run.links[first].lanes)
-    return first + run.links[first + place].lane
+    index = select_link(run.skbs[skb_id].flow_hash, run.links[first].active_lane_count)
+    return first + run.links[first + index].lane_offset
 
 
-def settle_link(run, link_id):
-    """Count what has left a transmitter by now."""
-    link, now = run.links[link_id], run.now
-    if link.newest == 0:
+def dequeue_departed(run: RunState, link_id: int) -> None:
+    """Remove the skbs from a link's backlog that have left by now."""
+    link, now_ps = run.links[link_id], run.now_ps
+    if link.newest_packets == 0:
         return
-    served, left = 0, link.bytes
-    while link.queued.head >= 0 and run.queued[link.queued.head].first <= now:
-        entry = pop_front(run, link.queued)
-        link.bytes -= entry.second
-        link.packets -= entry.third
+    served, previous_bytes = 0, link.backlog_bytes
+    while (
+        link.older_skbs.head != NO_ROW and run.queue_entries[link.older_skbs.head].first <= now_ps
+    ):
+        _, size_bytes, packets = pop_front(run, link.older_skbs)
+        link.backlog_bytes -= size_bytes
+        link.backlog_packets -= packets
         served += 1
-    if link.free_at <= now:  # it leaves last
-        link.bytes = 0
-        link.packets = 0
-        link.newest = 0
+    if link.free_at_ps <= now_ps:  # The newest skb leaves last.
+        link.backlog_bytes = 0
+        link.backlog_packets = 0
+        link.newest_packets = 0
         served += 1
-    run.stations[link.station].served += served
-    if link.limits & tables.LIMIT_SHARED:
-        run.shared[link.shared].used += link.bytes - left
+    run.resources[link.resource_id].served_count += served
+    if link.feature_flags & tables.HAS_SHARED_BUFFER:
+        run.switch_buffers[link.switch_buffer_id].used_bytes += link.backlog_bytes - previous_bytes
 
 
-def memory_takes(run, link, wire):
-    """Whether the buffer that a settled port shares takes an skb. The other ports are settled only if it may not."""
-    b, queue = run.shared[link.shared], link.bytes
-    if shaping.can_shared_buffer_admit(queue, wire, b.used, b.size, b.alpha):
+def can_switch_buffer_admit(run: RunState, link: Transmitter, wire_bytes: int) -> bool:
+    """Return whether a switch's shared buffer admits an skb. Update other ports if needed."""
+    buffer, backlog_bytes = run.switch_buffers[link.switch_buffer_id], link.backlog_bytes
+    if shaping.can_shared_buffer_admit(
+        backlog_bytes, wire_bytes, buffer.used_bytes, buffer.size_bytes, buffer.alpha_permille
+    ):
         return True
-    for place in range(b.first_link, b.first_link + b.links):
-        settle_link(run, run.lists[place])
-    return shaping.can_shared_buffer_admit(queue, wire, b.used, b.size, b.alpha)
-
-
-def no_room(run, link, wire):
-    """Whether the buffer in front of a settled transmitter has no room for so many bytes."""
-    if link.limits & tables.LIMIT_SHARED:
-        return not memory_takes(run, link, wire)
-    return link.buffer >= 0 and link.bytes + wire > link.buffer
-
-
-def ring_full(link, packets):
-    """Whether the ring of a settled transmitter has no room for so many packets."""
-    return link.ring >= 0 and link.packets > 0 and link.packets + packets > link.ring
-
-
-def wait_for_credit(link, start, wire):
-    """Picoseconds that an skb waits for burst credit, which is then used."""
-    credit, since = shaping.refill_credit(
-        link.credit, link.credit_since, start, link.baseline, link.max_credit
+    for index in range(buffer.links_offset, buffer.links_offset + buffer.link_count):
+        dequeue_departed(run, run.int_lists[index])
+    return shaping.can_shared_buffer_admit(
+        backlog_bytes, wire_bytes, buffer.used_bytes, buffer.size_bytes, buffer.alpha_permille
     )
-    credit, since, wait = shaping.spend_credit(credit, since, wire, link.baseline)
-    if wait > 0 and link.credit_out == tables.NEVER:
-        link.credit_out = start
-    link.credit = credit
-    link.credit_since = since
-    return wait
 
 
-def pieces_of(skb, visit):
-    """Frames on a link for each wire packet of an skb."""
-    return visit.fragments if skb.payload > visit.max_bytes else 1
+def is_buffer_full(run: RunState, link: Transmitter, wire_bytes: int) -> bool:
+    """Return whether a link's buffer lacks space for an skb. Call `dequeue_departed` first."""
+    if link.feature_flags & tables.HAS_SHARED_BUFFER:
+        return not can_switch_buffer_admit(run, link, wire_bytes)
+    return link.buffer_bytes >= 0 and link.backlog_bytes + wire_bytes > link.buffer_bytes
 
 
-def lost_packets(run, skb_id, link, pieces):
-    """How many of an skb's wire packets the wire behind the transmitter of this row loses: those of which a frame is lost."""
-    skb = run.skbs[skb_id]
-    if link.loss == 0:
-        return 0
-    key, chance, lost = (fold(skb.key ^ run.chance, Tag.LOSS, skb.at), link.loss * DRAW_STEP, 0)
-    for packet in range(skb.packets):
-        for piece in range(packet * pieces, (packet + 1) * pieces):
-            if uniform(key, piece) < chance:
+def is_ring_full(link: Transmitter, packets: int) -> bool:
+    """Return whether a transmit ring lacks space for packets. Call `dequeue_departed` first."""
+    return (
+        link.ring_packets >= 0
+        and link.backlog_packets > 0
+        and link.backlog_packets + packets > link.ring_packets
+    )
+
+
+def spend_burst_credit(link: Transmitter, start_ps: int, wire_bytes: int) -> int:
+    """Spend burst credit for an skb, and return how long the skb must wait for it."""
+    credit, updated_at_ps = shaping.refill_credit(
+        link.credit_microbytes,
+        link.credit_updated_at_ps,
+        start_ps,
+        link.baseline_bytes_per_s,
+        link.max_credit_microbytes,
+    )
+    credit, updated_at_ps, wait_ps = shaping.spend_credit(
+        credit, updated_at_ps, wire_bytes, link.baseline_bytes_per_s
+    )
+    if wait_ps > 0 and link.credit_exhausted_at_ps == tables.NEVER:
+        link.credit_exhausted_at_ps = start_ps
+    link.credit_microbytes = credit
+    link.credit_updated_at_ps = updated_at_ps
+    return wait_ps
+
+
+def count_fragments_per_packet(skb: Skb, hop: HopRow) -> int:
+    """Return the number of IP fragments that each packet of an skb has at this hop."""
+    return hop.fragment_count if skb.payload_bytes > hop.max_payload_bytes else 1
+
+
+def draw_lost_packets(run: RunState, skb: Skb, loss_probability: int, fragments: int) -> int:
+    """Draw the number of an skb's packets that the wire loses. One lost fragment loses a packet."""
+    key, lost = derive_key(skb.key ^ run.random_key, KeyTag.LOSS, skb.next_hop_index), 0
+    probability = loss_probability * DRAW_STEP
+    for packet in range(skb.packet_count):
+        for fragment in range(packet * fragments, (packet + 1) * fragments):
+            if uniform(key, fragment) < probability:
                 lost += 1
                 break
     return lost
 
 
-def cut_short(run, skb_id, link, over):
-    """A port has no room for all packets of an skb: those that find none are taken off it, and stand under `Run.gone`. Whether
-    some find room. ``over``: what each has besides its payload."""
-    skb = run.skbs[skb_id]
-    packets, mss = skb.packets, run.routes[skb.route].mss
-    room = link.buffer - link.bytes
-    fits = shaping.count_fitting_packets(
-        room, mss + over, packets, skb.last_in - run.now, link.rate
+def drop_tail_packets(run: RunState, skb: Skb, link: Transmitter, overhead_bytes: int) -> int:
+    """Tail-drop the packets of an skb that do not fit a link's buffer, and return their number.
+
+    The skb is left unchanged if none of its packets fit.
+    """
+    packets, mss_bytes = skb.packet_count, run.routes[skb.route_id].mss_bytes
+    free_bytes = link.buffer_bytes - link.backlog_bytes
+    fitting_packets = shaping.count_fitting_packets(
+        free_bytes,
+        mss_bytes + overhead_bytes,
+        packets,
+        skb.last_packet_at_ps - run.now_ps,
+        link.rate_bps,
     )
-    if fits == 0:
-        return False
-    run.gone = packets - fits
-    if fits < packets:
-        take_off(skb, packets - fits, mss)
-        came(run, link.station)
-        dropped(run, link.station)
-    return True
+    if 0 < fitting_packets < packets:
+        remove_packets(skb, packets - fitting_packets, mss_bytes)
+        record_arrival(run, link.resource_id)
+        record_drop(run, link.resource_id)
+    return packets - fitting_packets
 
 
-def take_off(skb, packets, mss):
-    """An skb goes on with so many full packets less."""
-    skb.packets -= packets
-    skb.payload -= packets * mss
-    skb.size -= packets * mss
+def remove_packets(skb: Skb, packets: int, mss_bytes: int) -> None:
+    """Shrink an skb by a number of full packets."""
+    skb.packet_count -= packets
+    skb.payload_bytes -= packets * mss_bytes
+    skb.transfer_bytes -= packets * mss_bytes
 
 
-def alternate(run, skb, link, until, one):
-    """An skb that leaves a transmitter by then takes turns with the flows that have something there."""
-    turns, flows = run.turns[link.turns - 1], 0
-    turns[get_interleave_slot(skb.flow)] = until
-    for turn in range(INTERLEAVE_SLOTS):
-        flows += turns[turn] > run.now
-    flows = min(flows, link.alternate)
-    skb.turns = max(skb.turns, ((one * flows) << tables.TURN_BITS) + flows)
+def record_interleaving(
+    run: RunState, skb: Skb, link: Transmitter, until_ps: int, first_packet_ps: int
+) -> None:
+    """Record in an skb how its packets interleave with those of other flows on a link."""
+    departures_ps, flows = run.flow_departures_ps[link.flow_departures_id], 0
+    departures_ps[get_interleave_slot(skb.flow_hash)] = until_ps
+    for slot in range(INTERLEAVE_SLOTS):
+        flows += departures_ps[slot] > run.now_ps
+    flows = min(flows, link.max_interleaved_flows)
+    skb.interleaving = max(
+        skb.interleaving, ((first_packet_ps * flows) << tables.INTERLEAVE_FLOW_BITS) + flows
+    )
 
 
-def front_at(run, link):
-    """When an skb of a flow with nothing at this settled transmitter is served, if that is later than now."""
-    if link.fair == 0 or link.newest == 0:
-        return link.free_at
-    entry_id, left = link.queued.head, run.card_units - 1
-    while entry_id >= 0 and left > 0:
-        entry_id = run.queued[entry_id].next
-        left -= 1
-    taken = run.queued[entry_id].first if entry_id >= 0 else link.free_at
-    return min(link.free_at, max(taken, link.ahead_at))
+def compute_sparse_start_ps(run: RunState, link: Transmitter) -> int:
+    """Return when an skb of a sparse flow would be sent. With fq_codel, it skips the backlog."""
+    if not link.feature_flags & tables.HAS_FAIR_QUEUEING or link.newest_packets == 0:
+        return link.free_at_ps
+    entry_id, remaining_skbs = link.older_skbs.head, run.nic_ring_skbs - 1
+    while entry_id != NO_ROW and remaining_skbs > 0:
+        entry_id = run.queue_entries[entry_id].next_id
+        remaining_skbs -= 1
+    ring_free_at_ps = run.queue_entries[entry_id].first if entry_id != NO_ROW else link.free_at_ps
+    return min(link.free_at_ps, max(ring_free_at_ps, link.sparse_free_at_ps))
 
 
-def go_ahead(run, link, start, service):
-    """An skb of a flow with nothing there is served before what waits. That is not moved; what comes later is."""
-    station_id = link.station
-    busy(run, station_id, link.free_at, link.free_at + service)
-    waited(run, station_id, run.now, start - run.now)
-    link.ahead_at = start + service
-    link.free_at += service
-    run.stations[station_id].served += 1
+def serve_sparse_flow(run: RunState, link: Transmitter, start_ps: int, transmit_ps: int) -> None:
+    """Send a sparse flow's skb before the backlog. Only later arrivals are delayed by it."""
+    resource_id = link.resource_id
+    record_busy_time(run, resource_id, link.free_at_ps, link.free_at_ps + transmit_ps)
+    record_wait(run, resource_id, run.now_ps, start_ps - run.now_ps)
+    link.sparse_free_at_ps = start_ps + transmit_ps
+    link.free_at_ps += transmit_ps
+    run.resources[resource_id].served_count += 1
 
 
-def link(run, skb_id, visit_id, troubled):
-    """An skb's first packet reaches a transmitter, which is a visit that stands there among all. Whether some packets get
-    further. `Run.gone`: how many found no room, though others did; if some link is ``troubled``, `Run.lost`: how many of those
-    that are left the wire loses."""
+def transmit(run: RunState, skb_id: int, hop_id: int, loss_probability: int) -> int:
+    """Send an skb over the link of a hop, and start the recovery of any packets that are lost.
+
+    Return `DropCause.NONE` if at least one packet is forwarded. `loss_probability` applies to each
+    frame on the wire, in units of 1 / `DRAW_STEPS`.
+    """
+    cause, tail_dropped, wire_lost = enqueue_at_link(run, skb_id, hop_id, loss_probability)
+    if tail_dropped > 0:
+        record_partial_loss(run, skb_id, tail_dropped, is_tail=True)
+    if wire_lost > 0:
+        record_partial_loss(run, skb_id, wire_lost, is_tail=False)
+    return cause
+
+
+@always_inline
+def enqueue_at_link(
+    run: RunState, skb_id: int, hop_id: int, loss_probability: int
+) -> tuple[int, int, int]:
+    """Queue an skb whose first packet has reached a link, and forward it to its next hop.
+
+    Return the `DropCause`, the packets cut off by a full buffer, and those lost on the wire.
+    """
     memory = view_ints(run)
-    run.gone = 0
-    run.visits += 1
-    skb, visit = run.skbs[skb_id], run.visit_rows[visit_id]
-    now, packets = run.now, skb.packets
-    where = link_of(run, skb_id, visit)
-    link = run.links[where]
-    station_id = link.station
-    came(run, station_id)
-    settle_link(run, where)
-    pieces = pieces_of(skb, visit)
-    each = visit.overhead + (pieces - 1) * FRAGMENT_BYTES
-    wire = max(skb.payload + packets * each, MIN_FRAME_BYTES * packets)
-    limits = link.limits
-    over = no_room(run, link, wire)
-    full = ring_full(link, packets)
+    tail_dropped = wire_lost = 0
+    run.event_count += 1
+    skb, hop = run.skbs[skb_id], run.hops[hop_id]
+    now_ps, packets = run.now_ps, skb.packet_count
+    link_id = select_link_id(run, skb_id, hop)
+    link = run.links[link_id]
+    resource_id = link.resource_id
+    record_arrival(run, resource_id)
+    dequeue_departed(run, link_id)
+    fragments = count_fragments_per_packet(skb, hop)
+    overhead_bytes = hop.overhead_bytes + (fragments - 1) * FRAGMENT_OVERHEAD_BYTES
+    wire_bytes = max(skb.payload_bytes + packets * overhead_bytes, MIN_FRAME_BYTES * packets)
+    features = link.feature_flags
+    is_overflow = is_buffer_full(run, link, wire_bytes)
+    is_ring_overflow = is_ring_full(link, packets)
     if (
-        over
+        is_overflow
         and packets > 1
-        and not full
-        and not limits & tables.LIMIT_SHARED
-        and skb.kind == Carried.DATA
+        and not is_ring_overflow
+        and not features & tables.HAS_SHARED_BUFFER
+        and skb.kind == PacketKind.DATA
     ):
-        over = not cut_short(run, skb_id, link, each)
-        packets = skb.packets
-        wire = max(skb.payload + packets * each, MIN_FRAME_BYTES * packets)
-    if over or full:
-        dropped(run, station_id)
-        return False
-    if wire != link.wire:  # a division takes as long as everything else here, and sizes repeat
-        link.wire = wire
-        link.service = max(1, wire * PS_BITS // link.rate) if link.rate > 0 else 1
-    service, held = link.service, 0
-    if limits:
-        service = max(service, packets * pieces * link.packet)
-    start, fair = max(now, link.free_at), 0
-    one = service
+        tail_dropped = drop_tail_packets(run, skb, link, overhead_bytes)
+        is_overflow = tail_dropped == packets
+        packets = skb.packet_count
+        wire_bytes = max(skb.payload_bytes + packets * overhead_bytes, MIN_FRAME_BYTES * packets)
+    if is_overflow or is_ring_overflow:
+        record_drop(run, resource_id)
+        return DropCause.RESOURCE, 0, 0
+    # Sizes repeat, and the division costs as much as the rest of this function.
+    if wire_bytes != link.cached_wire_bytes:
+        link.cached_wire_bytes = wire_bytes
+        link.cached_transmit_ps = (
+            max(1, wire_bytes * BYTE_PS_AT_1_BPS // link.rate_bps) if link.rate_bps > 0 else 1
+        )
+    transmit_ps, credit_wait_ps = link.cached_transmit_ps, 0
+    if features:
+        transmit_ps = max(transmit_ps, packets * fragments * link.min_packet_interval_ps)
+    start_ps, flow_queue_cell = max(now_ps, link.free_at_ps), 0
+    first_packet_ps = transmit_ps
     if packets > 1:
-        one = shaping.compute_first_packet_ps(
-            service, wire, run.routes[skb.route].mss + each if skb.payload else wire // packets
+        first_packet_ps = shaping.compute_first_packet_ps(
+            transmit_ps,
+            wire_bytes,
+            run.routes[skb.route_id].mss_bytes + overhead_bytes
+            if skb.payload_bytes
+            else wire_bytes // packets,
         )
-    if limits & tables.LIMIT_FAIR:
-        fair = run.fair.first + link.fair - 1 + select_flow_queue(skb.flow, link.queues)
-        front = front_at(run, link)
-    if fair > 0 and memory[fair] <= now < front < link.free_at:
-        start = front
-        finish = max(
-            start + service, skb.last_in + shaping.compute_last_packet_ps(service, one, packets)
+    if features & tables.HAS_FAIR_QUEUEING:
+        flow_queue_cell = (
+            run.fq_departures_ps.first
+            + link.first_flow_queue_id
+            + select_flow_queue(skb.flow_hash, link.flow_queue_count)
         )
-        go_ahead(run, link, start, service)
+        sparse_start_ps = compute_sparse_start_ps(run, link)
+    if (
+        flow_queue_cell > 0
+        and memory[flow_queue_cell] <= now_ps < sparse_start_ps < link.free_at_ps
+    ):
+        start_ps = sparse_start_ps
+        finish_ps = max(
+            start_ps + transmit_ps,
+            skb.last_packet_at_ps
+            + shaping.compute_last_packet_ps(transmit_ps, first_packet_ps, packets),
+        )
+        serve_sparse_flow(run, link, start_ps, transmit_ps)
     else:
-        if limits & tables.LIMIT_CREDIT:
-            held = wait_for_credit(link, start, wire)
-        finish = max(
-            start + held + service,
-            skb.last_in + shaping.compute_last_packet_ps(service, one, packets),
+        if features & tables.HAS_BURST_CREDIT:
+            credit_wait_ps = spend_burst_credit(link, start_ps, wire_bytes)
+        finish_ps = max(
+            start_ps + credit_wait_ps + transmit_ps,
+            skb.last_packet_at_ps
+            + shaping.compute_last_packet_ps(transmit_ps, first_packet_ps, packets),
         )
-        busy(run, station_id, start, start + held + service)
-        waited(run, station_id, now, start - now)
-        if link.newest:
-            append(run, link.queued, link.free_at, link.newest_bytes, link.newest)
-        link.free_at = finish
-        link.newest = packets
-        link.newest_bytes = wire
-        link.bytes += wire
-        link.packets += packets
-        if limits & tables.LIMIT_SHARED:
-            run.shared[link.shared].used += wire
-    if fair > 0:
-        memory[fair] = finish
-    station = run.stations[station_id]
-    if 0 <= start < run.duration:
-        station.bytes += wire
-    if skb.split == tables.SPLIT_QUEUED:
-        leaves(run, skb_id, finish)
-    if troubled:
-        run.lost = lost_packets(run, skb_id, link, pieces)
-        if run.lost > 0:
-            if run.lost == packets or skb.kind != Carried.DATA:
-                return False
-            take_off(skb, run.lost, run.routes[skb.route].mss)
-    if limits & tables.LIMIT_TURNS and skb.packets > 1:
-        alternate(run, skb, link, finish, held + one)
-    spend(run, skb_id, station.part, start)
-    first_out = start + held + one
-    spend(run, skb_id, run.stages[visit.first_stage].part, first_out)
-    if run.troubles:
-        finish += link.delay
-        first_out += link.delay
-        spend(run, skb_id, LatencyComponent.WIRE, first_out)
-    skb.last_in = finish
-    skb.at += 1
-    onward(run, skb_id, first_out)
-    return True
+        record_busy_time(run, resource_id, start_ps, start_ps + credit_wait_ps + transmit_ps)
+        record_wait(run, resource_id, now_ps, start_ps - now_ps)
+        if link.newest_packets:
+            append_entry(
+                run, link.older_skbs, link.free_at_ps, link.newest_bytes, link.newest_packets
+            )
+        link.free_at_ps = finish_ps
+        link.newest_packets = packets
+        link.newest_bytes = wire_bytes
+        link.backlog_bytes += wire_bytes
+        link.backlog_packets += packets
+        if features & tables.HAS_SHARED_BUFFER:
+            run.switch_buffers[link.switch_buffer_id].used_bytes += wire_bytes
+    if flow_queue_cell > 0:
+        memory[flow_queue_cell] = finish_ps
+    resource = run.resources[resource_id]
+    if 0 <= start_ps < run.duration_ps:
+        resource.sent_bytes += wire_bytes
+    if skb.accounting == tables.TRACKS_LATENCY_AND_TSQ:
+        record_nic_departure(run, skb_id, finish_ps)
+    if loss_probability > 0:
+        wire_lost = draw_lost_packets(run, skb, loss_probability, fragments)
+        if wire_lost > 0:
+            if wire_lost == packets or skb.kind != PacketKind.DATA:
+                return DropCause.SILENT, tail_dropped, 0
+            remove_packets(skb, wire_lost, run.routes[skb.route_id].mss_bytes)
+    if features & tables.TRACKS_INTERLEAVING and skb.packet_count > 1:
+        record_interleaving(run, skb, link, finish_ps, credit_wait_ps + first_packet_ps)
+    attribute_skb_time(run, skb_id, resource.wait_component, start_ps)
+    first_packet_out_ps = start_ps + credit_wait_ps + first_packet_ps
+    attribute_skb_time(run, skb_id, run.stages[hop.first_stage_id].component, first_packet_out_ps)
+    if run.link_fault_count:
+        finish_ps += link.fault_delay_ps
+        first_packet_out_ps += link.fault_delay_ps
+        attribute_skb_time(run, skb_id, LatencyComponent.WIRE, first_packet_out_ps)
+    skb.last_packet_at_ps = finish_ps
+    skb.next_hop_index += 1
+    forward_skb(run, skb_id, first_packet_out_ps)
+    return DropCause.NONE, tail_dropped, wire_lost

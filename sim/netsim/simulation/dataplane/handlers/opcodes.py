@@ -1,107 +1,138 @@
-"""What events, skbs and messages are, by number."""
+"""The integer constants of the event loop: opcodes, packet kinds and connection states."""
 
 
-class Op:
-    """Operations: at stations up to ``CORE_END``, other events, and what follows from them at the same time. ``DID_``: a thread has done its work
-    on that. From ``START_TRANSFER`` on their first argument is a transfer, from ``REFUSED`` on an attempt: rows that stay as long as an
-    operation names them."""
+class Opcode:
+    """The opcodes of events and stacked operations. Comments give the subject and the operands.
+
+    An opcode that ends in `_DONE` runs when a thread has finished its CPU work. Its second operand
+    is the time that the thread waited for a core. The order matters; see the constants below.
+    """
 
     (
-        LINK,
-        SOFTIRQ,
-        DATAGRAM,
-        CORE_END,
-        ARRIVED,
-        ENQUEUE,
-        ARRIVAL,
-        USER_ASK,
-        TIMEOUT,
-        RETRY,
-        ATTEMPT,
-        RELEASE_SLOT,
-        RELEASE_WORKER,
-        LOST,
-        FLOW,
-        NOTHING,
-        DID_COMPUTE,
-        DID_DAEMON_WORK,
+        LINK_ARRIVAL,  # skb; hop ID
+        RING_ARRIVAL,  # skb; hop ID
+        STREAM_PACKET,  # packet stream; packet number
+        TURN_END,  # core; turn number
+        SKB_DELIVERED,  # skb
+        UNTHROTTLE_THREAD,  # core; thread ID
+        REQUEST_ARRIVAL,  # workload; request index
+        USER_REQUEST,  # workload; user index, request index
+        TIMEOUT,  # timeout queue; deadline, key
+        RETRY_REQUEST,  # request
+        START_ATTEMPT,  # request
+        RELEASE_SLOT,  # client; slot ID, whether to keep the connection
+        RELEASE_WORKER,  # server; worker ID
+        SKB_LOST,  # skb
+        START_BULK_FLOW,  # workload; flow index
+        NO_OP,
+        BACKGROUND_WORK_DONE,  # thread
+        DOCKERD_WORK_DONE,  # thread
+        # The subject is a transfer.
         START_TRANSFER,
-        RTO,
-        PACE,
-        ACKED,
-        ABORT,
-        DID_PAY,
-        DID_READ_SKB,
-        REFUSED,
-        SYN_RETRY,
-        WAITED,
-        WITH_SLOT,
-        SEND,
-        SERVE,
-        START_SERVICE,
-        END,
-        OWNER_ENDED,
+        RETRANSMIT_TIMER,  # timer number
+        RESUME_TRANSFER,
+        LATE_ACK,  # bytes, send time
+        LATE_RETRANSMIT_ACK,  # bytes, send time
+        ABORT_TRANSFER,
+        SKB_WRITE_DONE,  # bytes
+        SKB_READ_DONE,
+        # The subject is an attempt.
+        CONNECT_REFUSED,  # outcome
+        SYN_RETRY,  # retry count
+        APP_WAIT_END,
+        USE_SLOT,  # slot ID
+        SEND_REQUEST,
+        ACQUIRE_WORKER,
+        START_SERVICE,  # worker ID
+        END_ATTEMPT,  # outcome, whether a response has arrived
+        ATTEMPT_ENDED,  # outcome
         NEXT_CALLS,
-        CALL,
-        BACK,
-        ANSWER,
-        SYN,
-        DID_SYN,
-        DID_HELLO,
-        DID_SERVER_TLS,
-        DID_CLIENT_TLS,
-        DID_SEND,
-        DID_READ,
-        DID_WORK,
-        DID_WRITE,
-        DID_ASK_NAME,
-        DID_ANSWER_NAME,
-        ADDRESS,
-        SENDMSG,
-        DID_SENDMSG,
-    ) = range(52)
+        START_CALL,  # call index, repeat index
+        CALLS_FINISHED,
+        SEND_RESPONSE,
+        SEND_SYN,  # retry count
+        SYN_SEND_DONE,  # retry count
+        CLIENT_HELLO_DONE,  # thread ID
+        SERVER_TLS_DONE,  # thread ID
+        CLIENT_TLS_DONE,
+        REQUEST_WRITE_DONE,
+        RESPONSE_READ_DONE,
+        APP_WORK_DONE,
+        RESPONSE_WRITE_DONE,  # bytes
+        DNS_QUERY_DONE,
+        DNS_ANSWER_DONE,  # thread ID
+        DNS_RESOLVED,
+        SEND_DATAGRAM,
+        DATAGRAM_SEND_DONE,  # route ID
+    ) = range(53)
 
 
-class Carried:
-    """What is in an skb. Up to ``REFUSED`` its first number is an attempt, then a transfer; from ``RESET`` on it is a connection, and of a ``DATAGRAM`` its stream."""
-
-    SYN, SYN_ACK, UDP, REFUSED, DATA, ACK, DATAGRAM, RESET, FIN = range(9)
-
-
-class Content:
-    """What a transfer is."""
-
-    HELLO, HELLO_ANSWER, REQUEST, ANSWER, BULK = range(5)
+#: The loop handles the opcodes up to this one directly, because they are the most frequent.
+LAST_RESOURCE_OP = Opcode.TURN_END
+#: From these opcodes on, a pending operation holds a reference to its transfer or attempt.
+FIRST_TRANSFER_OP, FIRST_ATTEMPT_OP = Opcode.START_TRANSFER, Opcode.CONNECT_REFUSED
 
 
-class Peer:
-    """What a client finds at a connection's other end: a FIN comes behind the answer, what arrives is answered with RST, or nothing answers."""
+class PacketKind:
+    """The contents of an skb. The kinds are grouped by the table that `Skb.owner_id` refers to."""
+
+    SYN, SYN_ACK, UDP, SYN_RESET = range(4)  # An attempt.
+    DATA, ACK = 4, 5  # A transfer.
+    STREAM = 6  # A packet stream.
+    RESET, FIN = 7, 8  # A connection.
+
+
+#: The values of `Skb.segment_id` for a FIN.
+CLIENT_FIN, SERVER_FIN = range(2)
+
+
+class DropCause:
+    """Why an skb was dropped. `RESOURCE` is a full queue or ring, and `SILENT` is a fault."""
+
+    NONE, RESOURCE, SILENT, FLOW_TABLES, NO_BACKEND = range(5)
+
+
+class MessageKind:
+    """The application message that a TCP transfer carries."""
+
+    CLIENT_HELLO, SERVER_HELLO, REQUEST, RESPONSE, BULK = range(5)
+
+
+class PeerState:
+    """The server's end of a connection: open, closing after its response, resetting or silent."""
 
     ALIVE, CLOSING, RESET, SILENT = range(4)
 
 
-class Serving:
-    """Where the request on a connection is, as its server sees it."""
+class ServerPhase:
+    """The server's progress with the current request on a connection."""
 
-    IDLE, SERVED, WRITTEN = range(3)
+    IDLE, PROCESSING, RESPONSE_WRITTEN = range(3)
 
 
-class Entry:
-    """How the entry in front of the swarm chooses a node."""
+class ExternalLbPolicy:
+    """The algorithms with which the external load balancer chooses a node."""
 
     ROUND_ROBIN, RANDOM, SOURCE_HASH, FIRST = range(4)
 
 
-class Cut:
-    """What a client misses on a network, since a container has left it: its own endpoint, the target's, its name in the engine of the client's
-    node, its place in that node's FDB, or its published port: then its node refuses SYNs, and answers what is open with RST."""
+class RequestChoice:
+    """The per-request decisions that `lazy_units.make_request_choice` can make."""
 
-    OWN, TARGET, NAME, FORWARD, PORT = 1, 2, 4, 8, 16
-    #: Either end, or nobody knows where to: nothing gets through. And: its resolver does not know the name.
-    PACKETS, DNS = OWN | TARGET | FORWARD, OWN | NAME
+    APP_ROUTE, DISCOVERED_BACKEND, NEAREST_ADDRESS, RETRY_LIMIT, BLOCKING_CALL = range(5)
 
 
-class Status:
-    """Why compiled code gives back to Python."""
+class DisconnectFlag:
+    """What a client lacks on a network after a container has been disconnected from it."""
 
-    DONE, GROW, NEED_WAYS, PAUSE, FULL = range(5)
+    CLIENT_ENDPOINT, TARGET_ENDPOINT = 1, 2  # The endpoint of the client or of the target.
+    DNS_RECORD, FDB_ENTRY = 4, 8  # The target's DNS record or FDB entry on the client's node.
+    PUBLISHED_PORT = 16  # The published port. Its node then replies to all packets with RST.
+    BLOCKS_PACKETS = CLIENT_ENDPOINT | TARGET_ENDPOINT | FDB_ENTRY
+    BLOCKS_DNS = CLIENT_ENDPOINT | DNS_RECORD
+
+
+class LoopStatus:
+    """The reasons why the compiled event loop returns to Python."""
+
+    DONE, NEEDS_ROWS, NEEDS_ROUTES, BATCH_FINISHED, NEEDS_FLUSH = range(5)

@@ -1,166 +1,316 @@
-"""In a large swarm the rows that an event needs have left the processor's cache since they were used last, and each names the next one: an skb its transfer, that
-its attempt, that its server. Fetched one after the other they take longer than all else. So the rows of the next few dozen events are asked for together, breadth
-first (group prefetching: Chen, Ailamaki, Gibbons, Mowry, ICDE 2004). Nothing here changes what is simulated: a row that is left out only costs time.
+"""Prefetches the rows that the next events will need, which speeds up large swarms.
+
+With many nodes, a row has left the CPU cache by the time it is used again, and each row leads to
+the next: skb, transfer, attempt, server. These cache misses would dominate the run time, so the
+rows of a few dozen events are fetched together, breadth first (group prefetching; Chen, Ailamaki,
+Gibbons and Mowry, ICDE 2004). Nothing here affects the simulation's results.
 """
 
 from netsim.core.jit.compiled import always_inline, find_lowest_set_bit, prefetch
-from netsim.core.jit.records import CELLS_PER_CACHE_LINE, view_ints, view_ints_after
+from netsim.core.jit.records import CELLS_PER_CACHE_LINE, NO_ROW, Row, view_ints, view_ints_after
 from netsim.network.linux.conntrack.layout import balancer_at, flow_at, tables_at
 from netsim.network.linux.ipvs.layout import dest_at
-from netsim.simulation.dataplane.handlers.opcodes import Carried, Op
-from netsim.simulation.dataplane.handlers.run_queue import core_number
-from netsim.simulation.dataplane.tables import AHEAD, NEAR, W_HEAP, W_PARTS, WHEEL
+from netsim.simulation.dataplane.handlers.opcodes import FIRST_ATTEMPT_OP, Opcode, PacketKind
+from netsim.simulation.dataplane.handlers.run_queue import get_core_id
+from netsim.simulation.dataplane.tables import (
+    BREAKDOWN_CELLS,
+    HEAP_ENTRY_CELLS,
+    IN_WHEEL,
+    MAX_PREFETCH_ITEMS,
+    WHEEL_BUCKET_COUNT,
+    RunState,
+)
 
-HEAP_TOP = 5  # the first two levels of the heap
-PART_LINES = W_PARTS // CELLS_PER_CACHE_LINE
-#: Of what kind a row is that has been asked for: on a route, at an attempt, or behind its connection.
-EVENT, AT_VISIT, ON_ROUTE, LINK, AT_NODE, RING, CORE = range(7)
-BUSY_CORE, BUSY_THREAD, ARRIVED, TRANSFER, ATTEMPT, REQUEST, CALLER = range(7, 14)
-CLIENT, SLOT, CONNECTION, FLOW, WAYS, SERVER, WORKER, THREAD = range(14, 22)
+PREFETCHED_HEAP_ENTRIES = 5  # The first two levels of the heap.
+BREAKDOWN_CACHE_LINES = BREAKDOWN_CELLS // CELLS_PER_CACHE_LINE
+
+
+class PrefetchStep:
+    """The kinds of row in the prefetch queue, grouped by the function that follows them up."""
+
+    EVENT, NEXT_HOP, ROUTE, LINK, NODE, RING, CORE = range(7)
+    BUSY_CORE, BUSY_THREAD, ARRIVED_SKB, TRANSFER, ATTEMPT, REQUEST, CALLER = range(7, 14)
+    CLIENT, SLOT, CONNECTION, FLOW, ROUTE_SET, SERVER, WORKER, THREAD = range(14, 22)
 
 
 @always_inline
-def ask(run, row, lines, kind, number, op=Op.NOTHING):
-    """For so many lines of a row, which is looked at by its kind and a number (-1: there is none) after all that were asked for before; ``op``: what will need it."""
-    if number >= 0 and run.asked < AHEAD:
-        prefetch(row, lines)
-        asked = run.upcoming[run.asked]
-        asked.operation, asked.a, asked.b = op, kind, number
-        run.asked += 1
+def prefetch_row(
+    run: RunState, row: Row, cache_lines: int, step: int, row_id: int, op: int = Opcode.NO_OP
+) -> None:
+    """Prefetch a row and queue its follow-up `step`, unless `row_id` is `NO_ROW`."""
+    if row_id != NO_ROW and run.prefetch_count < MAX_PREFETCH_ITEMS:
+        prefetch(row, cache_lines)
+        item = run.prefetch_queue[run.prefetch_count]
+        item.step, item.row_id, item.opcode = step, row_id, op
+        run.prefetch_count += 1
 
 
-def look_ahead(run):
-    """At the events of the present 64 buckets of the wheel."""
-    memory, word = view_ints(run), run.now >> run.bucket_shift >> 6
-    run.looked_until, run.asked, done = word + 1 << 6 << run.bucket_shift, 0, 0
-    bits = memory[run.bits.first + (word & (NEAR >> 6) - 1)]
+def prefetch_upcoming_events(run: RunState) -> None:
+    """Prefetch the rows for all events in the current 64 buckets of the timing wheel."""
+    memory, word = view_ints(run), run.now_ps >> run.bucket_width_log2 >> 6
+    run.prefetched_until_ps, run.prefetch_count, done = word + 1 << 6 << run.bucket_width_log2, 0, 0
+    bits = memory[run.bucket_bitmap.first + (word & (WHEEL_BUCKET_COUNT >> 6) - 1)]
     while bits != 0:
-        event_id = memory[run.buckets.first + (word << 6 & NEAR - 1) + find_lowest_set_bit(bits)]
+        event_id = memory[
+            run.wheel_buckets.first
+            + (word << 6 & WHEEL_BUCKET_COUNT - 1)
+            + find_lowest_set_bit(bits)
+        ]
         bits &= bits - 1
-        ask(run, run.events[event_id], 1, EVENT, event_id)
-    for place in range(
-        run.heap.first, run.heap.first + W_HEAP * min(run.in_heap, HEAP_TOP), W_HEAP
+        prefetch_row(run, run.events[event_id], 1, PrefetchStep.EVENT, event_id)
+    for heap_cell in range(
+        run.event_heap.first,
+        run.event_heap.first + HEAP_ENTRY_CELLS * min(run.heap_size, PREFETCHED_HEAP_ENTRIES),
+        HEAP_ENTRY_CELLS,
     ):
-        if memory[place] < run.looked_until:
-            ask(run, run.events[memory[place + 2]], 1, EVENT, memory[place + 2])
-    while done < run.asked:
-        asked, done = run.upcoming[done], done + 1
-        if asked.a <= CORE:
-            on_route(run, asked.a, asked.b)
-        elif asked.a <= CALLER:
-            at_attempt(run, asked.a, asked.b, asked.operation)
-        else:
-            behind_connection(run, asked.a, asked.b, asked.operation)
-
-
-def on_route(run, kind, n):
-    """From an event to the stations that it visits."""
-    if kind == EVENT:
-        event = run.events[n]
-        op, a = event.operation, event.a
-        ask(run, run.events[event.next], 1, EVENT, event.next if event.where == WHEEL else -1)
-        if op <= Op.SOFTIRQ or op == Op.ARRIVED:
-            ask(
-                run,
-                run.skbs[a],
-                2,
-                ARRIVED if op == Op.ARRIVED else AT_VISIT,
-                a if op == Op.ARRIVED else n,
+        if memory[heap_cell] < run.prefetched_until_ps:
+            prefetch_row(
+                run, run.events[memory[heap_cell + 2]], 1, PrefetchStep.EVENT, memory[heap_cell + 2]
             )
-            prefetch(run.skb_parts[a], PART_LINES)
-            prefetch(run.visit_rows[event.b], 2)
-        elif op == Op.CORE_END:
-            ask(run, run.cores[a], 2, BUSY_CORE, a)
-        elif op == Op.ARRIVAL and run.workloads[a].clients > 0:
-            client_id = run.lists[run.workloads[a].sources + event.b % run.workloads[a].clients]
-            ask(run, run.clients[client_id], 3, CLIENT, client_id)
-    elif kind == AT_VISIT:
-        skb_id, where = run.events[n].a, run.visit_rows[run.events[n].b].where
-        ask(run, run.routes[run.skbs[skb_id].route], 3, ON_ROUTE, skb_id)
-        if run.events[n].operation == Op.LINK:
-            ask(run, run.links[where], 2, LINK, where)
+    while done < run.prefetch_count:
+        item, done = run.prefetch_queue[done], done + 1
+        if item.step <= PrefetchStep.CORE:
+            prefetch_along_route(run, item.step, item.row_id)
+        elif item.step <= PrefetchStep.CALLER:
+            prefetch_attempt_rows(run, item.step, item.row_id, item.opcode)
         else:
-            ask(run, run.nodes[where], 3, AT_NODE, n)
-    elif kind == ON_ROUTE:
-        route = run.routes[run.skbs[n].route]
-        for step in range(run.skbs[n].at + 1, min(run.skbs[n].at + 4, route.visits)):
-            prefetch(run.visit_rows[view_ints_after(route)[step]], 2)
-    elif kind == AT_NODE:
-        node = run.nodes[run.visit_rows[run.events[n].b].where]
-        queue = run.skbs[run.events[n].a].flow % node.queues
-        ask(run, run.rings[node.first_ring + queue], 1, RING, node.first_ring + queue)
-        core_id = node.first_core + min(queue, node.cores - 1)  # mostly
-        ask(run, run.cores[core_id], 1, CORE, core_id)
-    elif kind == RING:
-        prefetch(run.stations[run.rings[n].station], 1)
-        prefetch(run.queued[run.rings[n].queued.head], 1)
+            prefetch_connection_rows(run, item.step, item.row_id, item.opcode)
+
+
+def prefetch_along_route(run: RunState, step: int, row_id: int) -> None:
+    """Follow one reference from an event toward the links, rings and cores that it will use."""
+    if step == PrefetchStep.EVENT:
+        event = run.events[row_id]
+        op, subject_id = event.opcode, event.subject_id
+        prefetch_row(
+            run,
+            run.events[event.next_id],
+            1,
+            PrefetchStep.EVENT,
+            event.next_id if event.location == IN_WHEEL else NO_ROW,
+        )
+        if op <= Opcode.RING_ARRIVAL or op == Opcode.SKB_DELIVERED:
+            prefetch_row(
+                run,
+                run.skbs[subject_id],
+                2,
+                PrefetchStep.ARRIVED_SKB if op == Opcode.SKB_DELIVERED else PrefetchStep.NEXT_HOP,
+                subject_id if op == Opcode.SKB_DELIVERED else row_id,
+            )
+            prefetch(run.skb_breakdowns[subject_id], BREAKDOWN_CACHE_LINES)
+            prefetch(run.hops[event.first_operand], 2)
+        elif op == Opcode.TURN_END:
+            prefetch_row(run, run.cores[subject_id], 2, PrefetchStep.BUSY_CORE, subject_id)
+        elif op == Opcode.REQUEST_ARRIVAL and run.workloads[subject_id].client_count > 0:
+            client_id = run.int_lists[
+                run.workloads[subject_id].clients_offset
+                + event.first_operand % run.workloads[subject_id].client_count
+            ]
+            prefetch_row(run, run.clients[client_id], 3, PrefetchStep.CLIENT, client_id)
+    elif step == PrefetchStep.NEXT_HOP:
+        skb_id, location_id = (
+            run.events[row_id].subject_id,
+            run.hops[run.events[row_id].first_operand].location_id,
+        )
+        prefetch_row(run, run.routes[run.skbs[skb_id].route_id], 3, PrefetchStep.ROUTE, skb_id)
+        if run.events[row_id].opcode == Opcode.LINK_ARRIVAL:
+            prefetch_row(run, run.links[location_id], 2, PrefetchStep.LINK, location_id)
+        else:
+            prefetch_row(run, run.nodes[location_id], 3, PrefetchStep.NODE, row_id)
+    elif step == PrefetchStep.ROUTE:
+        route = run.routes[run.skbs[row_id].route_id]
+        for hop_index in range(
+            run.skbs[row_id].next_hop_index + 1,
+            min(run.skbs[row_id].next_hop_index + 4, route.hop_count),
+        ):
+            prefetch(run.hops[view_ints_after(route)[hop_index]], 2)
+    elif step == PrefetchStep.NODE:
+        node = run.nodes[run.hops[run.events[row_id].first_operand].location_id]
+        queue = run.skbs[run.events[row_id].subject_id].flow_hash % node.rx_queue_count
+        prefetch_row(
+            run,
+            run.rings[node.first_ring_id + queue],
+            1,
+            PrefetchStep.RING,
+            node.first_ring_id + queue,
+        )
+        core_id = node.first_core_id + min(queue, node.core_count - 1)  # Usually the right core.
+        prefetch_row(run, run.cores[core_id], 1, PrefetchStep.CORE, core_id)
+    elif step == PrefetchStep.RING:
+        prefetch(run.resources[run.rings[row_id].resource_id], 1)
+        prefetch(run.queue_entries[run.rings[row_id].waiting_skbs.head], 1)
     else:
-        prefetch(run.stations[run.links[n].station if kind == LINK else run.cores[n].station], 1)
+        prefetch(
+            run.resources[
+                run.links[row_id].resource_id
+                if step == PrefetchStep.LINK
+                else run.cores[row_id].resource_id
+            ],
+            1,
+        )
 
 
-def at_attempt(run, kind, n, op):
-    """From a core whose work ends, or an skb that arrives, to the attempt that goes on then, and to who waits for that."""
-    if kind == BUSY_CORE:
-        ask(run, run.threads[run.cores[n].thread], 2, BUSY_THREAD, run.cores[n].thread)
-        prefetch(run.stations[run.cores[n].station], 2)
-    elif kind == BUSY_THREAD and run.threads[n].kind >= Op.REFUSED:
-        ask(run, run.attempts[run.threads[n].a], 3, ATTEMPT, run.threads[n].a, run.threads[n].kind)
-    elif kind == ARRIVED and run.skbs[n].kind == Carried.DATA:
-        ask(run, run.transfers[run.skbs[n].owner], 5, TRANSFER, run.skbs[n].owner)
-    elif kind == TRANSFER:
-        attempt_id, op = run.transfers[n].attempt, Op.END if run.transfers[n].back else Op.SERVE
-        ask(run, run.attempts[attempt_id], 3, ATTEMPT, attempt_id, op)
-    elif kind == ATTEMPT:
-        attempt = run.attempts[n]
-        prefetch(run.attempt_parts[n], PART_LINES)
-        prefetch(run.clients[attempt.client], 3)
-        ask_connection(run, attempt.connection, op)
-        if op in (Op.END, Op.DID_READ) and not attempt.over:
-            ask(run, run.requests[attempt.request], 2, REQUEST, attempt.request, op)
-            prefetch(run.slots[attempt.slot], 1)
-    elif kind == REQUEST:
-        parent = run.requests[n].parent
-        ask(run, run.attempts[parent], 3, CALLER if op == Op.END else ATTEMPT, parent, Op.BACK)
-        if parent < 0 or op == Op.DID_READ:
-            prefetch(run.request_parts[n], PART_LINES)
-    elif kind == CALLER:
-        ask(run, run.workers[run.attempts[n].worker], 1, WORKER, run.attempts[n].worker)
+def prefetch_attempt_rows(run: RunState, step: int, row_id: int, op: int) -> None:
+    """Follow one reference from a core or an arriving skb toward its attempt and caller."""
+    if step == PrefetchStep.BUSY_CORE:
+        prefetch_row(
+            run,
+            run.threads[run.cores[row_id].running_thread_id],
+            2,
+            PrefetchStep.BUSY_THREAD,
+            run.cores[row_id].running_thread_id,
+        )
+        prefetch(run.resources[run.cores[row_id].resource_id], 2)
+    elif step == PrefetchStep.BUSY_THREAD and run.threads[row_id].done_opcode >= FIRST_ATTEMPT_OP:
+        prefetch_row(
+            run,
+            run.attempts[run.threads[row_id].done_subject_id],
+            3,
+            PrefetchStep.ATTEMPT,
+            run.threads[row_id].done_subject_id,
+            run.threads[row_id].done_opcode,
+        )
+    elif step == PrefetchStep.ARRIVED_SKB and run.skbs[row_id].kind == PacketKind.DATA:
+        prefetch_row(
+            run,
+            run.transfers[run.skbs[row_id].owner_id],
+            5,
+            PrefetchStep.TRANSFER,
+            run.skbs[row_id].owner_id,
+        )
+    elif step == PrefetchStep.TRANSFER:
+        attempt_id, op = (
+            run.transfers[row_id].attempt_id,
+            Opcode.END_ATTEMPT if run.transfers[row_id].is_to_client else Opcode.ACQUIRE_WORKER,
+        )
+        prefetch_row(run, run.attempts[attempt_id], 3, PrefetchStep.ATTEMPT, attempt_id, op)
+    elif step == PrefetchStep.ATTEMPT:
+        attempt = run.attempts[row_id]
+        prefetch(run.attempt_breakdowns[row_id], BREAKDOWN_CACHE_LINES)
+        prefetch(run.clients[attempt.client_id], 3)
+        prefetch_connection(run, attempt.connection_id, op)
+        if op in (Opcode.END_ATTEMPT, Opcode.RESPONSE_READ_DONE) and not attempt.is_finished:
+            prefetch_row(
+                run,
+                run.requests[attempt.request_id],
+                2,
+                PrefetchStep.REQUEST,
+                attempt.request_id,
+                op,
+            )
+            prefetch(run.pool_slots[attempt.slot_id], 1)
+    elif step == PrefetchStep.REQUEST:
+        parent = run.requests[row_id].parent_attempt_id
+        prefetch_row(
+            run,
+            run.attempts[parent],
+            3,
+            PrefetchStep.CALLER if op == Opcode.END_ATTEMPT else PrefetchStep.ATTEMPT,
+            parent,
+            Opcode.CALLS_FINISHED,
+        )
+        if parent < 0 or op == Opcode.RESPONSE_READ_DONE:
+            prefetch(run.request_breakdowns[row_id], BREAKDOWN_CACHE_LINES)
+    elif step == PrefetchStep.CALLER:
+        prefetch_row(
+            run,
+            run.workers[run.attempts[row_id].worker_id],
+            1,
+            PrefetchStep.WORKER,
+            run.attempts[row_id].worker_id,
+        )
 
 
-def ask_connection(run, conn_id, op):
-    """With the window that is needed."""
+def prefetch_connection(run: RunState, conn_id: int, op: int) -> None:
+    """Prefetch a connection and the congestion window that the operation will use."""
     conn = run.connections[conn_id]
-    ask(run, conn, 3, CONNECTION, conn_id, op)
-    if op not in (Op.DID_WORK, Op.DID_READ, Op.BACK):
-        prefetch(conn.back if op in (Op.END, Op.DID_WRITE) else conn.there, 4)
+    prefetch_row(run, conn, 3, PrefetchStep.CONNECTION, conn_id, op)
+    if op not in (Opcode.APP_WORK_DONE, Opcode.RESPONSE_READ_DONE, Opcode.CALLS_FINISHED):
+        prefetch(
+            conn.server_window
+            if op in (Opcode.END_ATTEMPT, Opcode.RESPONSE_WRITE_DONE)
+            else conn.client_window,
+            4,
+        )
 
 
-def behind_connection(run, kind, n, op):
-    """From a client to its next connection, and from that to its routes, its flow in the tables, and the core of the worker that is free."""
-    tables = tables_at(run.flow_table)
-    if kind == CLIENT:
-        ask(run, run.slots[run.clients[n].first_free], 1, SLOT, run.clients[n].first_free)
-    elif kind == SLOT:
-        ask_connection(run, run.slots[n].connection, Op.SEND)
-    elif kind == CONNECTION:
-        conn, used = run.connections[n], op in (Op.SEND, Op.END)
-        ask(run, run.ways[conn.ways], 1, WAYS, conn.ways, op)
-        ask(run, flow_at(tables, conn.flow), 2, FLOW, conn.flow if used and not conn.closed else -1)
-        ask(run, run.servers[conn.server], 3, SERVER, -1 if used else conn.server, op)
-    elif kind == FLOW:
-        prefetch(balancer_at(tables, flow_at(tables, n).balancer_id), 3)
-        prefetch(dest_at(tables, flow_at(tables, n).dest_id), 1)
-    elif kind == WAYS:
-        asks = op in (Op.SEND, Op.DID_SEND, Op.SERVE)
-        prefetch(run.routes[run.ways[n].request if asks else run.ways[n].reply], 2)
-    elif kind == SERVER:
-        server, work = run.servers[n], run.works[run.servers[n].first_work]
-        prefetch(run.stations[server.station], 1)
-        ask(run, run.workers[server.free], 1, WORKER, server.free if op == Op.SERVE else -1)
-        if op == Op.DID_WORK and work.calls:
-            ask(run, run.clients[work.first_call], 3, CLIENT, work.first_call)
-    elif kind == WORKER:
-        ask(run, run.threads[run.workers[n].thread], 2, THREAD, run.workers[n].thread)
+def prefetch_connection_rows(run: RunState, step: int, row_id: int, op: int) -> None:
+    """Follow one reference from a client toward its routes, flow and server's core."""
+    tables = tables_at(run.flow_tables_address)
+    if step == PrefetchStep.CLIENT:
+        prefetch_row(
+            run,
+            run.pool_slots[run.clients[row_id].first_free_slot_id],
+            1,
+            PrefetchStep.SLOT,
+            run.clients[row_id].first_free_slot_id,
+        )
+    elif step == PrefetchStep.SLOT:
+        prefetch_connection(run, run.pool_slots[row_id].connection_id, Opcode.SEND_REQUEST)
+    elif step == PrefetchStep.CONNECTION:
+        conn, is_client_side = (
+            run.connections[row_id],
+            op in (Opcode.SEND_REQUEST, Opcode.END_ATTEMPT),
+        )
+        prefetch_row(
+            run, run.route_sets[conn.route_set_id], 1, PrefetchStep.ROUTE_SET, conn.route_set_id, op
+        )
+        prefetch_row(
+            run,
+            flow_at(tables, conn.flow_id),
+            2,
+            PrefetchStep.FLOW,
+            conn.flow_id if is_client_side and not conn.is_closed else NO_ROW,
+        )
+        prefetch_row(
+            run,
+            run.servers[conn.server_id],
+            3,
+            PrefetchStep.SERVER,
+            NO_ROW if is_client_side else conn.server_id,
+            op,
+        )
+    elif step == PrefetchStep.FLOW:
+        prefetch(balancer_at(tables, flow_at(tables, row_id).balancer_id), 3)
+        prefetch(dest_at(tables, flow_at(tables, row_id).dest_id), 1)
+    elif step == PrefetchStep.ROUTE_SET:
+        is_request_direction = op in (
+            Opcode.SEND_REQUEST,
+            Opcode.REQUEST_WRITE_DONE,
+            Opcode.ACQUIRE_WORKER,
+        )
+        prefetch(
+            run.routes[
+                run.route_sets[row_id].request_route_id
+                if is_request_direction
+                else run.route_sets[row_id].response_route_id
+            ],
+            2,
+        )
+    elif step == PrefetchStep.SERVER:
+        server, work = run.servers[row_id], run.route_works[run.servers[row_id].first_work_id]
+        prefetch(run.resources[server.resource_id], 1)
+        prefetch_row(
+            run,
+            run.workers[server.free_worker_id],
+            1,
+            PrefetchStep.WORKER,
+            server.free_worker_id if op == Opcode.ACQUIRE_WORKER else NO_ROW,
+        )
+        if op == Opcode.APP_WORK_DONE and work.call_count:
+            prefetch_row(
+                run, run.clients[work.first_client_id], 3, PrefetchStep.CLIENT, work.first_client_id
+            )
+    elif step == PrefetchStep.WORKER:
+        prefetch_row(
+            run,
+            run.threads[run.workers[row_id].thread_id],
+            2,
+            PrefetchStep.THREAD,
+            run.workers[row_id].thread_id,
+        )
     else:
-        core_id = core_number(run, run.threads[n].node, max(0, run.threads[n].core))
-        ask(run, run.cores[core_id], 2, CORE, core_id)
+        core_id = get_core_id(
+            run, run.threads[row_id].node_id, max(0, run.threads[row_id].core_index)
+        )
+        prefetch_row(run, run.cores[core_id], 2, PrefetchStep.CORE, core_id)

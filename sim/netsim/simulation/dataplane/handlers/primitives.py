@@ -1,240 +1,272 @@
-"""Basic moves in the memory: rows, the stack of operations, queues, meters."""
+"""The basic operations of all handlers: allocate rows, schedule events, queue and count."""
+
+from typing import Any
 
 from netsim.core.jit.compiled import always_inline
-from netsim.core.jit.records import int32_view_at, view_ints
+from netsim.core.jit.records import NO_ROW, IntView, QueueEnds, Table, int32_view_at, view_ints
 from netsim.results.records.histogram import BUCKET_COUNT, get_bucket_index
 from netsim.results.records.latency_components import COMPONENT_COUNT
-from netsim.simulation.dataplane.events.queue import order, queue
-from netsim.simulation.dataplane.handlers.opcodes import Op
-from netsim.simulation.dataplane.tables import NEVER
+from netsim.simulation.dataplane.events.queue import enqueue_event, make_sort_order
+from netsim.simulation.dataplane.handlers.opcodes import FIRST_ATTEMPT_OP, FIRST_TRANSFER_OP
+from netsim.simulation.dataplane.tables import NEVER, RunState
 
 
-def new_row(run, table):
-    """Take a free row of a table, whose first fields link the free ones: its number."""
-    number = table.free
-    table.free = view_ints(run)[table.first + number * table.width]
+def allocate_row(run: RunState, table: Table[Any]) -> int:
+    """Take a row from a table's free list, which is linked through the rows' first fields."""
+    row_id = table.free
+    table.free = view_ints(run)[table.first + row_id * table.width]
     table.left -= 1
-    return number
+    return row_id
 
 
-def free_row(run, table, number):
-    """The row is free again."""
-    view_ints(run)[table.first + number * table.width] = table.free
-    table.free = number
+def free_row(run: RunState, table: Table[Any], row_id: int) -> None:
+    """Return a row to its table's free list. This overwrites the row's first field."""
+    view_ints(run)[table.first + row_id * table.width] = table.free
+    table.free = row_id
     table.left += 1
 
 
 @always_inline
-def copy_numbers(target, source, count):
-    for place in range(count):
-        target[place] = source[place]
+def copy_ints(target: IntView, source: IntView, count: int) -> None:
+    """Copy the first `count` integers from one view to another."""
+    for index in range(count):
+        target[index] = source[index]
 
 
 @always_inline
-def clear_parts(parts):
-    """No time has been spent on anything."""
-    for part in range(COMPONENT_COUNT):
-        parts[part] = 0
+def clear_breakdown(breakdown: IntView) -> None:
+    """Set all components of a latency breakdown to 0."""
+    for component in range(COMPONENT_COUNT):
+        breakdown[component] = 0
 
 
-def hold(run, op, a):
-    """An operation names a transfer or an attempt: its row stays."""
-    if op >= Op.REFUSED:
-        run.attempts[a].refs += 1
-    elif op >= Op.START_TRANSFER:
-        run.transfers[a].refs += 1
+def retain_subject(run: RunState, op: int, subject_id: int) -> None:
+    """Take a reference to an operation's subject if that is an attempt or a transfer."""
+    if op >= FIRST_ATTEMPT_OP:
+        run.attempts[subject_id].reference_count += 1
+    elif op >= FIRST_TRANSFER_OP:
+        run.transfers[subject_id].reference_count += 1
 
 
-def release(run, op, a):
-    """The operation is done."""
-    if op >= Op.REFUSED:
-        release_attempt(run, a)
-    elif op >= Op.START_TRANSFER:
-        release_transfer(run, a)
+def release_subject(run: RunState, op: int, subject_id: int) -> None:
+    """Drop the reference that `retain_subject` took."""
+    if op >= FIRST_ATTEMPT_OP:
+        release_attempt(run, subject_id)
+    elif op >= FIRST_TRANSFER_OP:
+        release_transfer(run, subject_id)
 
 
-def release_attempt(run, attempt_id):
-    """One name less; the last one frees the attempt, its connection and the place that it was left with."""
+def release_attempt(run: RunState, attempt_id: int) -> None:
+    """Drop a reference to an attempt. The last one frees it and any abandoned slot."""
     attempt = run.attempts[attempt_id]
-    attempt.refs -= 1
-    if attempt.refs > 0:
+    attempt.reference_count -= 1
+    if attempt.reference_count > 0:
         return
-    slot_id = attempt.left_slot
-    if slot_id >= 0:
-        slot = run.slots[slot_id]
-        if slot.connection >= 0:
-            release_connection(run, slot.connection)
-        if slot.thread >= 0:
-            free_row(run, run.threads, slot.thread)
-        free_row(run, run.slots, slot_id)
-    if attempt.connection >= 0:
-        release_connection(run, attempt.connection)
+    slot_id = attempt.abandoned_slot_id
+    if slot_id != NO_ROW:
+        slot = run.pool_slots[slot_id]
+        if slot.connection_id != NO_ROW:
+            release_connection(run, slot.connection_id)
+        if slot.thread_id != NO_ROW:
+            free_row(run, run.threads, slot.thread_id)
+        free_row(run, run.pool_slots, slot_id)
+    if attempt.connection_id != NO_ROW:
+        release_connection(run, attempt.connection_id)
     free_row(run, run.attempts, attempt_id)
 
 
-def release_transfer(run, transfer_id):
-    """One skb, timer or operation of a transfer less; without any it is over."""
+def release_transfer(run: RunState, transfer_id: int) -> None:
+    """Drop a reference to a transfer. The last one frees it and its reader thread."""
     transfer = run.transfers[transfer_id]
-    transfer.refs -= 1
-    if transfer.refs == 0:
-        release_attempt(run, transfer.attempt)
-        empty(run, transfer.unread)
-        empty(run, transfer.unknown)
-        empty(run, transfer.lost)
-        empty(run, transfer.leaving)
-        if transfer.reader >= 0:
-            free_row(run, run.threads, transfer.reader)
+    transfer.reference_count -= 1
+    if transfer.reference_count == 0:
+        release_attempt(run, transfer.attempt_id)
+        clear_queue(run, transfer.unread_skbs)
+        clear_queue(run, transfer.undetected_losses)
+        clear_queue(run, transfer.retransmit_queue)
+        clear_queue(run, transfer.tsq_departures)
+        if transfer.reader_thread_id != NO_ROW:
+            free_row(run, run.threads, transfer.reader_thread_id)
         free_row(run, run.transfers, transfer_id)
 
 
-def release_connection(run, conn_id):
-    """A place or an attempt less that knows it."""
+def release_connection(run: RunState, conn_id: int) -> None:
+    """Drop a reference to a connection. The last one frees it."""
     conn = run.connections[conn_id]
-    conn.refs -= 1
-    if conn.refs == 0:
-        empty(run, conn.there.rate_snapshots)
-        empty(run, conn.back.rate_snapshots)
+    conn.reference_count -= 1
+    if conn.reference_count == 0:
+        clear_queue(run, conn.client_window.rate_snapshots)
+        clear_queue(run, conn.server_window.rate_snapshots)
         free_row(run, run.connections, conn_id)
 
 
-def push(run, op, a, b=0, c=0):
-    """Do this next: before everything that was put here earlier."""
-    hold(run, op, a)
-    push_held(run, op, a, b, c)
+def push_operation(
+    run: RunState, op: int, subject_id: int, first_operand: int = 0, second_operand: int = 0
+) -> None:
+    """Run an operation at the current time, before all operations that were pushed earlier."""
+    retain_subject(run, op, subject_id)
+    push_retained_operation(run, op, subject_id, first_operand, second_operand)
 
 
-def push_held(run, op, a, b, c):
-    """The same for an operation whose rows are held already."""
-    top = run.stack[run.stack_depth]
-    top.operation = op
-    top.a = a
-    top.b = b
-    top.c = c
+def push_retained_operation(
+    run: RunState, op: int, subject_id: int, first_operand: int, second_operand: int
+) -> None:
+    """Push an operation whose caller already holds a reference to the subject."""
+    top = run.operation_stack[run.stack_depth]
+    top.opcode = op
+    top.subject_id = subject_id
+    top.first_operand = first_operand
+    top.second_operand = second_operand
     run.stack_depth += 1
 
 
 @always_inline
-def at(run, time, phase, key, op, a, b=0, c=0):
-    """Queue an event by (time, phase, key)."""
-    hold(run, op, a)
-    queue(run, time, order(phase, key), op, a, b, c)
+def schedule_event(
+    run: RunState,
+    time_ps: int,
+    phase: int,
+    key: int,
+    op: int,
+    subject_id: int,
+    first_operand: int = 0,
+    second_operand: int = 0,
+) -> None:
+    """Schedule an operation for `time_ps`. Simultaneous events run by phase, then by key."""
+    retain_subject(run, op, subject_id)
+    enqueue_event(
+        run, time_ps, make_sort_order(phase, key), op, subject_id, first_operand, second_operand
+    )
 
 
-def later(run, wait, phase, key, op, a):
-    """An event in so long a time; without any, the operation is done next."""
-    if wait <= 0:
-        push(run, op, a)
+def schedule_after(
+    run: RunState, wait_ps: int, phase: int, key: int, op: int, subject_id: int
+) -> None:
+    """Schedule an operation after a delay, or push it if there is no delay."""
+    if wait_ps <= 0:
+        push_operation(run, op, subject_id)
     else:
-        at(run, run.now + wait, phase, key, op, a)
+        schedule_event(run, run.now_ps + wait_ps, phase, key, op, subject_id)
 
 
-def append(run, queue, a, b=0, c=0):
-    """Append three numbers to a queue."""
-    entry_id = run.queued.free
-    entry = run.queued[entry_id]
-    run.queued.free = entry.next
-    run.queued.left -= 1
-    entry.first = a
-    entry.second = b
-    entry.third = c
-    entry.next = -1
-    if queue.head < 0:
+def append_entry(
+    run: RunState, queue: QueueEnds, first: int, second: int = 0, third: int = 0
+) -> None:
+    """Append an entry of up to three integers to a linked queue."""
+    entry_id = run.queue_entries.free
+    entry = run.queue_entries[entry_id]
+    run.queue_entries.free = entry.next_id
+    run.queue_entries.left -= 1
+    entry.first = first
+    entry.second = second
+    entry.third = third
+    entry.next_id = NO_ROW
+    if queue.head == NO_ROW:
         queue.head = entry_id
     else:
-        run.queued[queue.tail].next = entry_id
+        run.queue_entries[queue.tail].next_id = entry_id
     queue.tail = entry_id
 
 
-def pop_front(run, queue):
-    """Take the first of a queue; it stays readable until the next one is appended anywhere."""
+def pop_front(run: RunState, queue: QueueEnds) -> tuple[int, int, int]:
+    """Remove the first entry of a nonempty queue, and return its three values."""
     entry_id = queue.head
-    entry = run.queued[entry_id]
-    queue.head = entry.next
-    entry.next = run.queued.free
-    run.queued.free = entry_id
-    run.queued.left += 1
-    return entry
+    entry = run.queue_entries[entry_id]
+    queue.head = entry.next_id
+    entry.next_id = run.queue_entries.free
+    run.queue_entries.free = entry_id
+    run.queue_entries.left += 1
+    return entry.first, entry.second, entry.third
 
 
-def empty(run, queue):
-    """Forget all that waits in a queue."""
-    while queue.head >= 0:
+def clear_queue(run: RunState, queue: QueueEnds) -> None:
+    """Remove all entries of a linked queue."""
+    while queue.head != NO_ROW:
         pop_front(run, queue)
 
 
-def measuring(run):
-    """Whether it is the measured period now."""
-    return 0 <= run.now < run.duration
+def is_measuring(run: RunState) -> bool:
+    """Return whether the clock is in the measured period."""
+    return 0 <= run.now_ps < run.duration_ps
 
 
-def busy(run, station_id, start, end):
-    """A server of a station was busy from start to end."""
-    start = max(start, 0)
-    end = min(end, run.duration)
-    if end <= start:
+def record_busy_time(run: RunState, resource_id: int, start_ps: int, end_ps: int) -> None:
+    """Add the part of an interval that lies in the measured period to a resource's busy time."""
+    start_ps = max(start_ps, 0)
+    end_ps = min(end_ps, run.duration_ps)
+    if end_ps <= start_ps:
         return
-    run.stations[station_id].busy += end - start
-    if start < run.slice_from or end > run.slice_to:
-        busy_elsewhere(run, station_id, start, end, 1)
+    run.resources[resource_id].busy_ps += end_ps - start_ps
+    if start_ps < run.slice_start_ps or end_ps > run.slice_end_ps:
+        spread_busy_time(run, resource_id, start_ps, end_ps, 1)
 
 
-def busy_elsewhere(run, station_id, start, end, sign):
-    """Busy time that is not all in the present slice: so much more (``sign`` 1), or less (-1)."""
-    run.stations[station_id].sliced += sign * (end - start)
-    width, busy = run.slice, run.slices_busy[station_id * run.slices]
-    for k in range(start // width, (end - 1) // width + 1):
-        busy[k] += sign * (min(end, (k + 1) * width) - max(start, k * width))
+def spread_busy_time(
+    run: RunState, resource_id: int, start_ps: int, end_ps: int, sign: int
+) -> None:
+    """Add (`sign` 1) or remove (-1) busy time in each time slice that it overlaps."""
+    run.resources[resource_id].sliced_busy_ps += sign * (end_ps - start_ps)
+    slice_ps, busy_ps = run.slice_ps, run.busy_ps_by_slice[resource_id * run.slice_count]
+    for slice_index in range(start_ps // slice_ps, (end_ps - 1) // slice_ps + 1):
+        busy_ps[slice_index] += sign * (
+            min(end_ps, (slice_index + 1) * slice_ps) - max(start_ps, slice_index * slice_ps)
+        )
 
 
-def no_longer_busy(run, station_id, start, end):
-    """A server that was to be busy then is not."""
-    start, end = max(start, 0), min(end, run.duration)
-    if end <= start:
+def cancel_busy_time(run: RunState, resource_id: int, start_ps: int, end_ps: int) -> None:
+    """Remove future busy time that was recorded in advance."""
+    start_ps, end_ps = max(start_ps, 0), min(end_ps, run.duration_ps)
+    if end_ps <= start_ps:
         return
-    run.stations[station_id].busy -= end - start
-    if end > run.slice_to:
-        busy_elsewhere(run, station_id, start, end, -1)
+    run.resources[resource_id].busy_ps -= end_ps - start_ps
+    if end_ps > run.slice_end_ps:
+        spread_busy_time(run, resource_id, start_ps, end_ps, -1)
 
 
-def fill_slice(run):
-    """All other busy time since the last call was in the slice that is the present one still."""
-    for station_id in range(run.stations.rows):
-        station = run.stations[station_id]
-        if station.busy != station.sliced:
-            run.slices_busy[station_id * run.slices + run.slice_now][0] += (
-                station.busy - station.sliced
+def flush_time_slice(run: RunState) -> None:
+    """Add each resource's busy time since the last call to the current time slice."""
+    for resource_id in range(run.resources.rows):
+        resource = run.resources[resource_id]
+        if resource.busy_ps != resource.sliced_busy_ps:
+            run.busy_ps_by_slice[resource_id * run.slice_count + run.current_slice][0] += (
+                resource.busy_ps - resource.sliced_busy_ps
             )
-            station.sliced = station.busy
+            resource.sliced_busy_ps = resource.busy_ps
 
 
-def find_slice(run):
-    """Remember in which slice it is now: most of what is counted falls into it, so stations do not look for it."""
-    fill_slice(run)
-    k = max(run.now, 0) // run.slice
-    run.slice_now = min(k, run.slices - 1)
-    run.slice_from = run.slice_now * run.slice
-    last = run.slice_now == run.slices - 1  # what follows the measured period is not counted
-    run.slice_to = NEVER if last else run.slice_from + run.slice
+def advance_time_slice(run: RunState) -> None:
+    """Close the current time slice and switch to the one that contains the clock."""
+    flush_time_slice(run)
+    slice_index = max(run.now_ps, 0) // run.slice_ps
+    run.current_slice = min(slice_index, run.slice_count - 1)
+    run.slice_start_ps = run.current_slice * run.slice_ps
+    is_last_slice = (
+        run.current_slice == run.slice_count - 1
+    )  # Nothing after the measured period is counted.
+    run.slice_end_ps = NEVER if is_last_slice else run.slice_start_ps + run.slice_ps
 
 
-def waited(run, station_id, arrived, wait):
-    """Somebody who arrived then waited that long."""
-    if 0 <= arrived < run.duration:
-        station = run.stations[station_id]
-        station.waits += 1
-        if wait > 0:  # who does not wait is counted by what is missing in the histogram
-            station.waited += wait
-            int32_view_at(run.histograms)[station_id * BUCKET_COUNT + get_bucket_index(wait)] += 1
+def record_wait(run: RunState, resource_id: int, arrived_at_ps: int, wait_ps: int) -> None:
+    """Record a queueing delay at a resource if the arrival was in the measured period."""
+    if 0 <= arrived_at_ps < run.duration_ps:
+        resource = run.resources[resource_id]
+        resource.wait_count += 1
+        if (
+            wait_ps > 0
+        ):  # Waits of 0 are the difference between the count and the histogram's total.
+            resource.wait_sum_ps += wait_ps
+            int32_view_at(run.histograms_address)[
+                resource_id * BUCKET_COUNT + get_bucket_index(wait_ps)
+            ] += 1
 
 
-def dropped(run, station_id):
-    """Somebody found no room."""
-    station = run.stations[station_id]
-    station.dropped += 1
-    if measuring(run):
-        station.drops += 1
+def record_drop(run: RunState, resource_id: int) -> None:
+    """Count a drop at a resource."""
+    resource = run.resources[resource_id]
+    resource.total_drop_count += 1
+    if is_measuring(run):
+        resource.measured_drop_count += 1
 
 
-def came(run, station_id):
-    """Somebody arrived at a station."""
-    run.stations[station_id].arrived += 1
+def record_arrival(run: RunState, resource_id: int) -> None:
+    """Count an arrival at a resource."""
+    run.resources[resource_id].arrival_count += 1

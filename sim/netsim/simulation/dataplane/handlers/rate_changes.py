@@ -1,157 +1,189 @@
-"""A speed changes: what is under way on a node whose processors others take, or at a link with another rate, goes on at the new one.
+"""Reschedules work in progress when a link's rate or a node's CPU steal changes.
 
-Work and skbs know when they end as they begin, so these times are moved: what is left until then becomes ``share`` of itself.
+Finish times are computed when work starts. After a change, the remaining time of all affected work
+is multiplied by `time_factor`, which is the old speed divided by the new one.
 """
 
 from netsim.core.jit.compiled import entry_point
+from netsim.core.jit.records import NO_ROW, QueueEnds
 from netsim.network.path.stage import StageContext
 from netsim.results.records.latency_components import COMPONENT_COUNT, LatencyComponent
-from netsim.simulation.dataplane.events.queue import queue
-from netsim.simulation.dataplane.handlers.cpu import give_way, next_thread
-from netsim.simulation.dataplane.handlers.eevdf import ran
-from netsim.simulation.dataplane.handlers.nic_tx import link_of
-from netsim.simulation.dataplane.handlers.opcodes import Op
-from netsim.simulation.dataplane.handlers.primitives import at, no_longer_busy
-from netsim.simulation.dataplane.handlers.run_queue import core_number
-from netsim.simulation.dataplane.handlers.skb import visit_cost, visit_row
-from netsim.simulation.dataplane.handlers.tcp_send import route_row
-from netsim.simulation.dataplane.keys import Phase, Tag, fold
-from netsim.simulation.dataplane.tables import NOWHERE
+from netsim.simulation.dataplane.events.queue import enqueue_event
+from netsim.simulation.dataplane.handlers.cpu import preempt_running_thread, run_next_thread
+from netsim.simulation.dataplane.handlers.eevdf import compute_turn_elapsed_ps
+from netsim.simulation.dataplane.handlers.nic_tx import select_link_id
+from netsim.simulation.dataplane.handlers.opcodes import Opcode
+from netsim.simulation.dataplane.handlers.primitives import cancel_busy_time, schedule_event
+from netsim.simulation.dataplane.handlers.run_queue import get_core_id
+from netsim.simulation.dataplane.handlers.skb import compute_hop_ps, get_hop
+from netsim.simulation.dataplane.handlers.tcp_send import get_data_route
+from netsim.simulation.dataplane.keys import EventPhase, KeyTag, derive_key
+from netsim.simulation.dataplane.tables import NOT_QUEUED, UNSET, RunState
 
-LONGEST = 4.0e18  # ps: later than any run ends
+MAX_REMAINING_PS = 4.0e18  # Later than the end of any run.
 
 
-def moved(run, when, share):
-    """A time that is to come, with so much left until then."""
-    if when <= run.now:
-        return when
-    return run.now + max(1, int(min((when - run.now) * share, LONGEST)))
+def rescale_time_ps(run: RunState, time_ps: int, time_factor: float) -> int:
+    """Return a future time after scaling the interval from now by `time_factor`."""
+    if time_ps <= run.now_ps:
+        return time_ps
+    return run.now_ps + max(1, int(min((time_ps - run.now_ps) * time_factor, MAX_REMAINING_PS)))
 
 
 @entry_point
-def change_speed(run, node_id, share):
-    """A node's processors are slower or faster from now on. Receive work on cores that other nodes share stays as it is."""
+def change_cpu_speed(run: RunState, node_id: int, time_factor: float) -> None:
+    """Rescale all CPU work on a node. Softirq work on shared cores stays unchanged."""
     node = run.nodes[node_id]
-    for index in range(node.cores):
-        core_id = core_number(run, node_id, index)
+    for index in range(node.core_count):
+        core_id = get_core_id(run, node_id, index)
         core = run.cores[core_id]
-        if not node.shared:
-            before = core.softirq_until
-            core.softirq_until = moved(run, before, share)
-            node.softirq_until = max(node.softirq_until, core.softirq_until)
-            no_longer_busy(run, core.station, core.softirq_until, before)
-        if core.thread >= 0:
-            give_way(run, core, ran(run, core))
-            core.thread = -1
-        thread_id = core.first_waiting
-        for _ in range(core.waiting):
-            work_at(run, thread_id, node_id, share)
-            thread_id = run.threads[thread_id].next
-        next_thread(run, core_id)
-    if not node.shared:
-        for number in range(node.first_ring, node.first_ring + node.rings):
-            ring = run.rings[number]
-            if ring.queued.head >= 0:
-                before = run.queued[ring.queued.tail].first
-                move_queue(run, ring.queued, share)
-                no_longer_busy(run, ring.station, run.queued[ring.queued.tail].first, before)
-    move_units(run, node_id, -1, share)
+        if not node.shares_cores:
+            previous_ps = core.softirq_until_ps
+            core.softirq_until_ps = rescale_time_ps(run, previous_ps, time_factor)
+            node.softirq_until_ps = max(node.softirq_until_ps, core.softirq_until_ps)
+            cancel_busy_time(run, core.resource_id, core.softirq_until_ps, previous_ps)
+        if core.running_thread_id != NO_ROW:
+            preempt_running_thread(run, core, compute_turn_elapsed_ps(run, core))
+            core.running_thread_id = NO_ROW
+        thread_id = core.first_waiting_id
+        for _ in range(core.waiting_count):
+            rescale_thread_work(run, thread_id, node_id, time_factor)
+            thread_id = run.threads[thread_id].next_waiting_id
+        run_next_thread(run, core_id)
+    if not node.shares_cores:
+        for ring_id in range(node.first_ring_id, node.first_ring_id + node.ring_count):
+            ring = run.rings[ring_id]
+            if ring.waiting_skbs.head != NO_ROW:
+                previous_ps = run.queue_entries[ring.waiting_skbs.tail].first
+                rescale_departures(run, ring.waiting_skbs, time_factor)
+                cancel_busy_time(
+                    run,
+                    ring.resource_id,
+                    run.queue_entries[ring.waiting_skbs.tail].first,
+                    previous_ps,
+                )
+    reschedule_skbs(run, node_id, NO_ROW, time_factor)
 
 
-def work_at(run, thread_id, node_id, share):
-    """What is left of a thread's work, if it runs on this node."""
+def rescale_thread_work(run: RunState, thread_id: int, node_id: int, time_factor: float) -> None:
+    """Rescale a thread's remaining work if the thread belongs to this node."""
     thread = run.threads[thread_id]
-    if thread.node == node_id and thread.remaining > 0:
-        left = max(1, int(min(thread.remaining * share, LONGEST)))
-        thread.cost += left - thread.remaining
-        thread.remaining = left
+    if thread.node_id == node_id and thread.remaining_ps > 0:
+        remaining_ps = max(1, int(min(thread.remaining_ps * time_factor, MAX_REMAINING_PS)))
+        thread.work_ps += remaining_ps - thread.remaining_ps
+        thread.remaining_ps = remaining_ps
 
 
-def move_queue(run, waiting, share):
-    """When what waits somewhere has left."""
-    number = waiting.head
-    while number >= 0:
-        entry = run.queued[number]
-        entry.first = moved(run, entry.first, share)
-        number = entry.next
+def rescale_departures(run: RunState, entries: QueueEnds, time_factor: float) -> None:
+    """Rescale the departure times, which are the first values, of a queue's entries."""
+    entry_id = entries.head
+    while entry_id != NO_ROW:
+        entry = run.queue_entries[entry_id]
+        entry.first = rescale_time_ps(run, entry.first, time_factor)
+        entry_id = entry.next_id
 
 
 @entry_point
-def change_rate(run, link_id, share):
-    """A transmitter is slower or faster from now on."""
+def change_link_rate(run: RunState, link_id: int, time_factor: float) -> None:
+    """Rescale the departure times of all skbs that are queued at a link."""
     link = run.links[link_id]
-    if link.newest == 0 or link.free_at <= run.now:
+    if link.newest_packets == 0 or link.free_at_ps <= run.now_ps:
         return
-    before = link.free_at
-    link.free_at = moved(run, before, share)
-    no_longer_busy(run, link.station, link.free_at, before)
-    move_queue(run, link.queued, share)
-    move_units(run, -1, link_id, share)
+    previous_ps = link.free_at_ps
+    link.free_at_ps = rescale_time_ps(run, previous_ps, time_factor)
+    cancel_busy_time(run, link.resource_id, link.free_at_ps, previous_ps)
+    rescale_departures(run, link.older_skbs, time_factor)
+    reschedule_skbs(run, NO_ROW, link_id, time_factor)
     for transfer_id in range(run.transfers.rows):
         transfer = run.transfers[transfer_id]
         if (
-            transfer.refs > 0
-            and transfer.leaving.head >= 0
-            and leaves_by(run, transfer_id, link_id)
+            transfer.reference_count > 0
+            and transfer.tsq_departures.head != NO_ROW
+            and is_first_link(run, transfer_id, link_id)
         ):
-            move_queue(run, transfer.leaving, share)
-            if transfer.waits:
-                key = fold(transfer.key, Tag.PACE, -transfer.waited)
-                at(run, run.now + 1, Phase.TIMEOUT, key, Op.PACE, transfer_id)
+            rescale_departures(run, transfer.tsq_departures, time_factor)
+            if transfer.is_paused:
+                key = derive_key(transfer.key, KeyTag.PACE, -transfer.pause_count)
+                schedule_event(
+                    run,
+                    run.now_ps + 1,
+                    EventPhase.TIMEOUT,
+                    key,
+                    Opcode.RESUME_TRANSFER,
+                    transfer_id,
+                )
 
 
-def leaves_by(run, transfer_id, link_id):
-    """Whether a transfer's sender has this card."""
-    visit = visit_row(run, route_row(run, transfer_id), 0)
-    return visit.context == StageContext.LINK and visit.where <= link_id < visit.where + visit.lanes
+def is_first_link(run: RunState, transfer_id: int, link_id: int) -> bool:
+    """Return whether a link is the first hop of a transfer."""
+    hop = get_hop(run, get_data_route(run, transfer_id), 0)
+    return (
+        hop.context == StageContext.LINK
+        and hop.location_id <= link_id < hop.location_id + hop.lane_count
+    )
 
 
-def move_units(run, node_id, link_id, share):
-    """Skbs that a node's softirq, or a transmitter, has taken and that are not out yet come at other times."""
-    run.retimed += 1
-    for number in range(run.events.rows):
-        event = run.events[number]
-        if event.where == NOWHERE or event.c == run.retimed:
+def reschedule_skbs(run: RunState, node_id: int, link_id: int, time_factor: float) -> None:
+    """Reschedule the skbs that a node's softirq or a link has accepted but not finished."""
+    run.rate_change_count += 1
+    for event_id in range(run.events.rows):
+        event = run.events[event_id]
+        # Events that this call has already moved carry its number as their spare operand.
+        if event.location == NOT_QUEUED or event.second_operand == run.rate_change_count:
             continue
-        if event.operation in (Op.LINK, Op.SOFTIRQ, Op.ARRIVED):
-            late = since_station(run, event.a, node_id, link_id)
-            if late >= 0 and event.time - late > run.now:
-                skb = run.skbs[event.a]
-                time = moved(run, event.time - late, share) + late
-                skb.last_in = moved(run, skb.last_in - late, share) + late
-                if skb.split:
-                    spend_less(run, event.a, event.time - time)
-                queue(run, time, event.order, event.operation, event.a, event.b, run.retimed)
-                event.operation = Op.NOTHING
-        elif event.operation == Op.ENQUEUE and node_id >= 0:  # held back by its quota
-            work_at(run, event.b, node_id, share)
+        if event.opcode in (Opcode.LINK_ARRIVAL, Opcode.RING_ARRIVAL, Opcode.SKB_DELIVERED):
+            wire_delay_ps = compute_delay_since_resource_ps(run, event.subject_id, node_id, link_id)
+            if wire_delay_ps >= 0 and event.time_ps - wire_delay_ps > run.now_ps:
+                skb = run.skbs[event.subject_id]
+                time_ps = (
+                    rescale_time_ps(run, event.time_ps - wire_delay_ps, time_factor) + wire_delay_ps
+                )
+                skb.last_packet_at_ps = (
+                    rescale_time_ps(run, skb.last_packet_at_ps - wire_delay_ps, time_factor)
+                    + wire_delay_ps
+                )
+                if skb.accounting:
+                    shorten_breakdown(run, event.subject_id, event.time_ps - time_ps)
+                enqueue_event(
+                    run,
+                    time_ps,
+                    event.sort_order,
+                    event.opcode,
+                    event.subject_id,
+                    event.first_operand,
+                    run.rate_change_count,
+                )
+                event.opcode = Opcode.NO_OP
+        # The thread is throttled by its quota.
+        elif event.opcode == Opcode.UNTHROTTLE_THREAD and node_id != NO_ROW:
+            rescale_thread_work(run, event.first_operand, node_id, time_factor)
 
 
-def since_station(run, skb_id, node_id, link_id):
-    """How long an skb is on wires since this station; -1 if it was not the last one that it met."""
-    skb, delay = run.skbs[skb_id], 0
-    route = run.routes[skb.route]
-    for place in range(skb.at - 1, -1, -1):
-        visit = visit_row(run, route, place)
-        if visit.context == StageContext.SOFTIRQ:
-            return delay if visit.where == node_id else -1
-        if visit.context == StageContext.LINK:
-            if link_id < 0 or link_of(run, skb_id, visit) != link_id:
-                return -1
-            return delay + run.links[link_id].delay
-        delay += max(1, visit_cost(run, visit, skb.payload, skb.packets))
-    return -1
+def compute_delay_since_resource_ps(run: RunState, skb_id: int, node_id: int, link_id: int) -> int:
+    """Return an skb's wire delay after a node or link, or `UNSET` if its last hop differs."""
+    skb, delay_ps = run.skbs[skb_id], 0
+    route = run.routes[skb.route_id]
+    for hop_index in range(skb.next_hop_index - 1, -1, -1):
+        hop = get_hop(run, route, hop_index)
+        if hop.context == StageContext.SOFTIRQ:
+            return delay_ps if hop.location_id == node_id else UNSET
+        if hop.context == StageContext.LINK:
+            if link_id == NO_ROW or select_link_id(run, skb_id, hop) != link_id:
+                return UNSET
+            return delay_ps + run.links[link_id].fault_delay_ps
+        delay_ps += max(1, compute_hop_ps(run, hop, skb.payload_bytes, skb.packet_count))
+    return UNSET
 
 
-def spend_less(run, skb_id, ps):
-    """The parts of an skb's time that have been noted already: waiting for a processor first."""
-    skb, parts = run.skbs[skb_id], run.skb_parts[skb_id]
-    skb.accounted -= ps
-    if ps < 0:
-        parts[LatencyComponent.QUEUE_CPU] -= ps
+def shorten_breakdown(run: RunState, skb_id: int, time_ps: int) -> None:
+    """Remove time from an skb's breakdown, starting with CPU wait. A negative time adds to it."""
+    skb, breakdown = run.skbs[skb_id], run.skb_breakdowns[skb_id]
+    skb.accounted_until_ps -= time_ps
+    if time_ps < 0:
+        breakdown[LatencyComponent.QUEUE_CPU] -= time_ps
         return
     for k in range(-1, COMPONENT_COUNT):
-        part = LatencyComponent.QUEUE_CPU if k < 0 else k
-        less = min(parts[part], ps)
-        parts[part] -= less
-        ps -= less
+        component = LatencyComponent.QUEUE_CPU if k < 0 else k
+        removed_ps = min(breakdown[component], time_ps)
+        breakdown[component] -= removed_ps
+        time_ps -= removed_ps

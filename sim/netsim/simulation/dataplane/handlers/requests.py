@@ -1,314 +1,411 @@
-"""What is asked: a request with all its attempts, time-outs and retries, and what follows from its end."""
+"""The life cycle of a request at its client: attempts, timeouts, retries and the final outcome."""
 
 import numpy as np
 
 from netsim.core.jit.compiled import call_at, entry_point
-from netsim.core.jit.records import clear_row, float64_view_at
+from netsim.core.jit.records import NO_ROW, clear_row, float64_view_at
 from netsim.results.records.latency_components import COMPONENT_COUNT, LatencyComponent
 from netsim.results.records.run_record import RequestOutcome
-from netsim.simulation.dataplane.handlers import primitives as rows
+from netsim.simulation.dataplane.handlers import primitives
 from netsim.simulation.dataplane.handlers.attempt import (
-    caller_of,
-    chance,
-    client_of,
-    draw,
-    new_attempt,
-    server_ended,
+    create_attempt,
+    draw_duration_ps,
+    draw_uniform,
+    get_blocked_caller_thread_id,
+    get_client,
+    has_server_exited,
 )
-from netsim.simulation.dataplane.handlers.connection_pool import acquire, leave_slot
-from netsim.simulation.dataplane.handlers.latency_breakdown import add_parts, take
-from netsim.simulation.dataplane.handlers.opcodes import Op
-from netsim.simulation.dataplane.keys import Phase, Tag, fold, name_key
+from netsim.simulation.dataplane.handlers.connection_pool import acquire_slot, return_slot
+from netsim.simulation.dataplane.handlers.latency_breakdown import (
+    merge_attempt_breakdown,
+    merge_breakdown,
+)
+from netsim.simulation.dataplane.handlers.opcodes import Opcode, RequestChoice
+from netsim.simulation.dataplane.keys import EventPhase, KeyTag, derive_key, hash_name
 from netsim.simulation.dataplane.request_stats import (
-    E_BYTES,
-    E_FATE,
-    E_FINISH,
-    E_SERIAL,
-    E_START,
-    E_TRIES,
-    E_WL,
-    W_ENDED,
+    COLUMN_ATTEMPTS,
+    COLUMN_BYTES,
+    COLUMN_FINISH_PS,
+    COLUMN_INDEX,
+    COLUMN_OUTCOME,
+    COLUMN_START_PS,
+    COLUMN_WORKLOAD,
+    FIRST_BREAKDOWN_COLUMN,
 )
-from netsim.simulation.dataplane.tables import DNS_SHOWN, REQUEST
+from netsim.simulation.dataplane.tables import (
+    DNS_API_DISCOVERY,
+    UNSET,
+    AttemptKind,
+    RunState,
+    WorkloadRow,
+    has_exited,
+)
 
-REFUSAL_PS = 50_000_000  # an idle node's answer that nobody is there: 50 us
-BACKOFF = name_key("backoff")
-THINK = name_key("think")
+REFUSAL_DELAY_PS = 50_000_000  # An idle node needs about 50 us to refuse a connection.
+BACKOFF_STREAM_KEY = hash_name("backoff")
+THINK_STREAM_KEY = hash_name("think")
 
 
-def source(run, workload, number):
-    """The client by which a workload's request or user of this number comes; -1 if there is none, or its process does not run."""
-    if workload.clients == 0:
-        return -1
-    client_id = run.lists[workload.sources + number % workload.clients]
-    return -1 if run.clients[client_id].life & 1 else client_id
+def select_workload_client(run: RunState, workload: WorkloadRow, number: int) -> int:
+    """Return the client that sends a workload's request or user, or `NO_ROW` if it is down."""
+    if workload.client_count == 0:
+        return NO_ROW
+    client_id = run.int_lists[workload.clients_offset + number % workload.client_count]
+    return NO_ROW if has_exited(run.clients[client_id].process_epoch) else client_id
 
 
-def request_row(run, client_id, key, workload_id, index, user=-1):
-    """Request ``index`` of a workload or of one of its users; -1: of none."""
-    request_id = rows.new_row(run, run.requests)
-    rows.clear_parts(run.request_parts[request_id])
+def create_request(
+    run: RunState, client_id: int, key: int, workload_id: int, index: int, user_index: int = UNSET
+) -> int:
+    """Allocate a request and draw its application route. `workload_id` may be `NO_ROW`."""
+    request_id = primitives.allocate_row(run, run.requests)
+    primitives.clear_breakdown(run.request_breakdowns[request_id])
     request, client = run.requests[request_id], run.clients[client_id]
     clear_row(request)
-    request.client = client_id
+    request.client_id = client_id
     request.key = key
-    request.parent = -1
-    request.workload = workload_id
-    request.user = user
-    request.index = index
-    request.accounted = request.start = run.now
-    request.life = client.life
-    request.route = client.route
-    if client.routes:
-        request.route = call_at(run.choice_code, run, Op.ATTEMPT, client_id, key)
+    request.parent_attempt_id = request.backend_client_id = NO_ROW
+    request.workload_id = workload_id
+    request.user_index = user_index
+    request.sequence_number = index
+    request.accounted_until_ps = request.start_ps = run.now_ps
+    request.client_epoch = client.process_epoch
+    request.app_route_index = client.app_route_index
+    if client.app_route_count:
+        request.app_route_index = call_at(
+            run.choice_code_address, run, RequestChoice.APP_ROUTE, client_id, key
+        )
     return request_id
 
 
-def new_request(run, client_id, key, workload_id, index, user=-1):
-    """The same, whose first attempt is made next."""
-    request_id = request_row(run, client_id, key, workload_id, index, user)
-    rows.push(run, Op.ATTEMPT, request_id)
+def start_request(
+    run: RunState, client_id: int, key: int, workload_id: int, index: int, user_index: int = UNSET
+) -> int:
+    """Allocate a request, push its first attempt, and return the request ID."""
+    request_id = create_request(run, client_id, key, workload_id, index, user_index)
+    primitives.push_operation(run, Opcode.START_ATTEMPT, request_id)
     return request_id
 
 
-def new_call(run, attempt_id, client_id, number, copy, waited_for):
-    """The request of one of the calls that a server makes for an attempt."""
+def start_call(
+    run: RunState,
+    attempt_id: int,
+    client_id: int,
+    call_index: int,
+    repeat_index: int,
+    is_blocking: int,
+) -> None:
+    """Start a downstream call that a server makes while it handles an attempt."""
     attempt = run.attempts[attempt_id]
-    key = fold(attempt.key, Tag.CALL, number * 1024 + copy)
-    request = run.requests[new_request(run, client_id, key, -1, 0)]
-    request.call, request.copy, request.depth = number, copy, attempt.depth + 1
-    if waited_for:
-        request.parent = attempt_id
-        attempt.refs += 1
+    key = derive_key(attempt.key, KeyTag.CALL, call_index * 1024 + repeat_index)
+    request = run.requests[start_request(run, client_id, key, -1, 0)]
+    request.call_index, request.repeat_index, request.call_depth = (
+        call_index,
+        repeat_index,
+        attempt.call_depth + 1,
+    )
+    if is_blocking:
+        request.parent_attempt_id = attempt_id
+        attempt.reference_count += 1
 
 
-def only_attempt(run, client_id, key, workload_id, index, kind):
-    """A request that is never repeated, a bulk flow or a datagram: its attempt."""
-    request_id = request_row(run, client_id, key, workload_id, index)
-    run.requests[request_id].tries = 1
-    attempt_id = new_attempt(run, request_id, client_id, key)
+def create_single_attempt(
+    run: RunState, client_id: int, key: int, workload_id: int, index: int, kind: int
+) -> int:
+    """Allocate a request for a bulk flow or datagram, and return its single attempt."""
+    request_id = create_request(run, client_id, key, workload_id, index)
+    run.requests[request_id].attempt_count = 1
+    attempt_id = create_attempt(run, request_id, client_id, key)
     run.attempts[attempt_id].kind = kind
+    run.attempts[attempt_id].receiver_epoch = UNSET
     return attempt_id
 
 
-def next_attempt(run, request_id):
-    """A request is tried, for the first time or again."""
+def start_attempt(run: RunState, request_id: int) -> None:
+    """Start a request's first or next attempt: arm its timeout and ask for a pool slot."""
     request = run.requests[request_id]
-    request.tries += 1
-    client_id, client = request.client, run.clients[request.client]
-    key = fold(request.key, Tag.ATTEMPT, request.tries)
-    if client.dns == DNS_SHOWN:
-        client_id = call_at(run.choice_code, run, Op.ADDRESS, request_id, 0)
-    attempt_id = new_attempt(run, request_id, max(client_id, 0), key)
-    if client.timeout >= 0:
+    request.attempt_count += 1
+    client_id, client = request.client_id, run.clients[request.client_id]
+    key = derive_key(request.key, KeyTag.ATTEMPT, request.attempt_count)
+    if client.dns_mode == DNS_API_DISCOVERY:
+        client_id = call_at(
+            run.choice_code_address, run, RequestChoice.DISCOVERED_BACKEND, request_id, 0
+        )
+    attempt_id = create_attempt(run, request_id, max(client_id, 0), key)
+    if client.timeout_ps >= 0:
         attempt = run.attempts[attempt_id]
-        attempt.timed = 1
-        attempt.due = run.now + client.timeout
-        attempt.due_key = fold(key, Tag.TIMEOUT, 0)
-        time_out_at(run, client.fifo, attempt_id)
-    if client_id >= 0:
-        acquire(run, client_id, attempt_id)
-    else:  # nobody is in its list
-        run.attempts[attempt_id].client = request.client
-        refused(run, attempt_id, RequestOutcome.NO_BACKEND)
+        attempt.has_deadline = 1
+        attempt.deadline_ps = run.now_ps + client.timeout_ps
+        attempt.deadline_key = derive_key(key, KeyTag.TIMEOUT, 0)
+        add_timeout(run, client.timeout_queue_id, attempt_id)
+    if client_id != NO_ROW:
+        acquire_slot(run, client_id, attempt_id)
+    else:  # The list of discovered backends is empty.
+        run.attempts[attempt_id].client_id = request.client_id
+        refuse_attempt(run, attempt_id, RequestOutcome.NO_BACKEND)
 
 
-def refused(run, attempt_id, fate):
-    """There can be no connection; a client that may ask again hears of it a little later."""
+def retry_request(run: RunState, request_id: int) -> None:
+    """Start the next attempt after a backoff, unless the client has exited in the meantime."""
+    attribute_retry_time(run, request_id)
+    request = run.requests[request_id]
+    process_epoch = run.clients[request.client_id].process_epoch
+    if has_exited(process_epoch) or process_epoch != request.client_epoch:
+        finish_request(run, request_id, RequestOutcome.RESET)
+    else:
+        start_attempt(run, request_id)
+
+
+def refuse_attempt(run: RunState, attempt_id: int, outcome: int) -> None:
+    """Fail an attempt that cannot connect. A short delay keeps retries from looping at once."""
     attempt = run.attempts[attempt_id]
-    if attempt.kind != REQUEST:
-        rows.push(run, Op.END, attempt_id, fate)
+    if attempt.kind != AttemptKind.REQUEST:
+        primitives.push_operation(run, Opcode.END_ATTEMPT, attempt_id, outcome)
         return
-    key = fold(attempt.key, Tag.REFUSAL, 0)
-    rows.at(run, run.now + REFUSAL_PS, Phase.TIMEOUT, key, Op.REFUSED, attempt_id, fate)
+    key = derive_key(attempt.key, KeyTag.REFUSAL, 0)
+    primitives.schedule_event(
+        run,
+        run.now_ps + REFUSAL_DELAY_PS,
+        EventPhase.TIMEOUT,
+        key,
+        Opcode.CONNECT_REFUSED,
+        attempt_id,
+        outcome,
+    )
 
 
-def time_out_at(run, fifo_id, attempt_id):
-    """Append to the time-outs of this duration (sorted, for those of the same picosecond)."""
-    fifo, attempt = run.fifos[fifo_id], run.attempts[attempt_id]
-    due, key = attempt.due, attempt.due_key
-    before, after = fifo.last, -1
-    while before >= 0:
-        other = run.attempts[before]
-        if other.due < due or other.due_key <= key:
+def add_timeout(run: RunState, queue_id: int, attempt_id: int) -> None:
+    """Add an attempt to a timeout queue, ordered by deadline and then by key."""
+    timeouts, attempt = run.timeout_queues[queue_id], run.attempts[attempt_id]
+    deadline_ps, key = attempt.deadline_ps, attempt.deadline_key
+    previous_id, next_id = timeouts.last_attempt_id, NO_ROW
+    while previous_id != NO_ROW:
+        other = run.attempts[previous_id]
+        if other.deadline_ps < deadline_ps or other.deadline_key <= key:
             break
-        before, after = other.before, before
-    attempt.before = before
-    attempt.after = after
-    if after >= 0:
-        run.attempts[after].before = attempt_id
+        previous_id, next_id = other.previous_timeout_id, previous_id
+    attempt.previous_timeout_id = previous_id
+    attempt.next_timeout_id = next_id
+    if next_id != NO_ROW:
+        run.attempts[next_id].previous_timeout_id = attempt_id
     else:
-        fifo.last = attempt_id
-    if before >= 0:
-        run.attempts[before].after = attempt_id
+        timeouts.last_attempt_id = attempt_id
+    if previous_id != NO_ROW:
+        run.attempts[previous_id].next_timeout_id = attempt_id
         return
-    fifo.first = attempt_id
-    look_at(run, fifo_id)
+    timeouts.first_attempt_id = attempt_id
+    arm_timeout_timer(run, queue_id)
 
 
-def look_at(run, fifo_id):
-    """See that an event comes no later than the first time-out."""
-    fifo = run.fifos[fifo_id]
-    attempt_id = fifo.first
-    if attempt_id < 0:
+def arm_timeout_timer(run: RunState, queue_id: int) -> None:
+    """Make sure that a timer event fires no later than the queue's first deadline."""
+    timeouts = run.timeout_queues[queue_id]
+    attempt_id = timeouts.first_attempt_id
+    if attempt_id == NO_ROW:
         return
-    due, key = run.attempts[attempt_id].due, run.attempts[attempt_id].due_key
-    if due < fifo.time or (due == fifo.time and key < fifo.key):
-        fifo.time = due
-        fifo.key = key
-        rows.at(run, due, Phase.TIMEOUT, key, Op.TIMEOUT, fifo_id, due, key)
+    deadline_ps, key = run.attempts[attempt_id].deadline_ps, run.attempts[attempt_id].deadline_key
+    if deadline_ps < timeouts.timer_at_ps or (
+        deadline_ps == timeouts.timer_at_ps and key < timeouts.timer_key
+    ):
+        timeouts.timer_at_ps = deadline_ps
+        timeouts.timer_key = key
+        primitives.schedule_event(
+            run, deadline_ps, EventPhase.TIMEOUT, key, Opcode.TIMEOUT, queue_id, deadline_ps, key
+        )
 
 
-def forget_time_out(run, fifo_id, attempt_id):
-    fifo, attempt = run.fifos[fifo_id], run.attempts[attempt_id]
-    before, after = attempt.before, attempt.after
-    if before >= 0:
-        run.attempts[before].after = after
+def cancel_timeout(run: RunState, queue_id: int, attempt_id: int) -> None:
+    """Remove an attempt from its timeout queue."""
+    timeouts, attempt = run.timeout_queues[queue_id], run.attempts[attempt_id]
+    previous_id, next_id = attempt.previous_timeout_id, attempt.next_timeout_id
+    if previous_id != NO_ROW:
+        run.attempts[previous_id].next_timeout_id = next_id
     else:
-        fifo.first = after
-    if after >= 0:
-        run.attempts[after].before = before
+        timeouts.first_attempt_id = next_id
+    if next_id != NO_ROW:
+        run.attempts[next_id].previous_timeout_id = previous_id
     else:
-        fifo.last = before
+        timeouts.last_attempt_id = previous_id
 
 
-def end(run, attempt_id, fate, answered=0):
-    """The client stops waiting; ``answered``: since the whole answer is there, whatever it says."""
+def end_attempt(
+    run: RunState, attempt_id: int, outcome: int, *, has_response: bool = False
+) -> None:
+    """End the client's wait for an attempt. `has_response` includes error responses."""
     attempt = run.attempts[attempt_id]
-    if attempt.over:
+    if attempt.is_finished:
         return
-    if attempt.timed:
-        attempt.timed = 0
-        forget_time_out(run, client_of(run, attempt_id).fifo, attempt_id)
-    caller = caller_of(run, attempt_id)
-    if caller >= 0 and run.threads[caller].remaining > 0:  # it hears of it when it looks again
-        attempt.ends = fate + 1
+    if attempt.has_deadline:
+        attempt.has_deadline = 0
+        cancel_timeout(run, get_client(run, attempt_id).timeout_queue_id, attempt_id)
+    caller_thread_id = get_blocked_caller_thread_id(run, attempt_id)
+    if caller_thread_id != NO_ROW and run.threads[caller_thread_id].remaining_ps > 0:
+        attempt.deferred_outcome = outcome  # The thread notices only after its current work.
         return
-    attempt.over = 1
-    rows.push(run, Op.OWNER_ENDED, attempt_id, fate)
-    if attempt.slot >= 0:
-        leave_slot(run, attempt_id, answered)
-    rows.release_attempt(run, attempt_id)
+    attempt.is_finished = 1
+    primitives.push_operation(run, Opcode.ATTEMPT_ENDED, attempt_id, outcome)
+    if attempt.slot_id != NO_ROW:
+        return_slot(run, attempt_id, has_response=has_response)
+    primitives.release_attempt(run, attempt_id)
 
 
-def in_vain(run, request_id):
-    """What a request has spent since it was looked at last came to nothing: how long that was."""
+def attribute_retry_time(run: RunState, request_id: int) -> int:
+    """Attribute a request's time since the last update to retries, and return that time."""
     request = run.requests[request_id]
-    spent = run.now - request.accounted
-    run.request_parts[request_id][LatencyComponent.RETRY] += spent
-    request.accounted = run.now
-    return spent
+    spent_ps = run.now_ps - request.accounted_until_ps
+    run.request_breakdowns[request_id][LatencyComponent.RETRY] += spent_ps
+    request.accounted_until_ps = run.now_ps
+    return spent_ps
 
 
-def owner_ended(run, attempt_id, fate):
-    """An attempt ended: the request with it, or one more attempt."""
-    request_id = run.attempts[attempt_id].request
+def finish_or_retry_request(run: RunState, attempt_id: int, outcome: int) -> None:
+    """Finish the request of an ended attempt, or schedule a retry after its backoff."""
+    request_id = run.attempts[attempt_id].request_id
     request = run.requests[request_id]
-    client = run.clients[request.client]
-    retries = client.retries
-    if client.manner:
-        retries = call_at(run.choice_code, run, Op.OWNER_ENDED, attempt_id, fate)
-    if fate == RequestOutcome.COMPLETED:
-        add_parts(
+    client = run.clients[request.client_id]
+    retries = client.max_retries
+    if client.backend_policy_id != NO_ROW:
+        retries = call_at(
+            run.choice_code_address, run, RequestChoice.RETRY_LIMIT, attempt_id, outcome
+        )
+    if outcome == RequestOutcome.COMPLETED:
+        merge_breakdown(
             run,
             request,
-            run.request_parts[request_id],
-            run.attempt_parts[attempt_id],
+            run.request_breakdowns[request_id],
+            run.attempt_breakdowns[attempt_id],
             LatencyComponent.QUEUE_OTHER,
         )
-        finished(run, request_id, fate)
+        finish_request(run, request_id, outcome)
         return
-    spent = in_vain(run, request_id)
-    if request.tries > retries:
-        finished(run, request_id, fate)
+    spent_ps = attribute_retry_time(run, request_id)
+    if request.attempt_count > retries:
+        finish_request(run, request_id, outcome)
         return
-    wait = (
-        client.backoff << min(request.tries - 1, 20)
-        if client.backoff >= 0
-        else -client.backoff - spent
+    wait_ps = (
+        client.backoff_ps << min(request.attempt_count - 1, 20)
+        if client.backoff_ps >= 0
+        else -client.backoff_ps - spent_ps
     )
-    jitter = float64_view_at(run.floats)[client.jitter]
-    if jitter != 0.0 and wait:
-        wait = int(np.rint(wait * (1 - jitter * chance(run, request.key, BACKOFF, request.tries))))
-    rows.later(
-        run, wait, Phase.TIMEOUT, fold(request.key, Tag.RETRY, request.tries), Op.RETRY, request_id
+    jitter = float64_view_at(run.floats_address)[client.jitter_float_index]
+    if jitter != 0.0 and wait_ps:
+        wait_ps = int(
+            np.rint(
+                wait_ps
+                * (
+                    1
+                    - jitter
+                    * draw_uniform(run, request.key, BACKOFF_STREAM_KEY, request.attempt_count)
+                )
+            )
+        )
+    primitives.schedule_after(
+        run,
+        wait_ps,
+        EventPhase.TIMEOUT,
+        derive_key(request.key, KeyTag.RETRY, request.attempt_count),
+        Opcode.RETRY_REQUEST,
+        request_id,
     )
 
 
-def finished(run, request_id, fate):
-    """A request ended with all its attempts: who called goes on, or a user thinks."""
+def finish_request(run: RunState, request_id: int, outcome: int) -> None:
+    """Report a request's final outcome to its caller, workload or message queue, and free it."""
     request = run.requests[request_id]
-    if request.parent >= 0:
-        call_ended(run, request_id, fate)
-        rows.release_attempt(run, request.parent)
-    elif request.workload >= 0:
-        run.open_requests -= request.counted
-        count_end(run, request_id, fate, request.workload)
-        routes = run.workloads[request.workload].routes
-        if routes >= 0:
-            count_end(run, request_id, fate, routes + request.route)
-        if request.user >= 0:
-            think(run, request.workload, request.user, request.index + 1, 0)
-    elif run.clients[request.client].queue:
-        call_at(run.queue_code, run, Op.OWNER_ENDED, request_id, fate)
-    rows.free_row(run, run.requests, request_id)
+    if request.parent_attempt_id != NO_ROW:
+        resume_calling_attempt(run, request_id, outcome)
+        primitives.release_attempt(run, request.parent_attempt_id)
+    elif request.workload_id != NO_ROW:
+        run.open_request_count -= request.is_measured
+        count_finished_request(run, request_id, outcome, request.workload_id)
+        first_route_row_id = run.workloads[request.workload_id].first_route_row_id
+        if first_route_row_id != NO_ROW:
+            count_finished_request(
+                run, request_id, outcome, first_route_row_id + request.app_route_index
+            )
+        if request.user_index >= 0:
+            schedule_user_request(
+                run, request.workload_id, request.user_index, request.sequence_number + 1, 0
+            )
+    elif run.clients[request.client_id].message_queue_id != NO_ROW:
+        call_at(run.queue_code_address, run, Opcode.ATTEMPT_ENDED, request_id, outcome)
+    primitives.free_row(run, run.requests, request_id)
 
 
-def count_end(run, request_id, fate, workload_id):
-    """A request's end counts for its workload, or for a route of it."""
+def count_finished_request(run: RunState, request_id: int, outcome: int, workload_id: int) -> None:
+    """Add a finished request to the totals of a workload or of one of its routes."""
     workload = run.workloads[workload_id]
-    if fate == RequestOutcome.COMPLETED and rows.measuring(run):
-        workload.completed += 1
-        workload.goodput += workload.response
-    if run.requests[request_id].counted:
-        write_down(run, request_id, fate, workload_id, workload.response)
+    if outcome == RequestOutcome.COMPLETED and primitives.is_measuring(run):
+        workload.completed_count += 1
+        workload.goodput_bytes += workload.response_bytes
+    if run.requests[request_id].is_measured:
+        record_finished_request(run, request_id, outcome, workload_id, workload.response_bytes)
 
 
-def write_down(run, request_id, fate, workload_id, size):
-    """A measured request ended: its row for the statistics; ``size``: bytes that it brings if it is completed."""
-    request, ended = run.requests[request_id], run.ended[run.ended_count]
-    run.ended_count += 1
-    ended[E_WL] = workload_id
-    ended[E_SERIAL] = request.serial
-    ended[E_START] = request.start
-    ended[E_FINISH] = run.now
-    ended[E_FATE] = fate
-    ended[E_TRIES] = request.tries
-    ended[E_BYTES] = size if fate == RequestOutcome.COMPLETED else 0
-    parts = run.request_parts[request_id]
-    for part in range(COMPONENT_COUNT):
-        ended[W_ENDED + part] = parts[part]
+def record_finished_request(
+    run: RunState, request_id: int, outcome: int, workload_id: int, size_bytes: int
+) -> None:
+    """Append a measured request to `run.finished_requests`. Only a success counts its bytes."""
+    request, row = run.requests[request_id], run.finished_requests[run.finished_request_count]
+    run.finished_request_count += 1
+    row[COLUMN_WORKLOAD] = workload_id
+    row[COLUMN_INDEX] = request.measured_index
+    row[COLUMN_START_PS] = request.start_ps
+    row[COLUMN_FINISH_PS] = run.now_ps
+    row[COLUMN_OUTCOME] = outcome
+    row[COLUMN_ATTEMPTS] = request.attempt_count
+    row[COLUMN_BYTES] = size_bytes if outcome == RequestOutcome.COMPLETED else 0
+    breakdown = run.request_breakdowns[request_id]
+    for component in range(COMPONENT_COUNT):
+        row[FIRST_BREAKDOWN_COLUMN + component] = breakdown[component]
 
 
-def call_ended(run, request_id, fate):
-    """Who made a call goes on."""
+def resume_calling_attempt(run: RunState, request_id: int, outcome: int) -> None:
+    """Continue the attempt that was waiting for a downstream call."""
     request = run.requests[request_id]
-    attempt_id, attempt = request.parent, run.attempts[request.parent]
-    if server_ended(run, attempt_id):
+    attempt_id, attempt = request.parent_attempt_id, run.attempts[request.parent_attempt_id]
+    if has_server_exited(run, attempt_id):
         return
-    if fate != RequestOutcome.COMPLETED:
-        attempt.served_outcome = fate
-    client = run.clients[request.client]
-    if client.parallel:
-        attempt.calls_left -= 1
-        if attempt.calls_left != 0:
+    if outcome != RequestOutcome.COMPLETED:
+        attempt.server_outcome = outcome
+    client = run.clients[request.client_id]
+    if client.is_parallel:
+        attempt.pending_call_count -= 1
+        if attempt.pending_call_count != 0:
             return
-    take(run, attempt_id, run.request_parts[request_id], LatencyComponent.QUEUE_OTHER)
-    if not client.parallel and fate != RequestOutcome.COMPLETED:
-        rows.push(run, Op.BACK, attempt_id)
-    elif not client.parallel and request.copy + 1 < client.count:
-        rows.push(run, Op.CALL, attempt_id, request.call, request.copy + 1)
+    merge_attempt_breakdown(
+        run, attempt_id, run.request_breakdowns[request_id], LatencyComponent.QUEUE_OTHER
+    )
+    if not client.is_parallel and outcome != RequestOutcome.COMPLETED:
+        primitives.push_operation(run, Opcode.CALLS_FINISHED, attempt_id)
+    elif not client.is_parallel and request.repeat_index + 1 < client.repeat_count:
+        primitives.push_operation(
+            run, Opcode.START_CALL, attempt_id, request.call_index, request.repeat_index + 1
+        )
     else:
-        rows.push(run, Op.NEXT_CALLS, attempt_id)
+        primitives.push_operation(run, Opcode.NEXT_CALLS, attempt_id)
 
 
 @entry_point
-def think(run, workload_id, user, index, more):
-    """A user of a closed workload thinks before request ``index``, and ``more`` ps."""
+def schedule_user_request(
+    run: RunState, workload_id: int, user_index: int, index: int, extra_delay_ps: int
+) -> None:
+    """Schedule a closed-loop user's request `index` after a think time and an extra delay."""
     workload = run.workloads[workload_id]
-    key = fold(workload.key, Tag.USER, user)
-    pause = draw(run, workload.think_kind, workload.think, key, THINK, index)
-    when = max(run.now, workload.begin) + pause + more
-    if when < workload.end:
-        key = fold(key, Tag.ARRIVAL, index)
-        rows.at(run, when, Phase.ARRIVAL, key, Op.USER_ASK, workload_id, user, index)
+    key = derive_key(workload.key, KeyTag.USER, user_index)
+    think_ps = draw_duration_ps(
+        run, workload.think_distribution, workload.think_float_index, key, THINK_STREAM_KEY, index
+    )
+    time_ps = max(run.now_ps, workload.start_ps) + think_ps + extra_delay_ps
+    if time_ps < workload.end_ps:
+        key = derive_key(key, KeyTag.ARRIVAL, index)
+        primitives.schedule_event(
+            run,
+            time_ps,
+            EventPhase.ARRIVAL,
+            key,
+            Opcode.USER_REQUEST,
+            workload_id,
+            user_index,
+            index,
+        )

@@ -1,9 +1,10 @@
-"""Requests that differ: which route one asks for, which of its calls it makes, for which of them it waits, and which address they go to.
+"""The decisions that differ between requests: application route, optional calls and backend.
 
-Each draw belongs to the name of the request, so a variant of a scenario has the same requests. Only scenarios with routes, shares, calls
-that nobody waits for or callers with manners of their own have this code (`netsim.simulation.dataplane.handlers.lazy_units`).
+Each draw depends only on the request's key, so variants of a scenario see the same requests. This
+module is compiled only for scenarios that need it; see `lazy_units`.
 """
 
+from netsim.core.jit.records import NO_ROW
 from netsim.network.linux.conntrack.layout import balancer_at, tables_at
 from netsim.network.linux.conntrack.names import (
     DESTINATION_WIDTH,
@@ -13,150 +14,195 @@ from netsim.network.linux.conntrack.names import (
 )
 from netsim.network.linux.ipvs.layout import dest_at
 from netsim.results.records.run_record import RequestOutcome
-from netsim.simulation.dataplane.handlers.attempt import chance
-from netsim.simulation.dataplane.handlers.requests import new_call
-from netsim.simulation.dataplane.handlers.server import work_of
-from netsim.simulation.dataplane.keys import name_key
+from netsim.simulation.dataplane.handlers.attempt import draw_uniform
+from netsim.simulation.dataplane.handlers.requests import start_call
+from netsim.simulation.dataplane.handlers.server import get_route_work
+from netsim.simulation.dataplane.keys import hash_name
 from netsim.simulation.dataplane.random_streams import DRAW_STEPS
-from netsim.simulation.dataplane.tables import AFTER_CONNECT, AFTER_SILENCE, DNS_SHOWN, NEVER
+from netsim.simulation.dataplane.tables import (
+    DNS_API_DISCOVERY,
+    NEVER,
+    RETRY_ON_NO_CONNECTION,
+    RETRY_ON_NO_RESPONSE,
+    BackendPolicy,
+    ClientRow,
+    RunState,
+)
 
-ROUTE = name_key("route")
-SHARE = name_key("share")
-NEAR = name_key("nearest address")
-GOLDEN = 0.6180339887498949
+ROUTE_STREAM_KEY = hash_name("route")
+SHARE_STREAM_KEY = hash_name("share")
+ADDRESS_STREAM_KEY = hash_name("nearest address")
+INVERSE_GOLDEN_RATIO = 0.6180339887498949
 
 
-def drawn(run, key, purpose, index=0):
-    """A number below `DRAW_STEPS`, each as likely."""
-    return int(chance(run, key, purpose, index) * DRAW_STEPS)
+def draw_uniform_int(run: RunState, key: int, purpose_key: int, index: int = 0) -> int:
+    """Draw a uniform integer below `DRAW_STEPS`."""
+    return int(draw_uniform(run, key, purpose_key, index) * DRAW_STEPS)
 
 
-def evenly(turn):
-    """The same for so many turns, as evenly as can be: steps of the golden section."""
-    steps = turn * GOLDEN
+def get_quasi_random_int(index: int) -> int:
+    """Return an element of the golden ratio sequence, scaled to `DRAW_STEPS`. It spreads evenly."""
+    steps = index * INVERSE_GOLDEN_RATIO
     return int((steps - int(steps)) * DRAW_STEPS)
 
 
-def route_of(run, client_id, key):
-    """The route that a request asks for, which is named by its key."""
-    client, steps = run.clients[client_id], drawn(run, key, ROUTE)
-    if run.even:
-        client.routed += 1
-        steps = evenly(client.routed)
-    for number in range(client.routes):
-        if steps < run.lists[client.shares + number]:
-            return client.route + number
-    return client.route + client.routes - 1
+def draw_app_route(run: RunState, client_id: int, key: int) -> int:
+    """Draw the application route of the request with this key, according to the shares."""
+    client, steps = run.clients[client_id], draw_uniform_int(run, key, ROUTE_STREAM_KEY)
+    if run.uses_quasi_random:
+        client.round_robin_counter += 1
+        steps = get_quasi_random_int(client.round_robin_counter)
+    for number in range(client.app_route_count):
+        if steps < run.int_lists[client.app_route_shares_offset + number]:
+            return client.app_route_index + number
+    return client.app_route_index + client.app_route_count - 1
 
 
-def shown(run, request_id):
-    """The client by which a request goes to the next task in the list that its caller knows; -1 if that is empty, or all are left out."""
+def select_discovered_backend(run: RunState, request_id: int) -> int:
+    """Return the client row of the next available discovered backend, or `NO_ROW`."""
     request = run.requests[request_id]
-    client, tables = run.clients[request.client], tables_at(run.flow_table)
-    if client.manner and request.tries > 1 and manner_of(run, client).stays:
-        return request.user
-    listed = count_dns_records(tables, client.names, client.candidates, run.now)
-    for _ in range(listed):
-        client.routed += 1
-        place = find_nth_dns_record(tables, client.names, client.candidates, client.routed % listed)
-        taker_id = run.lists[client.takers + place]
-        if listed == 1 or not client.manner or takes_part(run, manner_of(run, client), taker_id):
-            request.user = taker_id
-            return taker_id
-    return -1
+    client, tables = run.clients[request.client_id], tables_at(run.flow_tables_address)
+    if (
+        client.backend_policy_id != NO_ROW
+        and request.attempt_count > 1
+        and get_backend_policy(run, client).retries_same_backend
+    ):
+        return request.backend_client_id
+    listed_count = count_dns_records(
+        tables, client.address_list_id, client.candidate_count, run.now_ps
+    )
+    for _ in range(listed_count):
+        client.round_robin_counter += 1
+        index = find_nth_dns_record(
+            tables,
+            client.address_list_id,
+            client.candidate_count,
+            client.round_robin_counter % listed_count,
+        )
+        backend_client_id = run.int_lists[client.backend_clients_offset + index]
+        if (
+            listed_count == 1
+            or client.backend_policy_id == NO_ROW
+            or is_backend_available(run, get_backend_policy(run, client), backend_client_id)
+        ):
+            request.backend_client_id = backend_client_id
+            return backend_client_id
+    return NO_ROW
 
 
-def manner_of(run, client):
-    return run.manners[client.manner - 1]
+def get_backend_policy(run: RunState, client: ClientRow) -> BackendPolicy:
+    """Return the backend policy of a client that has one."""
+    return run.backend_policies[client.backend_policy_id]
 
 
-def takes_part(run, manner, taker_id):
-    """Whether an address is asked: it has not failed too often, or it is time to try it once."""
-    if manner.max_fails == 0:
+def is_backend_available(run: RunState, policy: BackendPolicy, backend_client_id: int) -> bool:
+    """Return whether a backend is healthy, or has been skipped long enough for one new try."""
+    if policy.max_fails == 0:
         return True
-    one = manner_of(run, run.clients[taker_id])
-    if one.fails >= manner.max_fails:
-        if run.now - one.checked <= manner.fail_timeout:
+    health = get_backend_policy(run, run.clients[backend_client_id])
+    if health.failure_count >= policy.max_fails:
+        if run.now_ps - health.checked_at_ps <= policy.fail_timeout_ps:
             return False
-        one.checked = run.now
+        health.checked_at_ps = run.now_ps
     return True
 
 
-def ended(run, attempt_id, fate):
-    """What an attempt's end says of the address that was asked, and how often its request may be repeated."""
+def evaluate_retry_policy(run: RunState, attempt_id: int, outcome: int) -> int:
+    """Update a backend's passive health after an attempt, and return the retry limit."""
     attempt = run.attempts[attempt_id]
-    client = run.clients[run.requests[attempt.request].client]
-    manner, taker = manner_of(run, client), run.clients[attempt.client]
-    answered = fate == RequestOutcome.COMPLETED or fate == attempt.outcome
-    if manner.max_fails and taker.manner:
-        one = manner_of(run, taker)
-        if not answered:
-            one.fails += 1
-            one.failed = run.now
-            one.checked = run.now
-        elif one.checked > one.failed:
-            one.fails = 0
-    unopened = attempt.opening or fate == RequestOutcome.NO_BACKEND
-    if (manner.repeats == AFTER_SILENCE and answered) or (
-        manner.repeats == AFTER_CONNECT and not unopened
+    client = run.clients[run.requests[attempt.request_id].client_id]
+    policy, backend_client = get_backend_policy(run, client), run.clients[attempt.client_id]
+    has_response = outcome == RequestOutcome.COMPLETED or outcome == attempt.response_outcome
+    if policy.max_fails and backend_client.backend_policy_id != NO_ROW:
+        health = get_backend_policy(run, backend_client)
+        if not has_response:
+            health.failure_count += 1
+            health.failed_at_ps = run.now_ps
+            health.checked_at_ps = run.now_ps
+        elif health.checked_at_ps > health.failed_at_ps:
+            health.failure_count = 0
+    never_connected = attempt.is_connecting or outcome == RequestOutcome.NO_BACKEND
+    if (policy.retry_condition == RETRY_ON_NO_RESPONSE and has_response) or (
+        policy.retry_condition == RETRY_ON_NO_CONNECTION and not never_connected
     ):
         return 0
-    if not manner.each:
-        return client.retries
-    if client.dns != DNS_SHOWN:
+    if not policy.tries_all_backends:
+        return client.max_retries
+    if client.dns_mode != DNS_API_DISCOVERY:
         return 0
     return (
-        count_dns_records(tables_at(run.flow_table), client.names, client.candidates, run.now) - 1
+        count_dns_records(
+            tables_at(run.flow_tables_address),
+            client.address_list_id,
+            client.candidate_count,
+            run.now_ps,
+        )
+        - 1
     )
 
 
-def nearest(run, attempt_id, place):
-    """Which of the addresses in an answer a client takes, by their order there: ``place``, or of those that share the longest prefix with its own
-    address any one, as glibc sorts them (RFC 6724, rule 9)."""
+def select_nearest_address(run: RunState, attempt_id: int, default_index: int) -> int:
+    """Return the index of the address in a DNS answer that the client uses.
+
+    glibc prefers the addresses that share the longest prefix with its own (RFC 6724, rule 9), and
+    one of those is drawn. Other clients use `default_index`.
+    """
     attempt = run.attempts[attempt_id]
-    client = run.clients[attempt.client]
-    by, tables = run.clients[client.by], tables_at(run.flow_table)
-    if not manner_of(run, client).nearest or by.address == 0:
-        return place
-    first, least, equal = balancer_at(tables, by.names).first_dest_id, NEVER, 0
-    for turn in range(2):
-        which, chosen = 0, 0
-        if turn:
-            chosen = drawn(run, attempt.key, NEAR) * equal // DRAW_STEPS
-        for number in range(by.candidates):
-            if not has_dns_record(tables, first, number):
+    client = run.clients[attempt.client_id]
+    network_row, tables = run.clients[client.active_row_id], tables_at(run.flow_tables_address)
+    if (
+        not get_backend_policy(run, client).prefers_nearest_address
+        or network_row.source_address == 0
+    ):
+        return default_index
+    first_dest_id, best_suffix_bits, tie_count = (
+        balancer_at(tables, network_row.address_list_id).first_dest_id,
+        NEVER,
+        0,
+    )
+    for scan in range(2):
+        answer_index, chosen = 0, 0
+        if scan:
+            chosen = (
+                draw_uniform_int(run, attempt.key, ADDRESS_STREAM_KEY) * tie_count // DRAW_STEPS
+            )
+        for candidate_index in range(network_row.candidate_count):
+            if not has_dns_record(tables, first_dest_id, candidate_index):
                 continue
             bits = (
-                dest_at(tables, first + number * DESTINATION_WIDTH).addr ^ by.address
+                dest_at(tables, first_dest_id + candidate_index * DESTINATION_WIDTH).addr
+                ^ network_row.source_address
             ).bit_length()
-            if turn == 0:
-                if bits < least:
-                    least, equal = bits, 0
-                equal += bits == least
-            elif bits == least:
+            if scan == 0:
+                if bits < best_suffix_bits:
+                    best_suffix_bits, tie_count = bits, 0
+                tie_count += bits == best_suffix_bits
+            elif bits == best_suffix_bits:
                 if chosen == 0:
-                    return which
+                    return answer_index
                 chosen -= 1
-            which += 1
-    return place
+            answer_index += 1
+    return default_index
 
 
-def waits(run, attempt_id, number):
-    """Whether a request makes this call and waits for it; one that nobody waits for is on its way then."""
+def decide_conditional_call(run: RunState, attempt_id: int, call_index: int) -> bool:
+    """Draw whether a call is made. Start an asynchronous one; return True if it blocks."""
     attempt = run.attempts[attempt_id]
-    client_id = work_of(run, attempt_id).first_call + number
+    client_id = get_route_work(run, attempt_id).first_client_id + call_index
     client = run.clients[client_id]
-    if client.share < DRAW_STEPS:
-        steps = drawn(run, attempt.key, SHARE, number)
-        if run.even:
-            client.drawn += 1
-            steps = evenly(client.drawn)
-        if steps >= client.share:
+    if client.call_probability < DRAW_STEPS:
+        steps = draw_uniform_int(run, attempt.key, SHARE_STREAM_KEY, call_index)
+        if run.uses_quasi_random:
+            client.call_draw_count += 1
+            steps = get_quasi_random_int(client.call_draw_count)
+        if steps >= client.call_probability:
             return False
-    if not client.unwaited:
+    if not client.is_async:
         return True
-    if run.deepest and attempt.depth + 1 >= run.deepest:
+    if run.max_call_depth and attempt.call_depth + 1 >= run.max_call_depth:
         return False
-    for copy in range(client.count - 1, -1, -1):  # the stack turns them round
-        new_call(run, attempt_id, client_id, number, copy, waited_for=False)
+    for repeat_index in range(
+        client.repeat_count - 1, -1, -1
+    ):  # Operations run in reverse order of pushing.
+        start_call(run, attempt_id, client_id, call_index, repeat_index, is_blocking=False)
     return False

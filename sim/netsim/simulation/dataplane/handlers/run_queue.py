@@ -1,70 +1,80 @@
-"""One core: where it stands, how long its queue is, and what was done there; which one a thread gets."""
+"""Locates cores, measures their load, and chooses the core for a waking thread."""
 
-from netsim.simulation.dataplane.handlers.opcodes import Op
-from netsim.simulation.dataplane.tables import NEVER
+from netsim.core.jit.records import NO_ROW
+from netsim.simulation.dataplane.handlers.opcodes import Opcode
+from netsim.simulation.dataplane.tables import NEVER, CpuCore, RunState
 
 
-def core_number(run, node_id, index):
-    """The core of a machine on which a node's core is held: its own, or those of a hypervisor, counted round."""
+def get_core_id(run: RunState, node_id: int, core_index: int) -> int:
+    """Return the ID of a node's core. A VM's cores wrap around those of its hypervisor."""
     node = run.nodes[node_id]
-    k = node.core_shift + index
-    if k >= node.core_wrap:
-        k -= node.core_wrap
-    return node.first_core + k
+    offset = node.core_offset + core_index
+    if offset >= node.machine_core_count:
+        offset -= node.machine_core_count
+    return node.first_core_id + offset
 
 
-def core_row(run, node_id, index):
-    return run.cores[core_number(run, node_id, index)]
+def get_core(run: RunState, node_id: int, core_index: int) -> CpuCore:
+    """Return the row of a node's core."""
+    return run.cores[get_core_id(run, node_id, core_index)]
 
 
-def queue_length(run, core):
-    """Two for each thread of a core, one for receive work."""
-    return (0 if core.thread < 0 else 2 * (1 + core.waiting)) + (core.softirq_until > run.now)
+def compute_load_score(run: RunState, core: CpuCore) -> int:
+    """Return a core's load score: 2 for each runnable thread, plus 1 during softirq."""
+    return (0 if core.running_thread_id == NO_ROW else 2 * (1 + core.waiting_count)) + (
+        core.softirq_until_ps > run.now_ps
+    )
 
 
-def threads(run, core, kind):
-    """How many threads of a core do such work."""
-    thread_id, count = core.thread, 0
-    if thread_id >= 0:
-        count += run.threads[thread_id].kind == kind
-    thread_id = core.first_waiting
-    for _ in range(core.waiting):
-        count += run.threads[thread_id].kind == kind
-        thread_id = run.threads[thread_id].next
+def count_threads(run: RunState, core: CpuCore, done_opcode: int) -> int:
+    """Count the runnable threads of a core whose work ends with this opcode."""
+    thread_id, count = core.running_thread_id, 0
+    if thread_id != NO_ROW:
+        count += run.threads[thread_id].done_opcode == done_opcode
+    thread_id = core.first_waiting_id
+    for _ in range(core.waiting_count):
+        count += run.threads[thread_id].done_opcode == done_opcode
+        thread_id = run.threads[thread_id].next_waiting_id
     return count
 
 
-def choose_core(run, node_id, last):
-    now = run.now
-    if last >= 0:
-        core = core_row(run, node_id, last)
-        if core.thread < 0 and (core.softirq_until <= now or run.nodes[node_id].rfs):
-            return last
+def choose_core(run: RunState, node_id: int, previous_index: int) -> int:
+    """Return the index of a thread's previous core if it is idle, or the least loaded one."""
+    now_ps = run.now_ps
+    if previous_index >= 0:
+        core = get_core(run, node_id, previous_index)
+        if core.running_thread_id == NO_ROW and (
+            core.softirq_until_ps <= now_ps or run.nodes[node_id].uses_rfs
+        ):
+            return previous_index
     best, best_length = 0, 1 << 30
-    for index in range(run.nodes[node_id].cores):
-        length = queue_length(run, core_row(run, node_id, index))
+    for core_index in range(run.nodes[node_id].core_count):
+        length = compute_load_score(run, get_core(run, node_id, core_index))
         if length < best_length:
-            best, best_length = index, length
+            best, best_length = core_index, length
             if length == 0:
                 break
     return best
 
 
-def place_computing(run, node_id):
-    """The core for one more thread that computes: with the fewest others of them, then the shortest queue."""
+def choose_background_core(run: RunState, node_id: int) -> int:
+    """Return the index of the core with the fewest background threads, then least load."""
     best, fewest, shortest = 0, NEVER, NEVER
-    for index in range(run.nodes[node_id].cores):
-        core = core_row(run, node_id, index)
-        count, length = threads(run, core, Op.DID_COMPUTE), queue_length(run, core)
+    for core_index in range(run.nodes[node_id].core_count):
+        core = get_core(run, node_id, core_index)
+        count, length = (
+            count_threads(run, core, Opcode.BACKGROUND_WORK_DONE),
+            compute_load_score(run, core),
+        )
         if count < fewest or (count == fewest and length < shortest):
-            best, fewest, shortest = index, count, length
+            best, fewest, shortest = core_index, count, length
     return best
 
 
-def had(run, core, thread_id, ps):
-    """What threads that compute, and those of dockerd, have had of a core is counted."""
-    kind, station = run.threads[thread_id].kind, run.stations[core.station]
-    if kind == Op.DID_COMPUTE:
-        station.computed += ps
-    elif kind == Op.DID_DAEMON_WORK:
-        station.daemon += ps
+def record_special_cpu_time(run: RunState, core: CpuCore, thread_id: int, cpu_ps: int) -> None:
+    """Add CPU time to a core's counters if a background thread or dockerd used it."""
+    done_opcode, resource = run.threads[thread_id].done_opcode, run.resources[core.resource_id]
+    if done_opcode == Opcode.BACKGROUND_WORK_DONE:
+        resource.background_cpu_ps += cpu_ps
+    elif done_opcode == Opcode.DOCKERD_WORK_DONE:
+        resource.dockerd_cpu_ps += cpu_ps

@@ -1,198 +1,271 @@
-"""What a task does with a request: a worker takes it, works, waits, calls others, answers."""
+"""Serves a request in a task: get a worker, use CPU time, wait, call other services, respond."""
 
 from netsim.core.jit.compiled import call_at
+from netsim.core.jit.records import NO_ROW
 from netsim.results.records.latency_components import LatencyComponent
 from netsim.results.records.run_record import RequestOutcome
-from netsim.simulation.dataplane.handlers import primitives as rows
-from netsim.simulation.dataplane.handlers.attempt import client_of, draw, server_ended, server_of
-from netsim.simulation.dataplane.handlers.cpu import new_thread, start_work
-from netsim.simulation.dataplane.handlers.latency_breakdown import add_cost, fill, message_cost
-from netsim.simulation.dataplane.handlers.messages import begin_transfer, record_cost, worker_done
-from netsim.simulation.dataplane.handlers.opcodes import Content, Op
-from netsim.simulation.dataplane.handlers.requests import end
-from netsim.simulation.dataplane.handlers.tcp_send import accepts, ways_of
-from netsim.simulation.dataplane.keys import Phase, Tag, fold
-from netsim.simulation.dataplane.tables import DATAGRAM, NEVER
+from netsim.simulation.dataplane.handlers import primitives
+from netsim.simulation.dataplane.handlers.attempt import (
+    draw_duration_ps,
+    get_client,
+    get_server_id,
+    has_server_exited,
+)
+from netsim.simulation.dataplane.handlers.cpu import create_thread, start_cpu_work
+from netsim.simulation.dataplane.handlers.latency_breakdown import (
+    attribute_cpu_cost,
+    attribute_elapsed_time,
+    attribute_message_cost,
+)
+from netsim.simulation.dataplane.handlers.messages import (
+    attribute_tls_record_cost,
+    begin_transfer,
+    push_worker_release,
+)
+from netsim.simulation.dataplane.handlers.opcodes import MessageKind, Opcode, RequestChoice
+from netsim.simulation.dataplane.handlers.requests import end_attempt
+from netsim.simulation.dataplane.handlers.tcp_send import accept_connection, get_route_set
+from netsim.simulation.dataplane.keys import EventPhase, KeyTag, derive_key
+from netsim.simulation.dataplane.tables import NEVER, AttemptKind, RouteWork, RunState, has_exited
 
 
-def acquire_worker(run, attempt_id, op):
-    """A worker for the attempt, then ``op``."""
-    server_id = server_of(run, attempt_id)
+def acquire_worker(run: RunState, attempt_id: int, op: int) -> None:
+    """Assign a worker to an attempt, or queue the attempt. Then run `op`."""
+    server_id = get_server_id(run, attempt_id)
     server = run.servers[server_id]
-    rows.came(run, server.station)
-    worker_id = free_worker(run, server_id)
-    if worker_id >= 0:
-        worker_taken(run, worker_id, run.now, attempt_id, op)
+    primitives.record_arrival(run, server.resource_id)
+    worker_id = take_idle_worker(run, server_id)
+    if worker_id != NO_ROW:
+        assign_worker(run, worker_id, run.now_ps, attempt_id, op)
     else:
-        run.attempts[attempt_id].refs += 1
-        rows.append(run, server.queued, run.now, attempt_id, op)
+        run.attempts[attempt_id].reference_count += 1
+        primitives.append_entry(run, server.waiting_attempts, run.now_ps, attempt_id, op)
 
 
-def free_worker(run, server_id):
-    """The row of the worker that was free last, or of one more; -1 if there are no more, or if their process has ended."""
+def take_idle_worker(run: RunState, server_id: int) -> int:
+    """Return the most recently idle worker or a new one, or `NO_ROW` if none is available."""
     server = run.servers[server_id]
-    worker_id = server.free
-    if worker_id >= 0:
-        server.free = run.workers[worker_id].next
+    worker_id = server.free_worker_id
+    if worker_id != NO_ROW:
+        server.free_worker_id = run.workers[worker_id].next_free_id
         return worker_id
-    if server.made >= server.workers or server.life & 1:
-        return -1
-    worker_id = rows.new_row(run, run.workers)
+    if server.worker_count >= server.max_workers or has_exited(server.process_epoch):
+        return NO_ROW
+    worker_id = primitives.allocate_row(run, run.workers)
     worker = run.workers[worker_id]
-    key = fold(server.key, Tag.WORKER, server.made)
-    worker.thread = new_thread(run, key, server.node, server.quota, server_id)
-    worker.older = server.newest
-    server.newest = worker_id
-    server.made += 1
+    key = derive_key(server.key, KeyTag.WORKER, server.worker_count)
+    worker.thread_id = create_thread(run, key, server.node_id, server.quota_id, server_id)
+    worker.older_worker_id = server.newest_worker_id
+    server.newest_worker_id = worker_id
+    server.worker_count += 1
     return worker_id
 
 
-def worker_taken(run, worker_id, arrived, attempt_id, op):
-    run.workers[worker_id].since = run.now
-    run.attempts[attempt_id].queued = arrived
-    run.attempts[attempt_id].worker = worker_id
-    rows.push(run, op, attempt_id, worker_id)
+def assign_worker(
+    run: RunState, worker_id: int, queued_at_ps: int, attempt_id: int, op: int
+) -> None:
+    """Mark a worker as busy with an attempt, and push `op`."""
+    run.workers[worker_id].busy_since_ps = run.now_ps
+    run.attempts[attempt_id].queued_at_ps = queued_at_ps
+    run.attempts[attempt_id].worker_id = worker_id
+    primitives.push_operation(run, op, attempt_id, worker_id)
 
 
-def waited_in_line(run, attempt_id):
-    """A worker has taken an attempt, which has waited for one until now."""
-    queued = run.attempts[attempt_id].queued
-    rows.waited(run, run.servers[server_of(run, attempt_id)].station, queued, run.now - queued)
-    fill(run, attempt_id, LatencyComponent.QUEUE_WORKERS)
+def record_worker_wait(run: RunState, attempt_id: int) -> None:
+    """Record the time that an attempt has waited for a worker."""
+    queued_at_ps = run.attempts[attempt_id].queued_at_ps
+    primitives.record_wait(
+        run,
+        run.servers[get_server_id(run, attempt_id)].resource_id,
+        queued_at_ps,
+        run.now_ps - queued_at_ps,
+    )
+    attribute_elapsed_time(run, attempt_id, LatencyComponent.QUEUE_WORKERS)
 
 
-def release_worker(run, server_id, worker_id):
+def release_worker(run: RunState, server_id: int, worker_id: int) -> None:
+    """Give a worker to the next waiting attempt, or mark it as idle."""
     server = run.servers[server_id]
-    station_id = server.station
-    run.stations[station_id].served += 1
+    resource_id = server.resource_id
+    run.resources[resource_id].served_count += 1
     worker = run.workers[worker_id]
-    rows.busy(run, station_id, worker.since, run.now)
-    if server.queued.head >= 0:
-        entry = rows.pop_front(run, server.queued)
-        attempt_id = entry.second
-        worker_taken(run, worker_id, entry.first, attempt_id, entry.third)
-        rows.release_attempt(run, attempt_id)
+    primitives.record_busy_time(run, resource_id, worker.busy_since_ps, run.now_ps)
+    if server.waiting_attempts.head != NO_ROW:
+        queued_at_ps, attempt_id, op = primitives.pop_front(run, server.waiting_attempts)
+        assign_worker(run, worker_id, queued_at_ps, attempt_id, op)
+        primitives.release_attempt(run, attempt_id)
     else:
-        worker.since = NEVER
-        worker.next = server.free
-        server.free = worker_id
+        worker.busy_since_ps = NEVER
+        worker.next_free_id = server.free_worker_id
+        server.free_worker_id = worker_id
 
 
-def service_starts(run, attempt_id, worker_id):
+def start_service(run: RunState, attempt_id: int, worker_id: int) -> None:
+    """Start a worker's CPU work: accept the connection, read the request and process it."""
     attempt = run.attempts[attempt_id]
-    server, conn = run.servers[server_of(run, attempt_id)], run.connections[attempt.connection]
-    client, work = client_of(run, attempt_id), run.works[server.first_work + attempt.route]
-    waited_in_line(run, attempt_id)
-    if attempt.kind == DATAGRAM:
-        server.buffered -= attempt.charged
-    cost = 0
-    if accepts(run, conn):
-        cost = add_cost(run, attempt_id, LatencyComponent.TCP_SOCKET, run.nodes[server.node].socket)
-    ways = run.ways[attempt.ways if attempt.kind == DATAGRAM else conn.ways]
-    cost += message_cost(run, attempt_id, ways.request, client.request, False)
-    work_ps = draw(run, work.cpu_kind, work.cpu, attempt.key, server.cpu_purpose)
-    cost += add_cost(run, attempt_id, LatencyComponent.APP_WORK, work_ps)
-    if client.tls:
-        cost += record_cost(run, attempt_id, server.node, client.request + client.response)
-    start_work(run, run.workers[worker_id].thread, cost, Op.DID_WORK, attempt_id)
+    server, conn = (
+        run.servers[get_server_id(run, attempt_id)],
+        run.connections[attempt.connection_id],
+    )
+    client, work = (
+        get_client(run, attempt_id),
+        run.route_works[server.first_work_id + attempt.app_route_index],
+    )
+    record_worker_wait(run, attempt_id)
+    if attempt.kind == AttemptKind.DATAGRAM:
+        server.udp_buffered_bytes -= attempt.truesize_bytes
+    cost_ps = 0
+    if accept_connection(run, conn):
+        cost_ps = attribute_cpu_cost(
+            run, attempt_id, LatencyComponent.TCP_SOCKET, run.nodes[server.node_id].accept_cpu_ps
+        )
+    route_set = run.route_sets[
+        attempt.route_set_id if attempt.kind == AttemptKind.DATAGRAM else conn.route_set_id
+    ]
+    cost_ps += attribute_message_cost(
+        run, attempt_id, route_set.request_route_id, client.request_bytes, is_sender=False
+    )
+    work_ps = draw_duration_ps(
+        run, work.cpu_distribution, work.cpu_float_index, attempt.key, server.cpu_stream_key
+    )
+    cost_ps += attribute_cpu_cost(run, attempt_id, LatencyComponent.APP_WORK, work_ps)
+    if client.uses_tls:
+        cost_ps += attribute_tls_record_cost(
+            run, attempt_id, server.node_id, client.request_bytes + client.response_bytes
+        )
+    start_cpu_work(run, run.workers[worker_id].thread_id, cost_ps, Opcode.APP_WORK_DONE, attempt_id)
 
 
-def waits(run, attempt_id):
+def start_app_wait(run: RunState, attempt_id: int) -> None:
+    """Draw the application's wait time, which uses no CPU, and schedule its end."""
     attempt = run.attempts[attempt_id]
-    server = run.servers[server_of(run, attempt_id)]
-    work = run.works[server.first_work + attempt.route]
-    wait = draw(run, work.wait_kind, work.wait, attempt.key, server.wait_purpose)
-    rows.later(run, wait, Phase.FINISH, fold(attempt.key, Tag.WAIT, 0), Op.WAITED, attempt_id)
+    server = run.servers[get_server_id(run, attempt_id)]
+    work = run.route_works[server.first_work_id + attempt.app_route_index]
+    wait_ps = draw_duration_ps(
+        run, work.wait_distribution, work.wait_float_index, attempt.key, server.wait_stream_key
+    )
+    primitives.schedule_after(
+        run,
+        wait_ps,
+        EventPhase.FINISH,
+        derive_key(attempt.key, KeyTag.WAIT, 0),
+        Opcode.APP_WAIT_END,
+        attempt_id,
+    )
 
 
-def waited_for(run, attempt_id):
-    """The application's wait is over; a worker that is not held while others are asked is free."""
-    if server_ended(run, attempt_id):
+def finish_app_wait(run: RunState, attempt_id: int) -> None:
+    """Start the downstream calls. A non-blocking server releases the worker meanwhile."""
+    if has_server_exited(run, attempt_id):
         return
-    fill(run, attempt_id, LatencyComponent.APP_WAIT)
-    rows.push(run, Op.NEXT_CALLS, attempt_id)
-    if work_of(run, attempt_id).calls and not run.servers[server_of(run, attempt_id)].blocking:
-        worker_done(run, attempt_id)
-        run.attempts[attempt_id].worker = -1
+    attribute_elapsed_time(run, attempt_id, LatencyComponent.APP_WAIT)
+    primitives.push_operation(run, Opcode.NEXT_CALLS, attempt_id)
+    if (
+        get_route_work(run, attempt_id).call_count
+        and not run.servers[get_server_id(run, attempt_id)].is_blocking
+    ):
+        push_worker_release(run, attempt_id)
+        run.attempts[attempt_id].worker_id = NO_ROW
 
 
-def work_of(run, attempt_id):
-    """What is done for an attempt's route."""
-    server = run.servers[server_of(run, attempt_id)]
-    return run.works[server.first_work + run.attempts[attempt_id].route]
+def get_route_work(run: RunState, attempt_id: int) -> RouteWork:
+    """Return the work that the server does for an attempt's application route."""
+    server = run.servers[get_server_id(run, attempt_id)]
+    return run.route_works[server.first_work_id + run.attempts[attempt_id].app_route_index]
 
 
-def waits_for(run, attempt_id, number):
-    """Whether a request makes one of its calls and waits for it (`netsim.simulation.dataplane.handlers.route_choice`)."""
-    return call_at(run.choice_code, run, Op.CALL, attempt_id, number) != 0
+def is_blocking_call(run: RunState, attempt_id: int, call_index: int) -> bool:
+    """Return whether an attempt makes this call and blocks on it; see `route_choice`."""
+    return (
+        call_at(run.choice_code_address, run, RequestChoice.BLOCKING_CALL, attempt_id, call_index)
+        != 0
+    )
 
 
-def next_calls(run, attempt_id):
-    """The next call, or all of a row of parallel ones."""
-    attempt, work = run.attempts[attempt_id], work_of(run, attempt_id)
-    first, count = attempt.next_call, work.calls
-    if work.queue and not call_at(run.queue_code, run, Op.NEXT_CALLS, attempt_id, work.queue - 1):
-        return  # until there is room for its message
-    if work.choosy:
-        while first < count and not waits_for(run, attempt_id, first):
+def start_next_calls(run: RunState, attempt_id: int) -> None:
+    """Start the next downstream call or group of parallel calls, or respond after the last."""
+    attempt, work = run.attempts[attempt_id], get_route_work(run, attempt_id)
+    first, count = attempt.next_call_index, work.call_count
+    if work.publish_queue_id != NO_ROW and not call_at(
+        run.queue_code_address, run, Opcode.NEXT_CALLS, attempt_id, work.publish_queue_id
+    ):
+        return  # The publisher is blocked until the queue has space.
+    if work.has_conditional_calls:
+        while first < count and not is_blocking_call(run, attempt_id, first):
             first += 1
-    if first >= count or attempt.served_outcome != RequestOutcome.COMPLETED:
-        rows.push(run, Op.BACK, attempt_id)
+    if first >= count or attempt.server_outcome != RequestOutcome.COMPLETED:
+        primitives.push_operation(run, Opcode.CALLS_FINISHED, attempt_id)
         return
-    base = work.first_call
-    if not run.clients[base + first].parallel:
-        attempt.next_call = first + 1
-        rows.push(run, Op.CALL, attempt_id, first)
+    first_client_id = work.first_client_id
+    if not run.clients[first_client_id + first].is_parallel:
+        attempt.next_call_index = first + 1
+        primitives.push_operation(run, Opcode.START_CALL, attempt_id, first)
         return
-    last, jobs = first, 0
-    while last + 1 < count and run.clients[base + last + 1].parallel:
+    last, pending_count = first, 0
+    while last + 1 < count and run.clients[first_client_id + last + 1].is_parallel:
         last += 1
-    for number in range(last, first - 1, -1):  # the stack turns them round
-        copies = run.clients[base + number].count
-        if number > first and work.choosy and not waits_for(run, attempt_id, number):
+    for call_index in range(last, first - 1, -1):  # Operations run in reverse order of pushing.
+        repeat_count = run.clients[first_client_id + call_index].repeat_count
+        if (
+            call_index > first
+            and work.has_conditional_calls
+            and not is_blocking_call(run, attempt_id, call_index)
+        ):
             continue
-        for copy in range(copies - 1, -1, -1):
-            rows.push(run, Op.CALL, attempt_id, number, copy)
-        jobs += copies
-    attempt.next_call = last + 1
-    attempt.calls_left = jobs
+        for repeat_index in range(repeat_count - 1, -1, -1):
+            primitives.push_operation(run, Opcode.START_CALL, attempt_id, call_index, repeat_index)
+        pending_count += repeat_count
+    attempt.next_call_index = last + 1
+    attempt.pending_call_count = pending_count
 
 
-def done_with(run, attempt_id, fate):
-    """Its receiver is done with a datagram."""
+def finish_datagram(run: RunState, attempt_id: int, outcome: int) -> None:
+    """Finish a datagram that its receiver has processed, and update the jitter statistics."""
     attempt = run.attempts[attempt_id]
-    request, socket = run.requests[attempt.request], run.sockets[attempt.socket]
-    if fate == RequestOutcome.COMPLETED and request.counted:
-        latency = run.now - request.start
-        if socket.latency >= 0:
-            workload = run.workloads[request.workload]
-            workload.jitter += abs(latency - socket.latency)
-            workload.jitters += 1
-        socket.latency = latency
-    end(run, attempt_id, fate)
+    request, socket = run.requests[attempt.request_id], run.udp_sockets[attempt.socket_id]
+    if outcome == RequestOutcome.COMPLETED and request.is_measured:
+        latency_ps = run.now_ps - request.start_ps
+        if socket.last_latency_ps >= 0:
+            workload = run.workloads[request.workload_id]
+            workload.jitter_sum_ps += abs(latency_ps - socket.last_latency_ps)
+            workload.jitter_sample_count += 1
+        socket.last_latency_ps = latency_ps
+    end_attempt(run, attempt_id, outcome)
 
 
-def answer(run, attempt_id):
+def send_response(run: RunState, attempt_id: int) -> None:
+    """Write the response to the socket. A failed request gets an empty error response."""
     attempt = run.attempts[attempt_id]
-    conn_id = attempt.connection
-    attempt.outcome = attempt.served_outcome
-    if attempt.kind == DATAGRAM:
-        worker_done(run, attempt_id)
-        done_with(run, attempt_id, attempt.served_outcome)
+    conn_id = attempt.connection_id
+    attempt.response_outcome = attempt.server_outcome
+    if attempt.kind == AttemptKind.DATAGRAM:
+        push_worker_release(run, attempt_id)
+        finish_datagram(run, attempt_id, attempt.server_outcome)
         return
-    if run.connections[conn_id].closed:
-        worker_done(run, attempt_id)
+    if run.connections[conn_id].is_closed:
+        push_worker_release(run, attempt_id)
         return
-    client = client_of(run, attempt_id)
-    size = client.response if attempt.served_outcome == RequestOutcome.COMPLETED else 0
-    # More than the socket takes at once: the worker writes as the window opens.
-    if size > run.send_buffer_bytes:
-        transfer_id = begin_transfer(run, attempt_id, 1, size, Tag.ANSWER, Content.ANSWER)
+    client = get_client(run, attempt_id)
+    size_bytes = client.response_bytes if attempt.server_outcome == RequestOutcome.COMPLETED else 0
+    # The response exceeds the send buffer, so the worker writes it as the window opens.
+    if size_bytes > run.send_buffer_bytes:
+        transfer_id = begin_transfer(
+            run, attempt_id, size_bytes, KeyTag.RESPONSE, MessageKind.RESPONSE
+        )
         transfer = run.transfers[transfer_id]
-        transfer.thread = run.workers[attempt.worker].thread
-        transfer.writes = 1
-        transfer.refs += 1  # the connection names it, even while nothing of it is on its way
-        run.connections[conn_id].writer = transfer_id
+        transfer.writer_thread_id = run.workers[attempt.worker_id].thread_id
+        transfer.holds_worker = 1
+        transfer.reference_count += 1  # Held by the connection, even while no skb is in flight.
+        run.connections[conn_id].blocking_transfer_id = transfer_id
         return
-    cost = message_cost(run, attempt_id, ways_of(run, conn_id).reply, size, True)
-    start_work(run, run.workers[attempt.worker].thread, cost, Op.DID_WRITE, attempt_id, size)
+    cost_ps = attribute_message_cost(
+        run, attempt_id, get_route_set(run, conn_id).response_route_id, size_bytes, is_sender=True
+    )
+    start_cpu_work(
+        run,
+        run.workers[attempt.worker_id].thread_id,
+        cost_ps,
+        Opcode.RESPONSE_WRITE_DONE,
+        attempt_id,
+        size_bytes,
+    )

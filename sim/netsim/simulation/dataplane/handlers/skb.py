@@ -1,5 +1,4 @@
-"""Skbs on their way over the stations, and where their time went. Transmitters: netsim.simulation.dataplane.handlers.nic_tx;
-receive queues: netsim.simulation.dataplane.handlers.nic_rx."""
+"""Creates skbs, moves them from hop to hop, and records where their time goes."""
 
 from netsim.core.jit.compiled import entry_point
 from netsim.core.jit.records import view_ints_after
@@ -7,188 +6,275 @@ from netsim.network.linux.conntrack.layout import node_at as tracked_at
 from netsim.network.linux.conntrack.layout import tables_at
 from netsim.network.linux.contention import add_contention_ps
 from netsim.network.path.stage import StageContext
-from netsim.simulation.dataplane.handlers.opcodes import Carried, Op
+from netsim.simulation.dataplane.handlers.opcodes import Opcode, PacketKind
 from netsim.simulation.dataplane.handlers.primitives import (
-    at,
-    clear_parts,
+    clear_breakdown,
     release_attempt,
     release_connection,
     release_transfer,
+    schedule_event,
 )
-from netsim.simulation.dataplane.keys import Phase, Tag, fold
-from netsim.simulation.dataplane.tables import BY_NOBODY
+from netsim.simulation.dataplane.keys import EventPhase, KeyTag, derive_key
+from netsim.simulation.dataplane.tables import (
+    TRACKS_LATENCY,
+    UNTRACKED,
+    HopRow,
+    RouteRow,
+    RunState,
+    Skb,
+)
+
+# A TCP segment ID is the skb's number within its transfer times this, plus its loss count.
+SEGMENT_ID_STEP = 64
 
 
-def new_skb(run, route_id, payload, key, flow, kind, a, b, c, split):
-    """An skb that stands before its first visit."""
+def make_segment_id(skb_number: int, loss_count: int) -> int:
+    """Return the ID of a TCP segment, which differs for each retransmission."""
+    return skb_number * SEGMENT_ID_STEP + loss_count
+
+
+def get_skb_number(segment_id: int) -> int:
+    """Return the number of a segment within its transfer."""
+    return segment_id // SEGMENT_ID_STEP
+
+
+def get_loss_count(segment_id: int) -> int:
+    """Return how often a segment's data has been lost."""
+    return segment_id % SEGMENT_ID_STEP
+
+
+def create_skb(
+    run: RunState,
+    route_id: int,
+    key: int,
+    flow_hash: int,
+    kind: int,
+    owner_id: int,
+    *,
+    payload_bytes: int = 0,
+    segment_id: int = 0,
+) -> int:
+    """Allocate an skb at the start of its route, take a reference to its owner, return its ID."""
     skb_id = run.skbs.free
     skb = run.skbs[skb_id]
-    run.skbs.free = skb.route
+    run.skbs.free = skb.route_id
     run.skbs.left -= 1
-    skb.route = route_id
-    skb.at = 0
-    skb.payload = payload
-    mss = run.routes[route_id].mss
-    skb.packets = 1 if payload <= mss else -(-payload // mss)
+    skb.route_id = route_id
+    skb.next_hop_index = 0
+    skb.payload_bytes = payload_bytes
+    mss_bytes = run.routes[route_id].mss_bytes
+    skb.packet_count = 1 if payload_bytes <= mss_bytes else -(-payload_bytes // mss_bytes)
     skb.key = key
-    skb.flow = flow
-    skb.last_in = run.now
-    skb.accounted = run.now
+    skb.flow_hash = flow_hash
+    skb.last_packet_at_ps = run.now_ps
+    skb.accounted_until_ps = run.now_ps
     skb.kind = kind
-    skb.owner = a
-    skb.size = b
-    skb.code = c
-    skb.split = split
-    skb.turns = 0
-    skb.skbs = 1
-    if kind <= Carried.REFUSED:
-        run.attempts[a].refs += 1
-    elif kind <= Carried.ACK:
-        run.transfers[a].refs += 1
-    elif kind >= Carried.RESET:
-        run.connections[a].refs += 1
-    if split:
-        clear_parts(run.skb_parts[skb_id])
+    skb.owner_id = owner_id
+    skb.transfer_bytes = payload_bytes
+    skb.segment_id = segment_id
+    # Only the packets that a request waits for contribute to its latency breakdown.
+    tracks_latency = kind in (PacketKind.SYN, PacketKind.SYN_ACK, PacketKind.UDP, PacketKind.DATA)
+    skb.accounting = TRACKS_LATENCY if tracks_latency else UNTRACKED
+    skb.interleaving = 0
+    skb.gro_skb_count = 1
+    if kind <= PacketKind.SYN_RESET:
+        run.attempts[owner_id].reference_count += 1
+    elif kind <= PacketKind.ACK:
+        run.transfers[owner_id].reference_count += 1
+    elif kind >= PacketKind.RESET:
+        run.connections[owner_id].reference_count += 1
+    if tracks_latency:
+        clear_breakdown(run.skb_breakdowns[skb_id])
     return skb_id
 
 
 @entry_point
-def datagram(run, stream_id, number):
-    """A stream sends a datagram, and will send the next one."""
-    stream = run.streams[stream_id]
-    key = fold(stream.key, Tag.DATAGRAM, number)
-    following = run.now + stream.gap
-    if following < stream.until:
-        at(run, following, Phase.ARRIVAL, key, Op.DATAGRAM, stream_id, number + 1)
-    stream.sent += 1
-    skb_id = new_skb(
-        run, stream.route, stream.bytes, key, number, Carried.DATAGRAM, stream_id, 0, 0, 0
+def send_stream_packet(run: RunState, stream_id: int, number: int) -> None:
+    """Send one packet of a constant-rate stream, and schedule the next."""
+    stream = run.packet_streams[stream_id]
+    key = derive_key(stream.key, KeyTag.DATAGRAM, number)
+    next_packet_ps = run.now_ps + stream.gap_ps
+    if next_packet_ps < stream.end_ps:
+        schedule_event(
+            run,
+            next_packet_ps,
+            EventPhase.ARRIVAL,
+            key,
+            Opcode.STREAM_PACKET,
+            stream_id,
+            number + 1,
+        )
+    stream.sent_count += 1
+    skb_id = create_skb(
+        run,
+        stream.route_id,
+        key,
+        number,
+        PacketKind.STREAM,
+        stream_id,
+        payload_bytes=stream.payload_bytes,
     )
-    onward(run, skb_id, run.now)
+    forward_skb(run, skb_id, run.now_ps)
 
 
-def free_skb(run, skb_id):
-    """It is there, or lost, and what follows from that is known."""
+def free_skb(run: RunState, skb_id: int) -> None:
+    """Free a delivered or dropped skb, and release its owner."""
     skb = run.skbs[skb_id]
-    if skb.kind <= Carried.REFUSED:
-        release_attempt(run, skb.owner)
-    elif skb.kind <= Carried.ACK:
-        release_transfer(run, skb.owner)
-    elif skb.kind >= Carried.RESET:
-        release_connection(run, skb.owner)
-    skb.route = run.skbs.free
+    if skb.kind <= PacketKind.SYN_RESET:
+        release_attempt(run, skb.owner_id)
+    elif skb.kind <= PacketKind.ACK:
+        release_transfer(run, skb.owner_id)
+    elif skb.kind >= PacketKind.RESET:
+        release_connection(run, skb.owner_id)
+    skb.route_id = run.skbs.free
     run.skbs.free = skb_id
     run.skbs.left += 1
 
 
-def untold(run, skb_id):
-    """An skb is lost where nobody lacked room for it: of a datagram that is known."""
+def attribute_skb_time(run: RunState, skb_id: int, component: int, until_ps: int) -> None:
+    """Attribute an skb's time up to `until_ps` to a component, if the skb tracks its latency."""
     skb = run.skbs[skb_id]
-    if skb.kind == Carried.UDP:
-        skb.code = BY_NOBODY
+    if skb.accounting and until_ps > skb.accounted_until_ps:
+        run.skb_breakdowns[skb_id][component] += until_ps - skb.accounted_until_ps
+        skb.accounted_until_ps = until_ps
 
 
-def spend(run, skb_id, part, until):
-    """An skb whose time is split spends it on this part, up to then."""
-    skb = run.skbs[skb_id]
-    if skb.split and until > skb.accounted:
-        run.skb_parts[skb_id][part] += until - skb.accounted
-        skb.accounted = until
-
-
-def stage_cost(run, stage_id, payload, packets):
+def compute_stage_ps(run: RunState, stage_id: int, payload_bytes: int, packets: int) -> int:
+    """Return the time that one stage needs for an skb, without contention."""
     stage = run.stages[stage_id]
-    if payload <= stage.over:
+    if payload_bytes <= stage.free_up_to_bytes:
         return 0
-    return stage.fixed + stage.per_packet * packets + stage.per_byte_fs * payload // 1000
-
-
-def visit_row(run, route, step):
-    """The visit that is a route's step: routes share their visits."""
-    return run.visit_rows[view_ints_after(route)[step]]
-
-
-def next_visit(run, skb):
-    """The visit that an skb stands before."""
-    return visit_row(run, run.routes[skb.route], skb.at)
-
-
-def visit_cost(run, visit, payload, packets):
-    """The cost of all its stages; the last one asked for is remembered (a route meets few sizes)."""
-    if visit.payload == payload and visit.packets == packets:
-        return visit.cost
-    total = 0
-    first = visit.first_stage
-    for stage_id in range(first, first + visit.stages):
-        total += stage_cost(run, stage_id, payload, packets)
-    visit.payload = payload
-    visit.packets = packets
-    visit.cost = total
-    return total
-
-
-def crowded_stage(run, node_id, stage_id, cost):
-    """What a stage takes beside what is noted, and with the entries that the node's tables have."""
-    node, stage = run.nodes[node_id], run.stages[stage_id]
-    entries = tracked_at(tables_at(run.flow_table), node.tracked).count
-    return add_contention_ps(
-        cost, stage.per_core, run.other_receivers, stage.chain, entries, node.buckets
+    return (
+        stage.fixed_ps + stage.per_packet_ps * packets + stage.per_byte_fs * payload_bytes // 1000
     )
 
 
-def crowded_cost(run, visit, payload, packets, least):
-    """The cost of a visit of which some stage takes longer beside others."""
-    total, first = 0, visit.first_stage
-    for stage_id in range(first, first + visit.stages):
-        cost = stage_cost(run, stage_id, payload, packets) + least
-        total += crowded_stage(run, visit.where, stage_id, cost)
-        least = 0
-    return total
+def get_hop(run: RunState, route: RouteRow, hop_index: int) -> HopRow:
+    """Return the hop at this index of a route."""
+    return run.hops[view_ints_after(route)[hop_index]]
 
 
-def spend_stages(run, skb_id, visit, when, least):
-    """A visit from ``when`` on, stage by stage; ``least``: what the first one takes more."""
+def get_next_hop(run: RunState, skb: Skb) -> HopRow:
+    """Return the hop that an skb reaches next."""
+    return get_hop(run, run.routes[skb.route_id], skb.next_hop_index)
+
+
+def compute_hop_ps(run: RunState, hop: HopRow, payload_bytes: int, packets: int) -> int:
+    """Return the time of all stages of a hop. The last result is cached, because sizes repeat."""
+    if hop.cached_payload_bytes == payload_bytes and hop.cached_packet_count == packets:
+        return hop.cached_cost_ps
+    total_ps = 0
+    first = hop.first_stage_id
+    for stage_id in range(first, first + hop.stage_count):
+        total_ps += compute_stage_ps(run, stage_id, payload_bytes, packets)
+    hop.cached_payload_bytes = payload_bytes
+    hop.cached_packet_count = packets
+    hop.cached_cost_ps = total_ps
+    return total_ps
+
+
+def compute_contended_stage_ps(
+    run: RunState, node_id: int, stage_id: int, cost_ps: int, other_cores: int
+) -> int:
+    """Return a stage's time with the contention from other cores and from a full conntrack table."""
+    node, stage = run.nodes[node_id], run.stages[stage_id]
+    entries = tracked_at(tables_at(run.flow_tables_address), node.conntrack_node_id).count
+    return add_contention_ps(
+        cost_ps,
+        stage.per_core_ppt,
+        other_cores,
+        stage.conntrack_chain_ps,
+        entries,
+        node.conntrack_buckets,
+    )
+
+
+def compute_contended_hop_ps(
+    run: RunState, hop: HopRow, payload_bytes: int, packets: int, extra_ps: int, other_cores: int
+) -> int:
+    """Return the time of a hop under contention. `extra_ps` is added to its first stage."""
+    total_ps, first = 0, hop.first_stage_id
+    for stage_id in range(first, first + hop.stage_count):
+        cost_ps = compute_stage_ps(run, stage_id, payload_bytes, packets) + extra_ps
+        total_ps += compute_contended_stage_ps(run, hop.location_id, stage_id, cost_ps, other_cores)
+        extra_ps = 0
+    return total_ps
+
+
+def attribute_hop_stages(
+    run: RunState, skb_id: int, hop: HopRow, time_ps: int, extra_ps: int, other_cores: int
+) -> None:
+    """Attribute each stage of a hop to its component. `extra_ps` is added to the first stage."""
     skb = run.skbs[skb_id]
-    payload, packets, accounted = skb.payload, skb.packets, skb.accounted
-    split = run.skb_parts[skb_id]
-    for number in range(visit.first_stage, visit.first_stage + visit.stages):
-        stage, cost = run.stages[number], least + stage_cost(run, number, payload, packets)
-        least = 0
-        if visit.crowded:
-            cost = crowded_stage(run, visit.where, number, cost)
-        when += cost
-        if when > accounted:
-            split[stage.part] += when - accounted
-            accounted = when
-    skb.accounted = accounted
+    payload_bytes, packets, accounted_until_ps = (
+        skb.payload_bytes,
+        skb.packet_count,
+        skb.accounted_until_ps,
+    )
+    breakdown = run.skb_breakdowns[skb_id]
+    for stage_id in range(hop.first_stage_id, hop.first_stage_id + hop.stage_count):
+        stage, cost_ps = (
+            run.stages[stage_id],
+            extra_ps + compute_stage_ps(run, stage_id, payload_bytes, packets),
+        )
+        extra_ps = 0
+        if hop.has_contention_cost:
+            cost_ps = compute_contended_stage_ps(
+                run, hop.location_id, stage_id, cost_ps, other_cores
+            )
+        time_ps += cost_ps
+        if time_ps > accounted_until_ps:
+            breakdown[stage.component] += time_ps - accounted_until_ps
+            accounted_until_ps = time_ps
+    skb.accounted_until_ps = accounted_until_ps
 
 
-def onward(run, skb_id, first_in):
-    """From here to the next station: delays need no event."""
+def forward_skb(run: RunState, skb_id: int, first_packet_at_ps: int) -> None:
+    """Schedule an skb's arrival at its next resource or destination. Delay hops need no event."""
     skb = run.skbs[skb_id]
-    route = run.routes[skb.route]
-    payload, packets = skb.payload, skb.packets
-    while skb.at < route.visits:
-        visit_id = view_ints_after(route)[skb.at]
-        visit = run.visit_rows[visit_id]
-        context = visit.context
+    route = run.routes[skb.route_id]
+    payload_bytes, packets = skb.payload_bytes, skb.packet_count
+    while skb.next_hop_index < route.hop_count:
+        hop_id = view_ints_after(route)[skb.next_hop_index]
+        hop = run.hops[hop_id]
+        context = hop.context
         if context != StageContext.DELAY:
-            key = fold(skb.key, Tag.VISIT, skb.at)
+            key = derive_key(skb.key, KeyTag.HOP, skb.next_hop_index)
             if context == StageContext.LINK:
-                at(run, first_in, Phase.ARRIVAL, key, Op.LINK, skb_id, visit_id)
+                schedule_event(
+                    run,
+                    first_packet_at_ps,
+                    EventPhase.ARRIVAL,
+                    key,
+                    Opcode.LINK_ARRIVAL,
+                    skb_id,
+                    hop_id,
+                )
             else:
-                at(run, skb.last_in, Phase.ARRIVAL, key, Op.SOFTIRQ, skb_id, visit_id)
+                schedule_event(
+                    run,
+                    skb.last_packet_at_ps,
+                    EventPhase.ARRIVAL,
+                    key,
+                    Opcode.RING_ARRIVAL,
+                    skb_id,
+                    hop_id,
+                )
             return
-        cost = visit_cost(run, visit, payload, packets)
-        least = 1 if cost == 0 else 0
-        if skb.split:
-            spend_stages(run, skb_id, visit, first_in, least)
-        first_in += cost + least
-        skb.last_in += cost + least
-        skb.at += 1
-    if skb.kind == Carried.DATAGRAM and skb.last_in < run.until:
-        run.streams[skb.owner].arrived += 1  # nobody waits for it: no event is needed
+        cost_ps = compute_hop_ps(run, hop, payload_bytes, packets)
+        extra_ps = 1 if cost_ps == 0 else 0
+        if skb.accounting:
+            attribute_hop_stages(run, skb_id, hop, first_packet_at_ps, extra_ps, other_cores=0)
+        first_packet_at_ps += cost_ps + extra_ps
+        skb.last_packet_at_ps += cost_ps + extra_ps
+        skb.next_hop_index += 1
+    if skb.kind == PacketKind.STREAM and skb.last_packet_at_ps < run.batch_end_ps:
+        run.packet_streams[
+            skb.owner_id
+        ].arrived_count += 1  # Nothing waits for it, so it needs no event.
         free_skb(run, skb_id)
         return
-    key = fold(skb.key, Tag.VISIT, skb.at)
-    at(run, skb.last_in, Phase.ARRIVAL, key, Op.ARRIVED, skb_id)
+    key = derive_key(skb.key, KeyTag.HOP, skb.next_hop_index)
+    schedule_event(
+        run, skb.last_packet_at_ps, EventPhase.ARRIVAL, key, Opcode.SKB_DELIVERED, skb_id
+    )

@@ -1,5 +1,6 @@
-"""Who answers a new connection, and the handshake: IPVS, the tables on the way, SYN and its answer."""
+"""The TCP handshake: IPVS picks a backend, conntrack adds entries, and the server replies."""
 
+from netsim.core.jit.records import NO_ROW
 from netsim.network.linux.conntrack import steps, timers
 from netsim.network.linux.conntrack.layout import (
     ACCEPTED,
@@ -11,223 +12,299 @@ from netsim.network.linux.conntrack.layout import (
 )
 from netsim.results.records.latency_components import COMPONENT_COUNT, LatencyComponent
 from netsim.results.records.run_record import RequestOutcome
-from netsim.simulation.dataplane.handlers.attempt import client_of, thread_of
-from netsim.simulation.dataplane.handlers.connect import enters_anew
-from netsim.simulation.dataplane.handlers.cpu import start_work
-from netsim.simulation.dataplane.handlers.latency_breakdown import message_cost, take
-from netsim.simulation.dataplane.handlers.opcodes import Carried, Cut, Op, Peer
-from netsim.simulation.dataplane.handlers.primitives import at, copy_numbers, push
-from netsim.simulation.dataplane.handlers.route_cache import need
-from netsim.simulation.dataplane.handlers.skb import new_skb, onward, stage_cost
-from netsim.simulation.dataplane.handlers.tcp_send import measured, ways_of
-from netsim.simulation.dataplane.keys import Phase, Tag, fold
+from netsim.simulation.dataplane.handlers.attempt import get_client, get_client_thread_id
+from netsim.simulation.dataplane.handlers.connect import reselect_entry_node
+from netsim.simulation.dataplane.handlers.cpu import start_cpu_work
+from netsim.simulation.dataplane.handlers.latency_breakdown import (
+    attribute_message_cost,
+    merge_attempt_breakdown,
+)
+from netsim.simulation.dataplane.handlers.opcodes import (
+    DisconnectFlag,
+    Opcode,
+    PacketKind,
+    PeerState,
+)
+from netsim.simulation.dataplane.handlers.primitives import (
+    copy_ints,
+    push_operation,
+    schedule_event,
+)
+from netsim.simulation.dataplane.handlers.route_cache import find_route_set
+from netsim.simulation.dataplane.handlers.skb import compute_stage_ps, create_skb, forward_skb
+from netsim.simulation.dataplane.handlers.tcp_send import get_route_set, record_handshake_rtt
+from netsim.simulation.dataplane.keys import EventPhase, KeyTag, derive_key
+from netsim.simulation.dataplane.tables import (
+    NO_FLOATING_VIP,
+    ConnectionRow,
+    RunState,
+    ServerRow,
+    Skb,
+)
 
-NO_WAYS = -9  # ways to a back end have to be made first
+ROUTES_MISSING = -9  # An extra verdict: Python must first build the routes to the chosen backend.
 
 
-def choose(run, conn_id):
-    """A SYN passes the tables: FINE, NO_WAYS if those to its back end have to be made first, or what it met."""
-    if run.connections[conn_id].closed:
+def track_syn(run: RunState, conn_id: int) -> int:
+    """Pass a SYN through IPVS and conntrack. Return `ACCEPTED` or a negative verdict."""
+    if run.connections[conn_id].is_closed:
         return ACCEPTED
-    met = balanced(run, conn_id)
-    if met != ACCEPTED:
-        return met
-    conn, ways = run.connections[conn_id], ways_of(run, conn_id)
-    conn.met = steps.track_connection(
-        tables_at(run.flow_table), conn.flow, ways.namespaces, ways.space, run.now
+    verdict = select_backend(run, conn_id)
+    if verdict != ACCEPTED:
+        return verdict
+    conn, route_set = run.connections[conn_id], get_route_set(run, conn_id)
+    conn.last_verdict = steps.track_connection(
+        tables_at(run.flow_tables_address),
+        conn.flow_id,
+        route_set.namespace_set_id,
+        route_set.nat_space,
+        run.now_ps,
     )
-    return conn.met
+    return conn.last_verdict
 
 
-def balanced(run, conn_id):
-    """The balancer chooses, if there is one, and the ways are known: FINE, NO_WAYS, or what it met."""
+def select_backend(run: RunState, conn_id: int) -> int:
+    """Let IPVS choose the backend, if there is a VIP. Return `ACCEPTED` or a negative verdict."""
     conn = run.connections[conn_id]
-    client = run.clients[conn.client]
-    if client.balanced:
-        place = steps.choose_destination(tables_at(run.flow_table), conn.flow, run.now)
-        if place < 0:
-            conn.met = place
-            return place
-        ways = need(run, conn.client, conn.via, place)
-        if ways < 0:
-            return NO_WAYS
-        conn.ways = ways
-        conn.hash = run.ways[ways].hidden or conn.hash  # of ESP, cards see only the nodes
+    client = run.clients[conn.client_id]
+    if client.ipvs_mode:
+        candidate_index = steps.choose_destination(
+            tables_at(run.flow_tables_address), conn.flow_id, run.now_ps
+        )
+        if candidate_index < 0:
+            conn.last_verdict = candidate_index
+            return candidate_index
+        route_set_id = find_route_set(run, conn.client_id, conn.entry_index, candidate_index)
+        if route_set_id == NO_ROW:
+            return ROUTES_MISSING
+        conn.route_set_id = route_set_id
+        # With IPsec, NICs can hash only the node addresses.
+        conn.flow_hash = run.route_sets[route_set_id].esp_flow_hash or conn.flow_hash
     return ACCEPTED
 
 
-def balance_syn(run, skb):
-    """A SYN is at the node that balances it, and goes on by the route to its back end: as `choose`."""
-    conn_id = run.attempts[skb.owner].connection
-    if run.clients[run.connections[conn_id].client].at_send:
+def balance_syn(run: RunState, skb: Skb) -> int:
+    """Choose the backend for a SYN at its entry node, reroute it, and return the verdict."""
+    conn_id = run.attempts[skb.owner_id].connection_id
+    if run.clients[run.connections[conn_id].client_id].is_balanced_at_sender:
         return ACCEPTED
-    met = choose(run, conn_id)
-    if met >= 0:
-        skb.route = ways_of(run, conn_id).syn
-    return met
+    verdict = track_syn(run, conn_id)
+    if verdict >= 0:
+        skb.route_id = get_route_set(run, conn_id).syn_route_id
+    return verdict
 
 
-def hindered(conn):
-    """The fate of a connection that could not be opened."""
-    met = conn.met
-    if met in (NO_DESTINATION, DESTINATION_REMOVED):
+def get_connect_failure(conn: ConnectionRow) -> int:
+    """Return the `RequestOutcome` that explains why a connection could not be opened."""
+    verdict = conn.last_verdict
+    if verdict in (NO_DESTINATION, DESTINATION_REMOVED):
         return RequestOutcome.NO_BACKEND
-    if met == TABLE_FULL:
+    if verdict == TABLE_FULL:
         return RequestOutcome.CONNTRACK_FULL
-    if met == NO_NAT_PORT:
+    if verdict == NO_NAT_PORT:
         return RequestOutcome.SNAT_EXHAUSTED
-    return RequestOutcome.BACKLOG_FULL if conn.backlog_full else RequestOutcome.TIMEOUT
+    return RequestOutcome.BACKLOG_FULL if conn.hit_full_backlog else RequestOutcome.TIMEOUT
 
 
-def syn(run, attempt_id, number):
-    """Send a SYN. False: ways have to be made, then again."""
+def start_syn(run: RunState, attempt_id: int, retry_count: int) -> bool:
+    """Start the CPU work to send or retransmit a SYN. False means a missing route."""
     attempt = run.attempts[attempt_id]
-    conn_id = attempt.connection
+    conn_id = attempt.connection_id
     conn = run.connections[conn_id]
-    if conn.closed:
+    if conn.is_closed:
         return True
-    client = run.clients[conn.client]
-    if number > 0 and run.entry_holder and conn.flow >= 0:
-        if not enters_anew(run, attempt_id, conn_id, client):
+    client = run.clients[conn.client_id]
+    if retry_count > 0 and run.vip_holder_id != NO_FLOATING_VIP and conn.flow_id >= 0:
+        if not reselect_entry_node(run, attempt_id, conn_id, client):
             return False
-        if conn.flow < 0:
-            push(run, Op.END, attempt_id, RequestOutcome.PORTS_EXHAUSTED)
+        if conn.flow_id < 0:
+            push_operation(run, Opcode.END_ATTEMPT, attempt_id, RequestOutcome.PORTS_EXHAUSTED)
             return True
-    if client.at_send:
-        met = choose(run, conn_id)
-        if met == NO_WAYS:
+    if client.is_balanced_at_sender:
+        verdict = track_syn(run, conn_id)
+        if verdict == ROUTES_MISSING:
             return False
-        if met == NO_DESTINATION:
-            push(run, Op.END, attempt_id, RequestOutcome.NO_BACKEND)
+        if verdict == NO_DESTINATION:
+            push_operation(run, Opcode.END_ATTEMPT, attempt_id, RequestOutcome.NO_BACKEND)
             return True
-        if met < 0:
-            syn_again(run, attempt_id, number)
+        if verdict < 0:
+            schedule_syn_retry(run, attempt_id, retry_count)
             return True
-    thread_id = thread_of(run, attempt_id)
-    if thread_id < 0:
-        launch(run, attempt_id, number, 0)
+    thread_id = get_client_thread_id(run, attempt_id)
+    if thread_id == NO_ROW:
+        send_syn(run, attempt_id, retry_count, 0)
         return True
-    route = run.routes[ways_of(run, conn_id).syn]
-    cost = 0
-    for stage_id in range(route.first_send, route.first_send + route.sends):
-        cost += stage_cost(run, stage_id, 0, 1) + run.stages[stage_id].quiet
-    start_work(run, thread_id, cost, Op.DID_SYN, attempt_id, number)
+    route = run.routes[get_route_set(run, conn_id).syn_route_id]
+    cost_ps = 0
+    for stage_id in range(
+        route.first_send_stage_id, route.first_send_stage_id + route.send_stage_count
+    ):
+        cost_ps += compute_stage_ps(run, stage_id, 0, 1) + run.stages[stage_id].cold_start_ps
+    start_cpu_work(run, thread_id, cost_ps, Opcode.SYN_SEND_DONE, attempt_id, retry_count)
     return True
 
 
-def launch(run, attempt_id, number, wait):
-    """The SYN leaves; what its thread spent is in its split."""
+def send_syn(run: RunState, attempt_id: int, retry_count: int, cpu_wait_ps: int) -> None:
+    """Put a SYN on its route, with the sending thread's time in its latency breakdown."""
     attempt = run.attempts[attempt_id]
-    conn_id = attempt.connection
-    route_id, flow = ways_of(run, conn_id).syn, run.connections[conn_id].hash
-    key = fold(attempt.key, Tag.SYN, number)
-    skb_id = new_skb(run, route_id, 0, key, flow, Carried.SYN, attempt_id, number, 0, 1)
-    if thread_of(run, attempt_id) >= 0:
-        p, route = run.skb_parts[skb_id], run.routes[route_id]
-        for stage_id in range(route.first_send, route.first_send + route.sends):
+    conn_id = attempt.connection_id
+    route_id, flow_hash = (
+        get_route_set(run, conn_id).syn_route_id,
+        run.connections[conn_id].flow_hash,
+    )
+    key = derive_key(attempt.key, KeyTag.SYN, retry_count)
+    skb_id = create_skb(
+        run, route_id, key, flow_hash, PacketKind.SYN, attempt_id, segment_id=retry_count
+    )
+    if get_client_thread_id(run, attempt_id) >= 0:
+        breakdown, route = run.skb_breakdowns[skb_id], run.routes[route_id]
+        for stage_id in range(
+            route.first_send_stage_id, route.first_send_stage_id + route.send_stage_count
+        ):
             stage = run.stages[stage_id]
-            p[stage.part] += stage_cost(run, stage_id, 0, 1) + stage.quiet
-        p[LatencyComponent.QUEUE_CPU] += wait
-    onward(run, skb_id, run.now)
-
-
-def syn_again(run, attempt_id, number):
-    attempt = run.attempts[attempt_id]
-    conn = run.connections[attempt.connection]
-    if conn.closed:
-        return
-    if number >= run.syn_retries:
-        push(run, Op.END, attempt_id, hindered(conn))
-        return
-    key = fold(attempt.key, Tag.RETRY, number)
-    when = max(run.now + 1, attempt.sent + (run.syn_timeout << min(number, 7)))
-    most = client_of(run, attempt_id).connect_timeout
-    if most >= 0 and when >= conn.last + most:  # nothing was used of it since it was begun
-        when = max(run.now + 1, conn.last + most)
-        at(run, when, Phase.TIMEOUT, key, Op.END, attempt_id, hindered(conn))
-        return
-    at(run, when, Phase.TIMEOUT, key, Op.SYN_RETRY, attempt_id, number + 1)
-
-
-def full_of_connections(run, server):
-    """Whether a task has as many connections as its program takes."""
-    if server.bound == 0:
-        return False
-    bound = run.bounds[server.bound - 1]
-    return bound.max_open > 0 and bound.open >= bound.max_open
-
-
-def silent(run, conn, server_id):
-    """Whether nobody answers a first packet at its server, or outside (-1)."""
-    client = run.clients[conn.client]
-    return client.cut & Cut.PACKETS or (
-        server_id >= 0 and run.servers[server_id].silent and not client.at_node
-    )
-
-
-def port_closed(run, attempt_id, conn, server):
-    """Whether a server's kernel refuses it. A published port that has moved is found by who has learnt of that."""
-    moved = run.clients[conn.client].cut & Cut.PORT and client_of(run, attempt_id).by == conn.client
-    return not server.listens or moved
-
-
-def syn_arrived(run, attempt_id, number, skb_id):
-    """A SYN is at its server, which drops it, refuses it, or answers."""
-    attempt = run.attempts[attempt_id]
-    conn_id = attempt.connection
-    conn = run.connections[conn_id]
-    if conn.closed:
-        return
-    ways = ways_of(run, conn_id)
-    server_id, key = ways.server, fold(attempt.key, Tag.SYN_ACK, number)
-    if silent(run, conn, server_id):
-        syn_again(run, attempt_id, number)
-        return
-    if server_id >= 0:
-        server = run.servers[server_id]
-        if port_closed(run, attempt_id, conn, server) or full_of_connections(run, server):
-            timers.refuse_connection(tables_at(run.flow_table), conn.flow, run.now)
-            rst = new_skb(
-                run, ways.syn_ack, 0, key, conn.hash, Carried.REFUSED, attempt_id, number, 0, 0
+            breakdown[stage.component] += (
+                compute_stage_ps(run, stage_id, 0, 1) + stage.cold_start_ps
             )
-            onward(run, rst, run.now)
-            return
-        if (
-            server.waiting > server.backlog
-        ):  # as many and one more wait (sk_acceptq_is_full in net/sock.h)
-            conn.backlog_full = 1
-            syn_again(run, attempt_id, number)
-            return
-        server.waiting += 1
-        if server.bound:
-            run.bounds[server.bound - 1].open += 1
-        conn.life = server.life
-    conn.server = server_id
-    conn.peer = Peer.ALIVE
-    timers.establish_connection(tables_at(run.flow_table), conn.flow, run.now)
-    syn_ack = new_skb(
-        run, ways.syn_ack, 0, key, conn.hash, Carried.SYN_ACK, attempt_id, number, 0, 1
-    )
-    copy_numbers(run.skb_parts[syn_ack], run.skb_parts[skb_id], COMPONENT_COUNT)
-    onward(run, syn_ack, run.now)
+        breakdown[LatencyComponent.QUEUE_CPU] += cpu_wait_ps
+    forward_skb(run, skb_id, run.now_ps)
 
 
-def opened(run, attempt_id, skb_id):
+def schedule_syn_retry(run: RunState, attempt_id: int, retry_count: int) -> None:
+    """Schedule the retransmission of a lost SYN with exponential backoff, or fail the attempt."""
     attempt = run.attempts[attempt_id]
-    conn_id = attempt.connection
+    conn = run.connections[attempt.connection_id]
+    if conn.is_closed:
+        return
+    if retry_count >= run.max_syn_retries:
+        push_operation(run, Opcode.END_ATTEMPT, attempt_id, get_connect_failure(conn))
+        return
+    key = derive_key(attempt.key, KeyTag.RETRY, retry_count)
+    time_ps = max(
+        run.now_ps + 1, attempt.syn_sent_at_ps + (run.syn_timeout_ps << min(retry_count, 7))
+    )
+    connect_timeout_ps = get_client(run, attempt_id).connect_timeout_ps
+    # Before the handshake, `last_used_ps` is when the connect began.
+    if connect_timeout_ps >= 0 and time_ps >= conn.last_used_ps + connect_timeout_ps:
+        time_ps = max(run.now_ps + 1, conn.last_used_ps + connect_timeout_ps)
+        schedule_event(
+            run,
+            time_ps,
+            EventPhase.TIMEOUT,
+            key,
+            Opcode.END_ATTEMPT,
+            attempt_id,
+            get_connect_failure(conn),
+        )
+        return
+    schedule_event(
+        run, time_ps, EventPhase.TIMEOUT, key, Opcode.SYN_RETRY, attempt_id, retry_count + 1
+    )
+
+
+def is_at_connection_limit(run: RunState, server: ServerRow) -> bool:
+    """Return whether a task has reached its limit of open connections."""
+    if server.limits_id == NO_ROW:
+        return False
+    limits = run.task_limits[server.limits_id]
+    return (
+        limits.max_open_connections > 0 and limits.open_connections >= limits.max_open_connections
+    )
+
+
+def is_peer_silent(run: RunState, conn: ConnectionRow, server_id: int) -> bool:
+    """Return whether a SYN or datagram gets no reply at all. `server_id` may be `NO_ROW`."""
+    client = run.clients[conn.client_id]
+    return client.disconnect_flags & DisconnectFlag.BLOCKS_PACKETS != 0 or (
+        server_id != NO_ROW
+        and run.servers[server_id].is_unreachable != 0
+        and not client.targets_node_address
+    )
+
+
+def is_port_closed(run: RunState, attempt_id: int, conn: ConnectionRow, server: ServerRow) -> bool:
+    """Return whether the server's kernel refuses a connection, or its published port moved."""
+    has_port_moved = (
+        run.clients[conn.client_id].disconnect_flags & DisconnectFlag.PUBLISHED_PORT != 0
+        and get_client(run, attempt_id).active_row_id == conn.client_id
+    )
+    return not server.is_listening or has_port_moved
+
+
+def handle_syn(run: RunState, attempt_id: int, retry_count: int, skb_id: int) -> None:
+    """Drop, refuse or accept a SYN at its server."""
+    attempt = run.attempts[attempt_id]
+    conn_id = attempt.connection_id
     conn = run.connections[conn_id]
-    if conn.closed:
+    if conn.is_closed:
         return
-    take(run, attempt_id, run.skb_parts[skb_id], LatencyComponent.QUEUE_CPU)
-    measured(conn, run.now - attempt.sent)
-    conn.last = run.now
-    attempt.opening = 0
-    if not client_of(run, attempt_id).tls:
-        push(run, Op.SEND, attempt_id)
+    route_set = get_route_set(run, conn_id)
+    server_id, key = route_set.server_id, derive_key(attempt.key, KeyTag.SYN_ACK, retry_count)
+    if is_peer_silent(run, conn, server_id):
+        schedule_syn_retry(run, attempt_id, retry_count)
         return
-    thread_id = thread_of(run, attempt_id)
-    if thread_id < 0:
-        push(run, Op.DID_HELLO, attempt_id, -1)
+    if server_id != NO_ROW:
+        server = run.servers[server_id]
+        if is_port_closed(run, attempt_id, conn, server) or is_at_connection_limit(run, server):
+            timers.refuse_connection(tables_at(run.flow_tables_address), conn.flow_id, run.now_ps)
+            rst = create_skb(
+                run,
+                route_set.syn_ack_route_id,
+                key,
+                conn.flow_hash,
+                PacketKind.SYN_RESET,
+                attempt_id,
+                segment_id=retry_count,
+            )
+            forward_skb(run, rst, run.now_ps)
+            return
+        # The queue holds one more than the backlog (`sk_acceptq_is_full` in net/sock.h).
+        if server.accept_queue_length > server.listen_backlog:
+            conn.hit_full_backlog = 1
+            schedule_syn_retry(run, attempt_id, retry_count)
+            return
+        server.accept_queue_length += 1
+        if server.limits_id != NO_ROW:
+            run.task_limits[server.limits_id].open_connections += 1
+        conn.server_epoch = server.process_epoch
+    conn.server_id = server_id
+    conn.peer_state = PeerState.ALIVE
+    timers.establish_connection(tables_at(run.flow_tables_address), conn.flow_id, run.now_ps)
+    syn_ack = create_skb(
+        run,
+        route_set.syn_ack_route_id,
+        key,
+        conn.flow_hash,
+        PacketKind.SYN_ACK,
+        attempt_id,
+        segment_id=retry_count,
+    )
+    copy_ints(run.skb_breakdowns[syn_ack], run.skb_breakdowns[skb_id], COMPONENT_COUNT)
+    forward_skb(run, syn_ack, run.now_ps)
+
+
+def handle_syn_ack(run: RunState, attempt_id: int, skb_id: int) -> None:
+    """Complete the handshake at the client, then start TLS or send the request."""
+    attempt = run.attempts[attempt_id]
+    conn_id = attempt.connection_id
+    conn = run.connections[conn_id]
+    if conn.is_closed:
         return
-    cost = message_cost(run, attempt_id, ways_of(run, conn_id).request, run.tls_hello_bytes, True)
-    start_work(run, thread_id, cost, Op.DID_HELLO, attempt_id)
+    merge_attempt_breakdown(run, attempt_id, run.skb_breakdowns[skb_id], LatencyComponent.QUEUE_CPU)
+    record_handshake_rtt(conn, run.now_ps - attempt.syn_sent_at_ps)
+    conn.last_used_ps = run.now_ps
+    attempt.is_connecting = 0
+    if not get_client(run, attempt_id).uses_tls:
+        push_operation(run, Opcode.SEND_REQUEST, attempt_id)
+        return
+    thread_id = get_client_thread_id(run, attempt_id)
+    if thread_id == NO_ROW:
+        push_operation(run, Opcode.CLIENT_HELLO_DONE, attempt_id, NO_ROW)
+        return
+    cost_ps = attribute_message_cost(
+        run,
+        attempt_id,
+        get_route_set(run, conn_id).request_route_id,
+        run.tls_client_hello_bytes,
+        is_sender=True,
+    )
+    start_cpu_work(run, thread_id, cost_ps, Opcode.CLIENT_HELLO_DONE, attempt_id, thread_id)

@@ -1,184 +1,239 @@
-"""What a transfer has lost, and its timer: losses are found as Linux finds them with SACK (RACK, RFC 8985), by the acknowledgement
-of something that was sent later, a tail loss probe if nothing was, or by the retransmission timer."""
+"""TCP loss detection and recovery, as in Linux with SACK and RACK (RFC 8985).
 
+The sender detects a loss when data sent later is acknowledged. If there is none, it sends a tail
+loss probe, and finally falls back to the retransmission timeout.
+"""
+
+from netsim.core.jit.records import NO_ROW
 from netsim.network.linux.congestion import steps
 from netsim.network.linux.conntrack.layout import tables_at
 from netsim.network.linux.conntrack.steps import use_connection
 from netsim.results.records.run_record import RequestOutcome
-from netsim.simulation.dataplane.handlers.opcodes import Op
-from netsim.simulation.dataplane.handlers.primitives import append, at, pop_front, push
-from netsim.simulation.dataplane.handlers.tcp_send import (
-    grow,
-    mss_of,
-    pump,
-    rto,
-    send_skb,
-    window_of,
+from netsim.simulation.dataplane.handlers.opcodes import Opcode
+from netsim.simulation.dataplane.handlers.primitives import (
+    append_entry,
+    pop_front,
+    push_operation,
+    schedule_event,
 )
-from netsim.simulation.dataplane.keys import Phase, Tag, fold
-from netsim.simulation.dataplane.tables import NEVER
+from netsim.simulation.dataplane.handlers.skb import get_loss_count, get_skb_number, make_segment_id
+from netsim.simulation.dataplane.handlers.tcp_send import (
+    compute_rto_ps,
+    get_mss_bytes,
+    get_window,
+    send_pending_data,
+    send_segment,
+    update_window_on_ack,
+)
+from netsim.simulation.dataplane.keys import EventPhase, KeyTag, derive_key
+from netsim.simulation.dataplane.tables import NEVER, RunState
 
-#: An skb that is lost more often is counted anew, under another number.
-MAX_LOSSES = 62
+#: A segment that is lost more often gets a new number, because its ID holds only this many losses.
+MAX_LOSS_COUNT = 62
 
 
-def acked(run, transfer_id, size, sent, rtt, again):
-    """An acknowledgement is there; ``rtt``: -1 if it says nothing of the round trip."""
-    grow(run, transfer_id, size, sent, rtt, again)
-    transfer, window = run.transfers[transfer_id], window_of(run, transfer_id)
-    transfer.in_flight -= size
-    transfer.heard = run.now
-    transfer.backoff = 0
-    while transfer.unknown.head >= 0:
-        if run.queued[transfer.unknown.head].third > window.newest_acked_sent_ps:
+def handle_ack(
+    run: RunState,
+    transfer_id: int,
+    size_bytes: int,
+    sent_at_ps: int,
+    rtt_ps: int,
+    *,
+    was_retransmitted: bool,
+) -> None:
+    """Process an ACK: grow the window, detect earlier losses and send. `rtt_ps` may be `UNSET`."""
+    update_window_on_ack(
+        run, transfer_id, size_bytes, sent_at_ps, rtt_ps, was_retransmitted=was_retransmitted
+    )
+    transfer, window = run.transfers[transfer_id], get_window(run, transfer_id)
+    transfer.in_flight_bytes -= size_bytes
+    transfer.last_ack_at_ps = run.now_ps
+    transfer.rto_backoff = 0
+    while transfer.undetected_losses.head != NO_ROW:
+        if run.queue_entries[transfer.undetected_losses.head].third > window.newest_acked_sent_ps:
             break
-        notice_loss(run, transfer_id)
-    pump(run, transfer_id, False)
-    if transfer.unknown.head >= 0 and not run.connections[transfer.connection].closed:
-        arm(run, transfer_id)
+        detect_loss(run, transfer_id)
+    send_pending_data(run, transfer_id, is_new_write=False)
+    if (
+        transfer.undetected_losses.head != NO_ROW
+        and not run.connections[transfer.connection_id].is_closed
+    ):
+        arm_retransmit_timer(run, transfer_id)
 
 
-def notice_loss(run, transfer_id):
-    """The sender knows of its first loss: that is on its way no more."""
-    transfer, mss = run.transfers[transfer_id], mss_of(run, transfer_id)
-    entry = pop_front(run, transfer.unknown)
-    size, code, sent = entry.first, entry.second, entry.third
-    transfer.in_flight -= size
-    left = -(-transfer.in_flight // mss)
-    steps.on_loss(window_of(run, transfer_id), -(-size // mss), left, sent, code & 63 > 1)
-    append(run, transfer.lost, size, code)
+def detect_loss(run: RunState, transfer_id: int) -> None:
+    """Move the oldest undetected loss to the retransmit queue, and reduce the window."""
+    transfer, mss_bytes = run.transfers[transfer_id], get_mss_bytes(run, transfer_id)
+    size_bytes, segment_id, sent_at_ps = pop_front(run, transfer.undetected_losses)
+    transfer.in_flight_bytes -= size_bytes
+    in_flight_packets = -(-transfer.in_flight_bytes // mss_bytes)
+    steps.on_loss(
+        get_window(run, transfer_id),
+        -(-size_bytes // mss_bytes),
+        in_flight_packets,
+        sent_at_ps,
+        get_loss_count(segment_id) > 1,
+    )
+    append_entry(run, transfer.retransmit_queue, size_bytes, segment_id)
 
 
-def ack_lost(run, transfer_id, size, code, sent):
-    """An acknowledgement was dropped: the next one makes it good, one round trip later."""
+def handle_lost_ack(
+    run: RunState, transfer_id: int, size_bytes: int, segment_id: int, sent_at_ps: int
+) -> None:
+    """Replace a dropped ACK with a cumulative one that arrives a round trip later."""
     transfer = run.transfers[transfer_id]
-    when = run.now + run.connections[transfer.connection].srtt
-    key = fold(transfer.key, Tag.LATE_ACK, code >> 6)
-    at(run, when, Phase.TIMEOUT, key, Op.ACKED, transfer_id, 2 * size + (code & 63 > 0), sent)
+    time_ps = run.now_ps + run.connections[transfer.connection_id].handshake_rtt_ps
+    key = derive_key(transfer.key, KeyTag.LATE_ACK, get_skb_number(segment_id))
+    op = Opcode.LATE_RETRANSMIT_ACK if get_loss_count(segment_id) > 0 else Opcode.LATE_ACK
+    schedule_event(run, time_ps, EventPhase.TIMEOUT, key, op, transfer_id, size_bytes, sent_at_ps)
 
 
-def data_lost(run, transfer_id, size, code, sent):
-    """An skb was dropped. Where TCP gives up, its packets were too large, or nobody knows why."""
+def record_lost_segment(
+    run: RunState, transfer_id: int, size_bytes: int, segment_id: int, sent_at_ps: int
+) -> None:
+    """Record a dropped segment for later detection, or fail the attempt after `tcp_retries2`."""
     transfer = run.transfers[transfer_id]
-    conn = run.connections[transfer.connection]
-    if conn.closed:
+    conn = run.connections[transfer.connection_id]
+    if conn.is_closed:
         return
-    if transfer.backoff >= run.retries2:
-        push(
+    if transfer.rto_backoff >= run.tcp_retries2:
+        push_operation(
             run,
-            Op.END,
-            transfer.attempt,
-            RequestOutcome.MTU if conn.too_large else RequestOutcome.TIMEOUT,
+            Opcode.END_ATTEMPT,
+            transfer.attempt_id,
+            RequestOutcome.MTU if conn.exceeded_mtu else RequestOutcome.TIMEOUT,
         )
         return
-    if code & 63 == MAX_LOSSES:
-        transfer.count += 1
-        code = transfer.count * 64
-    append(run, transfer.unknown, size, code + 1, sent)
-    transfer.holes += size
-    arm(run, transfer_id)
+    if get_loss_count(segment_id) == MAX_LOSS_COUNT:
+        transfer.skb_count += 1
+        segment_id = make_segment_id(transfer.skb_count, 0)
+    append_entry(run, transfer.undetected_losses, size_bytes, segment_id + 1, sent_at_ps)
+    transfer.missing_bytes += size_bytes
+    arm_retransmit_timer(run, transfer_id)
 
 
-def thinned(run, skb_id, packets, last):
-    """An skb has lost so many packets, its ``last`` ones or any: an skb of their own from here on."""
+def record_partial_loss(run: RunState, skb_id: int, packets: int, *, is_tail: bool) -> None:
+    """Record that some packets of an skb were lost. They become a segment of their own."""
     skb = run.skbs[skb_id]
-    transfer_id, size = skb.owner, packets * run.routes[skb.route].mss
+    transfer_id, size_bytes = skb.owner_id, packets * run.routes[skb.route_id].mss_bytes
     transfer = run.transfers[transfer_id]
-    transfer.count += 1
-    data_lost(run, transfer_id, size, transfer.count * 64 + (skb.code & 63), skb.sent + last)
+    transfer.skb_count += 1
+    segment_id = make_segment_id(transfer.skb_count, get_loss_count(skb.segment_id))
+    # A lost tail counts as sent later than the rest, whose ACK therefore does not reveal the loss.
+    record_lost_segment(run, transfer_id, size_bytes, segment_id, skb.sent_at_ps + is_tail)
 
 
-def due(run, transfer_id):
-    """When the retransmission timer fires: some time after the first loss that the sender does not know of was sent, or after
-    a probe."""
+def compute_rto_deadline_ps(run: RunState, transfer_id: int) -> int:
+    """Return when the RTO expires, counted from the oldest undetected loss or the last probe."""
     transfer = run.transfers[transfer_id]
-    entry = run.queued[transfer.unknown.head]
-    return max(entry.third, transfer.probed) + rto(
-        run, window_of(run, transfer_id).srtt_ps, transfer.backoff
+    entry = run.queue_entries[transfer.undetected_losses.head]
+    return max(entry.third, transfer.last_probe_at_ps) + compute_rto_ps(
+        run, get_window(run, transfer_id).srtt_ps, transfer.rto_backoff
     )
 
 
-def probe_due(run, transfer_id):
-    """When a tail loss probe is sent; NEVER: none."""
+def compute_probe_deadline_ps(run: RunState, transfer_id: int) -> int:
+    """Return when a tail loss probe is due, or `NEVER`."""
     transfer = run.transfers[transfer_id]
-    window, packets = (
-        window_of(run, transfer_id),
-        -(-transfer.in_flight // mss_of(run, transfer_id)),
-    )
+    window = get_window(run, transfer_id)
+    packets = -(-transfer.in_flight_bytes // get_mss_bytes(run, transfer_id))
     return steps.compute_loss_probe_time(
-        window, transfer.heard, packets, transfer.probed, run.tlp_min, run.rto_min
+        window,
+        transfer.last_ack_at_ps,
+        packets,
+        transfer.last_probe_at_ps,
+        run.tlp_min_ps,
+        run.rto_min_ps,
     )
 
 
-def arm(run, transfer_id):
-    """See that the timer fires no later than the probe or the retransmission is due."""
+def arm_retransmit_timer(run: RunState, transfer_id: int) -> None:
+    """Make sure that the timer fires no later than the next probe or retransmission timeout."""
     transfer = run.transfers[transfer_id]
-    when = max(run.now + 1, min(due(run, transfer_id), probe_due(run, transfer_id)))
-    if when >= transfer.armed:
+    time_ps = max(
+        run.now_ps + 1,
+        min(compute_rto_deadline_ps(run, transfer_id), compute_probe_deadline_ps(run, transfer_id)),
+    )
+    if time_ps >= transfer.timer_at_ps:
         return
-    transfer.armed = when
-    transfer.timers += 1
-    key = fold(transfer.key, Tag.RETRY, transfer.timers)
-    at(run, when, Phase.TIMEOUT, key, Op.RTO, transfer_id, transfer.timers)
-
-
-def probe(run, transfer_id):
-    """One packet of what was lost first is sent again, whatever the window: its acknowledgement tells of all that was lost
-    before it."""
-    transfer = run.transfers[transfer_id]
-    entry = run.queued[transfer.unknown.head]
-    packet = min(entry.first, mss_of(run, transfer_id))
-    if packet < entry.first:
-        entry.first -= packet
-    else:
-        pop_front(run, transfer.unknown)
-    transfer.count += 1
-    transfer.holes -= packet
-    send_skb(run, transfer_id, packet, transfer.count, 0)
-    transfer.probed = window_of(run, transfer_id).last_sent_ps
-    if transfer.unknown.head >= 0:
-        arm(run, transfer_id)
-
-
-def unknown_by_now(run, transfer_id):
-    """What is sent again meets the balancer's tables once more. If its back end was removed meanwhile, the entry goes and the client
-    hears RST a round trip later (expire_nodest_conn)."""
-    transfer = run.transfers[transfer_id]
-    conn = run.connections[transfer.connection]
-    if conn.flow < 0 or use_connection(tables_at(run.flow_table), conn.flow, run.now):
-        return False
-    key = fold(transfer.key, Tag.RESET, transfer.timers)
-    at(
+    transfer.timer_at_ps = time_ps
+    transfer.timer_number += 1
+    key = derive_key(transfer.key, KeyTag.RETRY, transfer.timer_number)
+    schedule_event(
         run,
-        run.now + max(1, conn.srtt),
-        Phase.TIMEOUT,
+        time_ps,
+        EventPhase.TIMEOUT,
         key,
-        Op.END,
-        transfer.attempt,
+        Opcode.RETRANSMIT_TIMER,
+        transfer_id,
+        transfer.timer_number,
+    )
+
+
+def send_loss_probe(run: RunState, transfer_id: int) -> None:
+    """Retransmit one packet regardless of the window, so that its ACK reveals earlier losses."""
+    transfer = run.transfers[transfer_id]
+    entry = run.queue_entries[transfer.undetected_losses.head]
+    probe_bytes = min(entry.first, get_mss_bytes(run, transfer_id))
+    if probe_bytes < entry.first:
+        entry.first -= probe_bytes
+    else:
+        pop_front(run, transfer.undetected_losses)
+    transfer.skb_count += 1
+    transfer.missing_bytes -= probe_bytes
+    send_segment(run, transfer_id, probe_bytes, transfer.skb_count, 0)
+    transfer.last_probe_at_ps = get_window(run, transfer_id).last_sent_ps
+    if transfer.undetected_losses.head != NO_ROW:
+        arm_retransmit_timer(run, transfer_id)
+
+
+def reset_if_backend_removed(run: RunState, transfer_id: int) -> bool:
+    """Reset the connection if IPVS has removed its backend, and return whether it did.
+
+    A retransmission passes IPVS again. With `expire_nodest_conn`, the entry is deleted and the
+    client receives an RST a round trip later.
+    """
+    transfer = run.transfers[transfer_id]
+    conn = run.connections[transfer.connection_id]
+    if conn.flow_id < 0 or use_connection(
+        tables_at(run.flow_tables_address), conn.flow_id, run.now_ps
+    ):
+        return False
+    key = derive_key(transfer.key, KeyTag.RESET, transfer.timer_number)
+    schedule_event(
+        run,
+        run.now_ps + max(1, conn.handshake_rtt_ps),
+        EventPhase.TIMEOUT,
+        key,
+        Opcode.END_ATTEMPT,
+        transfer.attempt_id,
         RequestOutcome.RESET,
     )
     return True
 
 
-def timer(run, transfer_id, number):
-    """The timer of this number: a probe, or all that was lost is known, and sent again from a window of one packet."""
+def handle_retransmit_timer(run: RunState, transfer_id: int, timer_number: int) -> None:
+    """Send a tail loss probe, or handle a retransmission timeout. A stale timer is ignored."""
     transfer = run.transfers[transfer_id]
-    if number != transfer.timers:
+    if timer_number != transfer.timer_number:
         return
-    transfer.armed = NEVER
-    if run.connections[transfer.connection].closed or transfer.unknown.head < 0:
+    transfer.timer_at_ps = NEVER
+    if (
+        run.connections[transfer.connection_id].is_closed
+        or transfer.undetected_losses.head == NO_ROW
+    ):
         return
-    when = probe_due(run, transfer_id)
-    if min(due(run, transfer_id), when) > run.now:
-        arm(run, transfer_id)
+    time_ps = compute_probe_deadline_ps(run, transfer_id)
+    if min(compute_rto_deadline_ps(run, transfer_id), time_ps) > run.now_ps:
+        arm_retransmit_timer(run, transfer_id)
         return
-    if when < NEVER:
-        probe(run, transfer_id)
+    if time_ps < NEVER:
+        send_loss_probe(run, transfer_id)
         return
-    transfer.backoff += 1
-    if not transfer.back and unknown_by_now(run, transfer_id):
+    transfer.rto_backoff += 1
+    if not transfer.is_to_client and reset_if_backend_removed(run, transfer_id):
         return
-    steps.on_timeout(window_of(run, transfer_id))
-    while transfer.unknown.head >= 0:
-        notice_loss(run, transfer_id)
-    pump(run, transfer_id, False)
+    steps.on_timeout(get_window(run, transfer_id))
+    while transfer.undetected_losses.head != NO_ROW:
+        detect_loss(run, transfer_id)
+    send_pending_data(run, transfer_id, is_new_write=False)

@@ -1,356 +1,533 @@
-"""One message over an open connection: what is sent when, and how it is acknowledged.
+"""Sends one message over an open TCP connection, and closes connections.
 
-The receiver acknowledges skbs only while the sender still has some to send; what comes after carries
-the last acknowledgements. The window is that of a congestion control (`netsim.network.linux.congestion`). What was lost
-(`netsim.simulation.dataplane.handlers.tcp_loss`) is sent again before anything new, within the window.
+The windows come from `netsim.network.linux.congestion`. Lost segments (see `tcp_loss`) are
+retransmitted before new data. The receiver sends ACKs only while the sender has more to send,
+because the next message carries the final ones.
 """
 
-from netsim.core.jit.records import clear_row
+from netsim.core.jit.records import NO_ROW, clear_row
 from netsim.network.linux.congestion import steps
+from netsim.network.linux.congestion.window import CongestionState
 from netsim.network.linux.conntrack.layout import CLOSED_BY_SERVER, tables_at
 from netsim.network.linux.conntrack.steps import end_connection as end_flow
 from netsim.network.linux.segmentation import compute_skb_bytes, is_split_write_tail
-from netsim.simulation.dataplane.handlers.cpu import start_work
-from netsim.simulation.dataplane.handlers.opcodes import Carried, Op, Peer
-from netsim.simulation.dataplane.handlers.primitives import append, at, new_row, pop_front
-from netsim.simulation.dataplane.handlers.skb import new_skb, onward, stage_cost
-from netsim.simulation.dataplane.handlers.tsq import throttled, wait
-from netsim.simulation.dataplane.keys import Phase, Tag, fold
-from netsim.simulation.dataplane.tables import NEVER, SPLIT_QUEUED
+from netsim.simulation.dataplane.handlers.cpu import start_cpu_work
+from netsim.simulation.dataplane.handlers.opcodes import (
+    CLIENT_FIN,
+    SERVER_FIN,
+    MessageKind,
+    Opcode,
+    PacketKind,
+    PeerState,
+)
+from netsim.simulation.dataplane.handlers.primitives import (
+    allocate_row,
+    append_entry,
+    pop_front,
+    schedule_event,
+)
+from netsim.simulation.dataplane.handlers.skb import (
+    compute_stage_ps,
+    create_skb,
+    forward_skb,
+    get_loss_count,
+    get_skb_number,
+    make_segment_id,
+)
+from netsim.simulation.dataplane.handlers.tsq import is_throttled, pause_transfer
+from netsim.simulation.dataplane.keys import EventPhase, KeyTag, derive_key
+from netsim.simulation.dataplane.tables import (
+    NEVER,
+    TRACKS_LATENCY_AND_TSQ,
+    UNSET,
+    ConnectionRow,
+    RouteRow,
+    RouteSet,
+    RunState,
+    TcpTransfer,
+)
 
-#: That leave in one picosecond; the others a picosecond later, so that memory is looked at meanwhile.
-MAX_SKBS = 100
+#: The most skbs sent in one event. The rest follow 1 ps later, so that the tables can grow.
+MAX_SKBS_PER_EVENT = 100
 
 
-def rto(run, srtt, backoff):
-    return min(run.rto_max, (srtt + run.rto_min) << min(backoff, 12))
+def compute_rto_ps(run: RunState, srtt_ps: int, backoff: int) -> int:
+    """Return the retransmission timeout after `backoff` consecutive timeouts."""
+    return min(run.rto_max_ps, (srtt_ps + run.rto_min_ps) << min(backoff, 12))
 
 
-def new_transfer(run, conn_id, back, size, key, kind, attempt_id):
-    transfer_id = new_row(run, run.transfers)
-    run.attempts[attempt_id].refs += 1
+def create_transfer(run: RunState, attempt_id: int, size_bytes: int, key: int, kind: int) -> int:
+    """Allocate a transfer of this `MessageKind` on an attempt's connection, and return its ID."""
+    transfer_id = allocate_row(run, run.transfers)
+    run.attempts[attempt_id].reference_count += 1
     transfer = run.transfers[transfer_id]
     clear_row(transfer)
-    transfer.connection = conn_id
-    transfer.back = back
-    transfer.size = max(1, size)
+    transfer.connection_id = run.attempts[attempt_id].connection_id
+    transfer.is_to_client = kind in (MessageKind.SERVER_HELLO, MessageKind.RESPONSE)
+    transfer.size_bytes = max(1, size_bytes)
     transfer.key = key
     transfer.kind = kind
-    transfer.attempt = attempt_id
-    transfer.thread = transfer.reader = -1
-    transfer.unread.head = transfer.unknown.head = transfer.lost.head = transfer.leaving.head = -1
-    transfer.armed = NEVER
-    transfer.heard = transfer.probed = -NEVER
+    transfer.attempt_id = attempt_id
+    transfer.writer_thread_id = transfer.reader_thread_id = NO_ROW
+    transfer.unread_skbs.head = transfer.undetected_losses.head = transfer.retransmit_queue.head = (
+        transfer.tsq_departures.head
+    ) = NO_ROW
+    transfer.timer_at_ps = NEVER
+    transfer.last_ack_at_ps = transfer.last_probe_at_ps = -NEVER
     return transfer_id
 
 
-def new_connection(run, attempt_id, ways_id, flow_hash, control):
-    """A connection that an attempt uses and no server has yet, with its windows in both directions."""
-    conn_id = new_row(run, run.connections)
+def create_connection(
+    run: RunState, attempt_id: int, route_set_id: int, flow_hash: int, congestion_algorithm: int
+) -> int:
+    """Allocate an attempt's connection and both congestion windows, and return its ID."""
+    conn_id = allocate_row(run, run.connections)
     conn = run.connections[conn_id]
     clear_row(conn)
-    conn.ways = ways_id
-    conn.hash = run.ways[ways_id].hidden or flow_hash
-    conn.last = run.now
-    conn.server = conn.flow = conn.writer = -1
-    conn.attempt = attempt_id
-    conn.refs = 1
-    run.attempts[attempt_id].connection = conn_id
-    for way in range(2):
+    conn.route_set_id = route_set_id
+    conn.flow_hash = run.route_sets[route_set_id].esp_flow_hash or flow_hash
+    conn.last_used_ps = run.now_ps
+    conn.server_id = conn.flow_id = conn.blocking_transfer_id = NO_ROW
+    conn.attempt_id = attempt_id
+    conn.reference_count = 1
+    run.attempts[attempt_id].connection_id = conn_id
+    for direction in range(2):
         steps.init_connection(
-            conn.back if way else conn.there, control, run.initial_window, conn.hash + way
+            conn.server_window if direction else conn.client_window,
+            congestion_algorithm,
+            run.initial_cwnd_packets,
+            conn.flow_hash + direction,
         )
     return conn_id
 
 
-def measured(conn, rtt):
-    """The first round trip of a connection, that of the handshake."""
-    conn.srtt = rtt
-    steps.set_handshake_rtt(conn.there, rtt)
-    steps.set_handshake_rtt(conn.back, rtt)
+def record_handshake_rtt(conn: ConnectionRow, rtt_ps: int) -> None:
+    """Initialize the RTT estimates of both directions from the handshake."""
+    conn.handshake_rtt_ps = rtt_ps
+    steps.set_handshake_rtt(conn.client_window, rtt_ps)
+    steps.set_handshake_rtt(conn.server_window, rtt_ps)
 
 
-def window_of(run, transfer_id):
-    """The congestion window of a transfer's direction."""
+def get_window(run: RunState, transfer_id: int) -> CongestionState:
+    """Return the congestion state of a transfer's sender."""
     transfer = run.transfers[transfer_id]
-    conn = run.connections[transfer.connection]
-    return conn.back if transfer.back else conn.there
+    conn = run.connections[transfer.connection_id]
+    return conn.server_window if transfer.is_to_client else conn.client_window
 
 
-def route_row(run, transfer_id):
-    """The route of a transfer's skbs."""
+def get_data_route(run: RunState, transfer_id: int) -> RouteRow:
+    """Return the route of a transfer's data."""
     transfer = run.transfers[transfer_id]
-    ways = ways_of(run, transfer.connection)
-    return run.routes[ways.reply if transfer.back else ways.request]
+    route_set = get_route_set(run, transfer.connection_id)
+    return run.routes[
+        route_set.response_route_id if transfer.is_to_client else route_set.request_route_id
+    ]
 
 
-def ways_of(run, conn_id):
-    return run.ways[run.connections[conn_id].ways]
+def get_route_set(run: RunState, conn_id: int) -> RouteSet:
+    """Return the route set of a connection."""
+    return run.route_sets[run.connections[conn_id].route_set_id]
 
 
-def mss_of(run, transfer_id):
-    return route_row(run, transfer_id).mss
+def get_mss_bytes(run: RunState, transfer_id: int) -> int:
+    """Return the maximum segment size on a transfer's route."""
+    return get_data_route(run, transfer_id).mss_bytes
 
 
-def pieces_of(run, transfer_id):
-    """Wire packets that a transfer's receiver handles together where that cannot merge them; 0: it can."""
-    return 0 if run.transfers[transfer_id].reader < 0 else route_row(run, transfer_id).pieces
+def get_batch_packets(run: RunState, transfer_id: int) -> int:
+    """Return the packets per batch if a bulk flow's receiver cannot merge them, or else 0."""
+    return (
+        0
+        if run.transfers[transfer_id].reader_thread_id == NO_ROW
+        else get_data_route(run, transfer_id).batch_packets
+    )
 
 
-def start_transfer(run, transfer_id):
-    """Slow start after idle, then what the window allows."""
+def start_transfer(run: RunState, transfer_id: int) -> None:
+    """Apply slow start after idle, then send as much as the window allows."""
     transfer = run.transfers[transfer_id]
-    conn = run.connections[transfer.connection]
-    window = window_of(run, transfer_id)
-    now = run.now
+    conn = run.connections[transfer.connection_id]
+    window = get_window(run, transfer_id)
+    now_ps = run.now_ps
     steps.on_idle_restart(
-        window, now, now - conn.last, rto(run, window.srtt_ps, 0), run.initial_window
+        window,
+        now_ps,
+        now_ps - conn.last_used_ps,
+        compute_rto_ps(run, window.srtt_ps, 0),
+        run.initial_cwnd_packets,
     )
-    conn.last = now
-    mss = mss_of(run, transfer_id)
-    if transfer.size > run.unit_bytes // mss * mss:
-        transfer.small = route_row(run, transfer_id).queue
-    pump(run, transfer_id, True)
+    conn.last_used_ps = now_ps
+    mss_bytes = get_mss_bytes(run, transfer_id)
+    if transfer.size_bytes > run.max_skb_bytes // mss_bytes * mss_bytes:
+        transfer.tsq_limit_bytes = get_data_route(run, transfer_id).tsq_limit_bytes
+    send_pending_data(run, transfer_id, is_new_write=True)
 
 
-def pump(run, transfer_id, writing):
-    """Send what is lost and then what is new, as far as the windows allow; ``writing``: new data are not there before the
-    thread writes them. Of a sender that had to wait for its window, the next skb is full whatever it writes."""
-    transfer, window, mss = (
-        run.transfers[transfer_id],
-        window_of(run, transfer_id),
-        mss_of(run, transfer_id),
-    )
-    conn = run.connections[transfer.connection]
-    skbs, held, most = 0, False, 0
-    while not conn.closed:
-        allowed = window.cwnd * mss
-        if transfer.lost.head >= 0:
-            size = fitting(transfer, run.queued[transfer.lost.head].first, allowed, mss)
-        elif transfer.sent < transfer.size and not transfer.sending:
-            most = largest(run, transfer, window, mss)
-            if writing:
-                held = is_split_write_tail(transfer.sent, transfer.write, most, mss)
-                most = compute_skb_bytes(transfer.sent, transfer.write, most, mss)
-            left = min(transfer.size - transfer.sent, most)
-            if pieces_of(run, transfer_id) > 0:
-                left = min(left, pieces_of(run, transfer_id) * mss)
-            if transfer.in_flight + left > allowed:
-                window.cwnd_limited_at_ps = run.now
-            size = fitting(transfer, left, min(allowed, run.window_bytes), mss)
+def send_pending_data(run: RunState, transfer_id: int, *, is_new_write: bool) -> None:
+    """Send retransmissions and then new data, as far as windows, pacing and TSQ allow.
+
+    With `is_new_write`, an skb holds no more than the thread has just written. A sender that had to
+    wait for its window has accumulated enough data for a full skb.
+    """
+    transfer, window = run.transfers[transfer_id], get_window(run, transfer_id)
+    mss_bytes = get_mss_bytes(run, transfer_id)
+    conn = run.connections[transfer.connection_id]
+    sent_skbs, is_split_tail, max_skb_bytes = 0, False, 0
+    while not conn.is_closed:
+        cwnd_bytes = window.cwnd * mss_bytes
+        if transfer.retransmit_queue.head != NO_ROW:
+            size_bytes = fit_to_window(
+                transfer,
+                run.queue_entries[transfer.retransmit_queue.head].first,
+                cwnd_bytes,
+                mss_bytes,
+            )
+        elif transfer.sent_bytes < transfer.size_bytes and not transfer.is_writing:
+            max_skb_bytes = compute_max_skb_bytes(run, transfer, window, mss_bytes)
+            if is_new_write:
+                is_split_tail = is_split_write_tail(
+                    transfer.sent_bytes, transfer.write_bytes, max_skb_bytes, mss_bytes
+                )
+                max_skb_bytes = compute_skb_bytes(
+                    transfer.sent_bytes, transfer.write_bytes, max_skb_bytes, mss_bytes
+                )
+            pending_bytes = min(transfer.size_bytes - transfer.sent_bytes, max_skb_bytes)
+            if get_batch_packets(run, transfer_id) > 0:
+                pending_bytes = min(pending_bytes, get_batch_packets(run, transfer_id) * mss_bytes)
+            if transfer.in_flight_bytes + pending_bytes > cwnd_bytes:
+                window.cwnd_limited_at_ps = run.now_ps
+            size_bytes = fit_to_window(
+                transfer, pending_bytes, min(cwnd_bytes, run.receive_window_bytes), mss_bytes
+            )
         else:
-            if not transfer.sending:
-                steps.on_app_limited(window, -(-transfer.in_flight // mss))
+            if not transfer.is_writing:
+                steps.on_app_limited(window, -(-transfer.in_flight_bytes // mss_bytes))
             return
-        if size == 0 or (transfer.small > 0 and throttled(run, transfer_id, window, size, mss)):
+        if size_bytes == 0 or (
+            transfer.tsq_limit_bytes > 0
+            and is_throttled(run, transfer_id, window, size_bytes, mss_bytes)
+        ):
             return
-        skbs += 1
-        if window.next_send_ps > run.now or skbs > MAX_SKBS:
-            wait(run, transfer_id, max(window.next_send_ps, run.now + 1))
+        sent_skbs += 1
+        if window.next_send_ps > run.now_ps or sent_skbs > MAX_SKBS_PER_EVENT:
+            pause_transfer(run, transfer_id, max(window.next_send_ps, run.now_ps + 1))
             return
-        steps.advance_pacing(window, run.now, -(-size // mss))
-        if transfer.lost.head >= 0:
-            send_again(run, transfer_id, size)
+        steps.advance_pacing(window, run.now_ps, -(-size_bytes // mss_bytes))
+        if transfer.retransmit_queue.head != NO_ROW:
+            retransmit(run, transfer_id, size_bytes)
             continue
-        transfer.sent += size
-        transfer.in_flight += size
-        transfer.count += 1
-        if transfer.thread < 0:
-            send_skb(run, transfer_id, size, transfer.count, 0)
+        transfer.sent_bytes += size_bytes
+        transfer.in_flight_bytes += size_bytes
+        transfer.skb_count += 1
+        if transfer.writer_thread_id == NO_ROW:
+            send_segment(run, transfer_id, size_bytes, transfer.skb_count, 0)
         else:
-            pay(run, transfer_id, size, most, held)
+            start_skb_write(
+                run, transfer_id, size_bytes, max_skb_bytes, is_split_tail=is_split_tail
+            )
 
 
-def largest(run, transfer, window, mss):
-    """The largest skb: what TSO takes, or less where the connection is slow and the message more than one skb."""
-    whole = run.unit_bytes // mss * mss
-    if transfer.size <= whole:
-        return whole
-    return min(whole, steps.compute_skb_packets(window) * mss)
+def compute_max_skb_bytes(
+    run: RunState, transfer: TcpTransfer, window: CongestionState, mss_bytes: int
+) -> int:
+    """Return the largest skb size: the TSO limit, or less for a long message on a slow flow."""
+    tso_bytes = run.max_skb_bytes // mss_bytes * mss_bytes
+    if transfer.size_bytes <= tso_bytes:
+        return tso_bytes
+    return min(tso_bytes, steps.compute_skb_packets(window) * mss_bytes)
 
 
-def fitting(transfer, size, window, mss):
-    """How many bytes of an skb the window takes; one segment, if nothing is on its way."""
-    room = window - transfer.in_flight
-    if size > room:
-        size = min(size, max(room // mss * mss, 0 if transfer.in_flight else mss))
-    return size
-
-
-def send_again(run, transfer_id, size):
-    """Send what was lost first once more; a part of it is an skb of its own."""
-    transfer = run.transfers[transfer_id]
-    entry = run.queued[transfer.lost.head]
-    code = entry.second
-    if size < entry.first:
-        entry.first -= size
-        transfer.count += 1
-        code = transfer.count * 64 + (code & 63)
-    else:
-        pop_front(run, transfer.lost)
-    transfer.holes -= size
-    transfer.in_flight += size
-    send_skb(run, transfer_id, size, code >> 6, code & 63)
-
-
-def end_cost(run, route, first, count, size, goes_on):
-    """What a thread at one end of a route does; ``goes_on``: with what it is at already."""
-    packets, cost = max(1, -(-size // route.mss)), 0
-    for stage_id in range(first, first + count):
-        cost += stage_cost(run, stage_id, size, packets)
-        if goes_on:
-            cost -= run.stages[stage_id].fixed
-    return cost
-
-
-def pay(run, transfer_id, size, unit, held):
-    """The sending thread pays for an skb of a large message before it leaves. ``unit``: bytes of the skb that would begin here; ``held``: it is the
-    first of two into which the end of a write is cut. A piece of an skb that the thread is at already costs none of what an skb does."""
-    transfer = run.transfers[transfer_id]
-    transfer.sending = 1
-    transfer.number = transfer.count
-    route = route_row(run, transfer_id)
-    goes_on = pieces_of(run, transfer_id) > 0 and transfer.begun > 0
-    if not goes_on:
-        transfer.begun = unit
-    transfer.begun -= size
-    cost = end_cost(run, route, route.first_send, route.sends, size, goes_on)
-    if held and not goes_on:
-        for stage_id in range(route.first_send, route.first_send + route.sends):
-            cost += run.stages[stage_id].held
-    start_work(run, transfer.thread, cost, Op.DID_PAY, transfer_id, size)
-
-
-def paid(run, transfer_id, size):
-    """The skb leaves. Whether the connection is closed instead."""
-    transfer = run.transfers[transfer_id]
-    transfer.sending = 0
-    if run.connections[transfer.connection].closed:
-        return True
-    send_skb(run, transfer_id, size, transfer.number, 0)
-    pump(run, transfer_id, True)
-    return False
-
-
-def send_skb(run, transfer_id, size, number, losses):
-    transfer = run.transfers[transfer_id]
-    conn_id = transfer.connection
-    conn = run.connections[conn_id]
-    if conn.closed or (transfer.back and conn.peer >= Peer.RESET):
-        return
-    ways = ways_of(run, conn_id)
-    route_id = ways.reply if transfer.back else ways.request
-    code = number * 64 + losses
-    key = fold(transfer.key, Tag.UNIT, code)
-    skb_id = new_skb(run, route_id, size, key, conn.hash, Carried.DATA, transfer_id, size, code, 1)
-    if transfer.small > 0:
-        transfer.queued += size
-        run.skbs[skb_id].split = SPLIT_QUEUED
-    window = window_of(run, transfer_id)
-    stamp = steps.on_send(window, run.now, transfer.in_flight == size)
-    run.skbs[skb_id].sent = stamp
-    if steps.needs_rate_samples(window):
-        append(
-            run, window.rate_snapshots, stamp, window.prior_delivered, window.prior_delivered_at_ps
+def fit_to_window(transfer: TcpTransfer, size_bytes: int, window_bytes: int, mss_bytes: int) -> int:
+    """Return how many bytes fit the window. One segment always fits if nothing is in flight."""
+    free_bytes = window_bytes - transfer.in_flight_bytes
+    if size_bytes > free_bytes:
+        size_bytes = min(
+            size_bytes,
+            max(free_bytes // mss_bytes * mss_bytes, 0 if transfer.in_flight_bytes else mss_bytes),
         )
-        append(run, window.rate_snapshots, window.prior_first_sent_ps)
-    onward(run, skb_id, run.now)
+    return size_bytes
 
 
-def grow(run, transfer_id, size, sent, rtt, again):
-    """An acknowledgement of what is still counted as on its way."""
-    transfer, window, mss = (
-        run.transfers[transfer_id],
-        window_of(run, transfer_id),
-        mss_of(run, transfer_id),
-    )
-    if steps.needs_rate_samples(window):
-        recall(run, window, sent, rtt)
-    steps.on_ack(window, run.now, -(-size // mss), -(-transfer.in_flight // mss), sent, rtt, again)
-    if sent == transfer.probed and transfer.unknown.head < 0:
-        steps.on_loss_probe_ack(window, -(-(transfer.in_flight - size) // mss))
-
-
-def recall(run, window, sent, rtt):
-    """What was kept of an skb that is acknowledged; of those before it, nothing is needed any more."""
-    window.prior_delivered = -1
-    while window.rate_snapshots.head >= 0 and run.queued[window.rate_snapshots.head].first <= sent:
-        entry = pop_front(run, window.rate_snapshots)
-        timed = entry.first == sent and rtt >= 0
-        if timed:
-            window.prior_delivered = entry.second
-            window.prior_delivered_at_ps = entry.third
-        entry = pop_front(run, window.rate_snapshots)
-        if timed:
-            window.prior_first_sent_ps = entry.first
-
-
-def data_read(run, transfer_id, size, code, sent):
-    """An skb that was there is acknowledged. Whether it was the last one."""
+def retransmit(run: RunState, transfer_id: int, size_bytes: int) -> None:
+    """Retransmit the oldest lost segment. A part of it becomes a segment of its own."""
     transfer = run.transfers[transfer_id]
-    if transfer.sent < transfer.size or transfer.holes > 0:
-        conn, ways = run.connections[transfer.connection], ways_of(run, transfer.connection)
-        route_id = ways.reply_ack if transfer.back else ways.request_ack
-        key = fold(transfer.key, Tag.ACK, code >> 6)
-        skb_id = new_skb(run, route_id, 0, key, conn.hash, Carried.ACK, transfer_id, size, code, 0)
-        run.skbs[skb_id].sent = sent
-        onward(run, skb_id, run.now)
-        return False
-    over = transfer.arrived >= transfer.size and transfer.unread.head < 0
-    if over:
-        grow(run, transfer_id, size, sent, -1, code & 63 > 0)
-    transfer.in_flight -= size
-    return over
+    entry = run.queue_entries[transfer.retransmit_queue.head]
+    segment_id = entry.second
+    if size_bytes < entry.first:
+        entry.first -= size_bytes
+        transfer.skb_count += 1
+        segment_id = make_segment_id(transfer.skb_count, get_loss_count(segment_id))
+    else:
+        pop_front(run, transfer.retransmit_queue)
+    transfer.missing_bytes -= size_bytes
+    transfer.in_flight_bytes += size_bytes
+    send_segment(
+        run, transfer_id, size_bytes, get_skb_number(segment_id), get_loss_count(segment_id)
+    )
 
 
-def accepts(run, conn):
-    """A task takes a connection off its listen queue. Whether it was still there."""
-    if conn.accepted:
+def compute_thread_cost_ps(
+    run: RunState,
+    route: RouteRow,
+    first_stage_id: int,
+    stage_count: int,
+    size_bytes: int,
+    *,
+    continues_syscall: bool,
+) -> int:
+    """Return the CPU time of thread stages for an skb. A continued call skips their fixed costs."""
+    packets, cost_ps = max(1, -(-size_bytes // route.mss_bytes)), 0
+    for stage_id in range(first_stage_id, first_stage_id + stage_count):
+        cost_ps += compute_stage_ps(run, stage_id, size_bytes, packets)
+        if continues_syscall:
+            cost_ps -= run.stages[stage_id].fixed_ps
+    return cost_ps
+
+
+def start_skb_write(
+    run: RunState, transfer_id: int, size_bytes: int, gso_bytes: int, *, is_split_tail: bool
+) -> None:
+    """Start the writer thread's CPU work for the next skb of a large message.
+
+    `gso_bytes` is the size of the GSO skb that would start here. Further batches of the same GSO skb
+    skip the fixed costs. `is_split_tail` marks the first of two skbs that hold the end of a write.
+    """
+    transfer = run.transfers[transfer_id]
+    transfer.is_writing = 1
+    transfer.writing_skb_number = transfer.skb_count
+    route = get_data_route(run, transfer_id)
+    continues_skb = get_batch_packets(run, transfer_id) > 0 and transfer.gso_remaining_bytes > 0
+    if not continues_skb:
+        transfer.gso_remaining_bytes = gso_bytes
+    transfer.gso_remaining_bytes -= size_bytes
+    cost_ps = compute_thread_cost_ps(
+        run,
+        route,
+        route.first_send_stage_id,
+        route.send_stage_count,
+        size_bytes,
+        continues_syscall=continues_skb,
+    )
+    if is_split_tail and not continues_skb:
+        for stage_id in range(
+            route.first_send_stage_id, route.first_send_stage_id + route.send_stage_count
+        ):
+            cost_ps += run.stages[stage_id].split_write_ps
+    start_cpu_work(
+        run, transfer.writer_thread_id, cost_ps, Opcode.SKB_WRITE_DONE, transfer_id, size_bytes
+    )
+
+
+def finish_skb_write(run: RunState, transfer_id: int, size_bytes: int) -> bool:
+    """Send the skb that the writer has prepared. Return False if the connection has closed."""
+    transfer = run.transfers[transfer_id]
+    transfer.is_writing = 0
+    if run.connections[transfer.connection_id].is_closed:
         return False
-    conn.accepted = 1
-    run.servers[conn.server].waiting -= 1
+    send_segment(run, transfer_id, size_bytes, transfer.writing_skb_number, 0)
+    send_pending_data(run, transfer_id, is_new_write=True)
     return True
 
 
-def leaves_server(run, conn):
-    """A connection is none of its task's any more, neither in its listen queue nor, if that is still the same process, among those it has."""
-    if conn.server >= 0 and not conn.accepted:
-        run.servers[conn.server].waiting -= 1
-    if run.bounds.rows > 0 and conn.server >= 0:
-        server = run.servers[conn.server]
-        if server.bound and conn.life == server.life:
-            run.bounds[server.bound - 1].open -= 1
-
-
-def hang_up(run, conn_id):
-    """The client closes a connection on which nothing is under way: both ends say so."""
+def send_segment(
+    run: RunState, transfer_id: int, size_bytes: int, skb_number: int, loss_count: int
+) -> None:
+    """Put a data segment on its route, and save what rate sampling needs for its ACK."""
+    transfer = run.transfers[transfer_id]
+    conn_id = transfer.connection_id
     conn = run.connections[conn_id]
-    if run.closing and not conn.closed and conn.srtt > 0 and conn.peer <= Peer.CLOSING:
-        send_fin(run, conn_id, 0)
-    close(run, conn_id)
-
-
-def send_fin(run, conn_id, back):
-    """An end's FIN. With the client's go its two packets without anything else, which acknowledge the handshake and the server's
-    FIN: all three meet the same, and nobody waits for them."""
-    conn, ways = run.connections[conn_id], ways_of(run, conn_id)
-    route_id = ways.request_ack if back else ways.reply_ack
-    key = fold(conn.key, Tag.FIN, back)
-    skb_id = new_skb(run, route_id, 0, key, conn.hash, Carried.FIN, conn_id, back, 0, 0)
-    run.skbs[skb_id].packets = 1 if back else 3
-    onward(run, skb_id, run.now)
-
-
-def close(run, conn_id):
-    conn = run.connections[conn_id]
-    if conn.closed:
+    if conn.is_closed or (transfer.is_to_client and conn.peer_state >= PeerState.RESET):
         return
-    conn.closed = 1
-    leaves_server(run, conn)
-    if conn.flow >= 0:
-        first = conn.peer == Peer.CLOSING or conn.peer == Peer.RESET
-        end_flow(tables_at(run.flow_table), conn.flow, run.now, CLOSED_BY_SERVER if first else 0)
-    transfer_id = conn.writer
-    if transfer_id >= 0 and run.transfers[transfer_id].writes:
-        key = fold(run.transfers[transfer_id].key, Tag.ABORT, 0)
-        at(run, run.now + conn.srtt // 2 + 1, Phase.FINISH, key, Op.ABORT, transfer_id)
+    route_set = get_route_set(run, conn_id)
+    route_id = route_set.response_route_id if transfer.is_to_client else route_set.request_route_id
+    segment_id = make_segment_id(skb_number, loss_count)
+    key = derive_key(transfer.key, KeyTag.SKB, segment_id)
+    skb_id = create_skb(
+        run,
+        route_id,
+        key,
+        conn.flow_hash,
+        PacketKind.DATA,
+        transfer_id,
+        payload_bytes=size_bytes,
+        segment_id=segment_id,
+    )
+    if transfer.tsq_limit_bytes > 0:
+        transfer.tsq_queued_bytes += size_bytes
+        run.skbs[skb_id].accounting = TRACKS_LATENCY_AND_TSQ
+    window = get_window(run, transfer_id)
+    sent_at_ps = steps.on_send(window, run.now_ps, transfer.in_flight_bytes == size_bytes)
+    run.skbs[skb_id].sent_at_ps = sent_at_ps
+    if steps.needs_rate_samples(window):
+        append_entry(
+            run,
+            window.rate_snapshots,
+            sent_at_ps,
+            window.prior_delivered,
+            window.prior_delivered_at_ps,
+        )
+        append_entry(run, window.rate_snapshots, window.prior_first_sent_ps)
+    forward_skb(run, skb_id, run.now_ps)
+
+
+def update_window_on_ack(
+    run: RunState,
+    transfer_id: int,
+    size_bytes: int,
+    sent_at_ps: int,
+    rtt_ps: int,
+    *,
+    was_retransmitted: bool,
+) -> None:
+    """Update the congestion window for acknowledged bytes that still count as in flight."""
+    transfer, window = run.transfers[transfer_id], get_window(run, transfer_id)
+    mss_bytes = get_mss_bytes(run, transfer_id)
+    if steps.needs_rate_samples(window):
+        load_rate_snapshot(run, window, sent_at_ps, rtt_ps)
+    steps.on_ack(
+        window,
+        run.now_ps,
+        -(-size_bytes // mss_bytes),
+        -(-transfer.in_flight_bytes // mss_bytes),
+        sent_at_ps,
+        rtt_ps,
+        was_retransmitted,
+    )
+    if sent_at_ps == transfer.last_probe_at_ps and transfer.undetected_losses.head == NO_ROW:
+        steps.on_loss_probe_ack(window, -(-(transfer.in_flight_bytes - size_bytes) // mss_bytes))
+
+
+def load_rate_snapshot(
+    run: RunState, window: CongestionState, sent_at_ps: int, rtt_ps: int
+) -> None:
+    """Load the delivery rate snapshot of an acknowledged skb, and discard all older ones."""
+    window.prior_delivered = UNSET
+    while (
+        window.rate_snapshots.head != NO_ROW
+        and run.queue_entries[window.rate_snapshots.head].first <= sent_at_ps
+    ):
+        snapshot_sent_ps, delivered, delivered_at_ps = pop_front(run, window.rate_snapshots)
+        first_sent_ps, _, _ = pop_front(run, window.rate_snapshots)
+        if snapshot_sent_ps == sent_at_ps and rtt_ps >= 0:
+            window.prior_delivered = delivered
+            window.prior_delivered_at_ps = delivered_at_ps
+            window.prior_first_sent_ps = first_sent_ps
+
+
+def acknowledge_segment(
+    run: RunState, transfer_id: int, size_bytes: int, segment_id: int, sent_at_ps: int
+) -> bool:
+    """Acknowledge a received segment, and return whether it completes the message."""
+    transfer = run.transfers[transfer_id]
+    if transfer.sent_bytes < transfer.size_bytes or transfer.missing_bytes > 0:
+        conn, route_set = (
+            run.connections[transfer.connection_id],
+            get_route_set(run, transfer.connection_id),
+        )
+        route_id = (
+            route_set.response_ack_route_id
+            if transfer.is_to_client
+            else route_set.request_ack_route_id
+        )
+        key = derive_key(transfer.key, KeyTag.ACK, get_skb_number(segment_id))
+        skb_id = create_skb(
+            run, route_id, key, conn.flow_hash, PacketKind.ACK, transfer_id, segment_id=segment_id
+        )
+        run.skbs[skb_id].transfer_bytes = size_bytes
+        run.skbs[skb_id].sent_at_ps = sent_at_ps
+        forward_skb(run, skb_id, run.now_ps)
+        return False
+    is_complete = (
+        transfer.arrived_bytes >= transfer.size_bytes and transfer.unread_skbs.head == NO_ROW
+    )
+    if is_complete:
+        update_window_on_ack(
+            run,
+            transfer_id,
+            size_bytes,
+            sent_at_ps,
+            UNSET,
+            was_retransmitted=get_loss_count(segment_id) > 0,
+        )
+    transfer.in_flight_bytes -= size_bytes
+    return is_complete
+
+
+def accept_connection(run: RunState, conn: ConnectionRow) -> bool:
+    """Take a connection from its server's accept queue. Return False if it was already taken."""
+    if conn.is_accepted:
+        return False
+    conn.is_accepted = 1
+    run.servers[conn.server_id].accept_queue_length -= 1
+    return True
+
+
+def detach_from_server(run: RunState, conn: ConnectionRow) -> None:
+    """Remove a connection from its server's accept queue and count of open connections."""
+    if conn.server_id != NO_ROW and not conn.is_accepted:
+        run.servers[conn.server_id].accept_queue_length -= 1
+    if run.task_limits.rows > 0 and conn.server_id != NO_ROW:
+        server = run.servers[conn.server_id]
+        if server.limits_id != NO_ROW and conn.server_epoch == server.process_epoch:
+            run.task_limits[server.limits_id].open_connections -= 1
+
+
+def close_gracefully(run: RunState, conn_id: int) -> None:
+    """Close an idle connection from the client's side, with an exchange of FINs."""
+    conn = run.connections[conn_id]
+    if (
+        run.sends_fins
+        and not conn.is_closed
+        and conn.handshake_rtt_ps > 0
+        and conn.peer_state <= PeerState.CLOSING
+    ):
+        send_fin(run, conn_id, CLIENT_FIN)
+    close_connection(run, conn_id)
+
+
+def send_fin(run: RunState, conn_id: int, side: int) -> None:
+    """Send the `CLIENT_FIN` or `SERVER_FIN` of a connection.
+
+    The client's skb also stands for its ACKs of the handshake and of the server's FIN. All three
+    packets cost the same, and nothing waits for them.
+    """
+    conn, route_set = run.connections[conn_id], get_route_set(run, conn_id)
+    route_id = (
+        route_set.request_ack_route_id if side == SERVER_FIN else route_set.response_ack_route_id
+    )
+    key = derive_key(conn.key, KeyTag.FIN, side)
+    skb_id = create_skb(
+        run, route_id, key, conn.flow_hash, PacketKind.FIN, conn_id, segment_id=side
+    )
+    run.skbs[skb_id].packet_count = 1 if side == SERVER_FIN else 3
+    forward_skb(run, skb_id, run.now_ps)
+
+
+def close_connection(run: RunState, conn_id: int) -> None:
+    """Mark a connection as closed, update the flow tables, and abort any blocked response."""
+    conn = run.connections[conn_id]
+    if conn.is_closed:
+        return
+    conn.is_closed = 1
+    detach_from_server(run, conn)
+    if conn.flow_id >= 0:
+        is_closed_by_server = (
+            conn.peer_state == PeerState.CLOSING or conn.peer_state == PeerState.RESET
+        )
+        end_flow(
+            tables_at(run.flow_tables_address),
+            conn.flow_id,
+            run.now_ps,
+            CLOSED_BY_SERVER if is_closed_by_server else 0,
+        )
+    transfer_id = conn.blocking_transfer_id
+    if transfer_id != NO_ROW and run.transfers[transfer_id].holds_worker:
+        key = derive_key(run.transfers[transfer_id].key, KeyTag.ABORT, 0)
+        schedule_event(
+            run,
+            run.now_ps + conn.handshake_rtt_ps // 2 + 1,
+            EventPhase.FINISH,
+            key,
+            Opcode.ABORT_TRANSFER,
+            transfer_id,
+        )

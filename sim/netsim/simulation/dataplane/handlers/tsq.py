@@ -1,68 +1,84 @@
-"""What a transfer has in its own host's queues, as far as the card (TCP small queues).
+"""TCP small queues (TSQ), which limit the bytes that a transfer has in its own host's queues.
 
-When that is more than the limit, the next skb waits until some has left (tcp_small_queue_check in net/ipv4/tcp_output.c).
+Above the limit, the next skb waits until enough has left the NIC (`tcp_small_queue_check` in
+net/ipv4/tcp_output.c).
 """
 
+from netsim.core.jit.records import NO_ROW
 from netsim.network.linux.congestion import steps
-from netsim.simulation.dataplane.handlers.opcodes import Op
-from netsim.simulation.dataplane.handlers.primitives import append, at, pop_front
-from netsim.simulation.dataplane.keys import Phase, Tag, fold
+from netsim.network.linux.congestion.window import CongestionState
+from netsim.simulation.dataplane.handlers.opcodes import Opcode
+from netsim.simulation.dataplane.handlers.primitives import append_entry, pop_front, schedule_event
+from netsim.simulation.dataplane.keys import EventPhase, KeyTag, derive_key
+from netsim.simulation.dataplane.tables import TRACKS_LATENCY, RunState
 
 
-def wait(run, transfer_id, until):
-    """It is not time for the next skb."""
+def pause_transfer(run: RunState, transfer_id: int, until_ps: int) -> None:
+    """Pause a transfer until the given time, unless it is already paused."""
     transfer = run.transfers[transfer_id]
-    if not transfer.waits:
-        transfer.waits = 1
-        transfer.waited += 1
-        key = fold(transfer.key, Tag.PACE, transfer.waited)
-        at(run, until, Phase.TIMEOUT, key, Op.PACE, transfer_id)
+    if not transfer.is_paused:
+        transfer.is_paused = 1
+        transfer.pause_count += 1
+        key = derive_key(transfer.key, KeyTag.PACE, transfer.pause_count)
+        schedule_event(run, until_ps, EventPhase.TIMEOUT, key, Opcode.RESUME_TRANSFER, transfer_id)
 
 
-def unstick(run, transfer_id, when):
-    """The sender need not wait for an skb to get to its card any more."""
+def resume_after_nic(run: RunState, transfer_id: int, time_ps: int) -> None:
+    """Schedule the resumption of a transfer that was waiting for an skb to reach the NIC."""
     transfer = run.transfers[transfer_id]
-    if transfer.stuck:
-        transfer.stuck = 0
-        wait(run, transfer_id, when)
+    if transfer.is_waiting_for_nic:
+        transfer.is_waiting_for_nic = 0
+        pause_transfer(run, transfer_id, time_ps)
 
 
-def throttled(run, transfer_id, window, size, mss):
-    """Whether so much is in the own host's queues that an skb of ``size`` bytes waits until some has left (TCP small
-    queues). What is sent again may find twice as much there (tcp_xmit_retransmit_queue)."""
+def is_throttled(
+    run: RunState, transfer_id: int, window: CongestionState, size_bytes: int, mss_bytes: int
+) -> bool:
+    """Return whether TSQ holds back the next skb, and if so, arrange for the transfer to resume.
+
+    Retransmissions have twice the limit (`tcp_xmit_retransmit_queue`).
+    """
     transfer = run.transfers[transfer_id]
-    while transfer.leaving.head >= 0 and run.queued[transfer.leaving.head].first <= run.now:
-        transfer.queued -= pop_front(run, transfer.leaving).second
-    limit = steps.compute_tsq_limit_bytes(window, size, mss, transfer.small) << (
-        1 if transfer.lost.head >= 0 else 0
-    )
-    if transfer.queued <= limit:
+    while (
+        transfer.tsq_departures.head != NO_ROW
+        and run.queue_entries[transfer.tsq_departures.head].first <= run.now_ps
+    ):
+        _, departed_bytes, _ = pop_front(run, transfer.tsq_departures)
+        transfer.tsq_queued_bytes -= departed_bytes
+    limit_bytes = steps.compute_tsq_limit_bytes(
+        window, size_bytes, mss_bytes, transfer.tsq_limit_bytes
+    ) << (1 if transfer.retransmit_queue.head != NO_ROW else 0)
+    if transfer.tsq_queued_bytes <= limit_bytes:
         return False
-    left, until, q = transfer.queued, run.now + 1, transfer.leaving.head
-    while q >= 0:
-        left -= run.queued[q].second
-        until = max(until, run.queued[q].first)
-        if left <= limit:
-            wait(run, transfer_id, until)
+    remaining_bytes, until_ps, entry_id = (
+        transfer.tsq_queued_bytes,
+        run.now_ps + 1,
+        transfer.tsq_departures.head,
+    )
+    while entry_id != NO_ROW:
+        remaining_bytes -= run.queue_entries[entry_id].second
+        until_ps = max(until_ps, run.queue_entries[entry_id].first)
+        if remaining_bytes <= limit_bytes:
+            pause_transfer(run, transfer_id, until_ps)
             return True
-        q = run.queued[q].next
-    transfer.stuck = 1  # what has not got to the card yet has to leave, too
+        entry_id = run.queue_entries[entry_id].next_id
+    transfer.is_waiting_for_nic = 1  # Skbs that have not reached the NIC yet must leave too.
     return True
 
 
-def leaves(run, skb_id, when):
-    """An skb is in its sender's card's queue, and will have left by then."""
+def record_nic_departure(run: RunState, skb_id: int, time_ps: int) -> None:
+    """Record when an skb that has reached its sender's NIC queue will have left the host."""
     skb = run.skbs[skb_id]
-    transfer_id = skb.owner
+    transfer_id = skb.owner_id
     transfer = run.transfers[transfer_id]
-    skb.split = 1
-    append(run, transfer.leaving, when, skb.size)
-    unstick(run, transfer_id, when)
+    skb.accounting = TRACKS_LATENCY
+    append_entry(run, transfer.tsq_departures, time_ps, skb.transfer_bytes)
+    resume_after_nic(run, transfer_id, time_ps)
 
 
-def dropped_inside(run, skb_id):
-    """An skb got no further than its sender's card."""
+def release_dropped_bytes(run: RunState, skb_id: int) -> None:
+    """Release the TSQ bytes of an skb that was dropped inside its sender's host."""
     skb = run.skbs[skb_id]
-    transfer_id = skb.owner
-    run.transfers[transfer_id].queued -= skb.size
-    unstick(run, transfer_id, run.now + 1)
+    transfer_id = skb.owner_id
+    run.transfers[transfer_id].tsq_queued_bytes -= skb.transfer_bytes
+    resume_after_nic(run, transfer_id, run.now_ps + 1)

@@ -1,14 +1,15 @@
-"""Streams of UDP datagrams: sockets that send in turn, and what becomes of what they sent.
+"""UDP workloads: sockets send datagrams in turn, and each datagram is delivered or silently lost.
 
-A socket is one flow for all tables on the way: its first datagram makes the entries and lets a balancer choose, like a SYN, and
-nothing comes back. Every other one goes where the entries lead (`netsim.network.linux.conntrack.datagrams`), which may be a task that is
-gone. It belongs to one thread, which sends one datagram after the other. At the other end a datagram waits in
-the receive buffer of its task's socket until a worker takes it; what finds no room anywhere is lost, and nobody knows.
+A socket is one flow in conntrack and IPVS. Like a SYN, its first datagram creates the entries and
+selects a backend. Later datagrams follow the entries (`netsim.network.linux.conntrack.datagrams`),
+even to a task that has exited. One thread sends for each socket. At the receiver, a datagram waits
+in the socket's buffer until a worker takes it.
 
-The name is looked up once: a socket keeps its address. What a client outside sends to a node that the entry does not use any more
-goes on as a new flow by another node, since that is what a proxy in front of a swarm does.
+A socket resolves the name once. If the external load balancer stops using its entry node, the
+socket starts a new flow through another node, as a proxy in front of a swarm would.
 """
 
+from netsim.core.jit.records import NO_ROW
 from netsim.network.linux.conntrack.datagrams import match_datagram, track_datagram
 from netsim.network.linux.conntrack.layout import (
     ACCEPTED,
@@ -24,255 +25,308 @@ from netsim.network.linux.udp import can_buffer_accept
 from netsim.network.path.stage import StageContext
 from netsim.results.records.latency_components import LatencyComponent
 from netsim.results.records.run_record import RequestOutcome
-from netsim.simulation.dataplane.handlers.connect import connect, not_out
-from netsim.simulation.dataplane.handlers.connection_pool import forget_connection, new_slot
-from netsim.simulation.dataplane.handlers.cpu import start_work
-from netsim.simulation.dataplane.handlers.dns import name_known
-from netsim.simulation.dataplane.handlers.latency_breakdown import fill, stages_cost, take, worked
-from netsim.simulation.dataplane.handlers.opcodes import Carried, Cut, Op, Serving
-from netsim.simulation.dataplane.handlers.primitives import append, came, dropped, pop_front, push
-from netsim.simulation.dataplane.handlers.requests import end, only_attempt
-from netsim.simulation.dataplane.handlers.server import done_with
-from netsim.simulation.dataplane.handlers.skb import new_skb, next_visit, onward
+from netsim.simulation.dataplane.handlers.connect import is_in_rotation, open_connection
+from netsim.simulation.dataplane.handlers.connection_pool import clear_slot_connection, create_slot
+from netsim.simulation.dataplane.handlers.cpu import start_cpu_work
+from netsim.simulation.dataplane.handlers.dns import pick_dns_address
+from netsim.simulation.dataplane.handlers.latency_breakdown import (
+    attribute_cpu_wait,
+    attribute_elapsed_time,
+    attribute_stage_costs,
+    merge_attempt_breakdown,
+)
+from netsim.simulation.dataplane.handlers.opcodes import (
+    DisconnectFlag,
+    DropCause,
+    Opcode,
+    PacketKind,
+    ServerPhase,
+)
+from netsim.simulation.dataplane.handlers.primitives import (
+    append_entry,
+    pop_front,
+    push_operation,
+    record_arrival,
+    record_drop,
+)
+from netsim.simulation.dataplane.handlers.requests import create_single_attempt, end_attempt
+from netsim.simulation.dataplane.handlers.server import finish_datagram
+from netsim.simulation.dataplane.handlers.skb import create_skb, forward_skb, get_next_hop
 from netsim.simulation.dataplane.handlers.tcp_handshake import (
-    NO_WAYS,
-    balanced,
-    hindered,
-    port_closed,
-    silent,
+    ROUTES_MISSING,
+    get_connect_failure,
+    is_peer_silent,
+    is_port_closed,
+    select_backend,
 )
-from netsim.simulation.dataplane.handlers.tcp_send import ways_of
-from netsim.simulation.dataplane.keys import Tag, fold
+from netsim.simulation.dataplane.handlers.tcp_send import get_route_set
+from netsim.simulation.dataplane.keys import KeyTag, derive_key
 from netsim.simulation.dataplane.tables import (
-    BY_NOBODY,
-    BY_TABLES,
-    DATAGRAM,
     DNS_NONE,
-    MESHED,
+    IPVS_ROUTING_MESH,
     NEVER,
+    AttemptKind,
+    ConnectionRow,
+    RunState,
+    UdpSocket,
+    has_exited,
 )
 
 
-def socket_of(run, attempt_id):
-    """The row of the socket of a datagram."""
-    return run.sockets[run.attempts[attempt_id].socket]
+def get_socket(run: RunState, attempt_id: int) -> UdpSocket:
+    """Return the socket that sends a datagram."""
+    return run.udp_sockets[run.attempts[attempt_id].socket_id]
 
 
-def arrives(run, workload_id, index):
-    """A datagram is made, and put into its socket. Its request, -1 if the socket's process is gone."""
+def create_datagram(run: RunState, workload_id: int, index: int) -> int:
+    """Create a datagram and queue it. Return its request ID, or `NO_ROW` if the client is down."""
     workload = run.workloads[workload_id]
-    socket_id = run.lists[workload.sockets + index % workload.flows]
-    socket = run.sockets[socket_id]
-    if run.clients[socket.client].life & 1:
-        return -1
-    key = fold(workload.key, Tag.ARRIVAL, index)
-    attempt_id = only_attempt(run, socket.client, key, workload_id, index, DATAGRAM)
-    run.attempts[attempt_id].socket = socket_id
-    append(run, socket.queued, attempt_id)
-    if socket.queued.head == socket.queued.tail:
-        push(run, Op.SENDMSG, attempt_id)
-    return run.attempts[attempt_id].request
+    socket_id = run.int_lists[workload.sockets_offset + index % workload.flow_count]
+    socket = run.udp_sockets[socket_id]
+    if has_exited(run.clients[socket.client_id].process_epoch):
+        return NO_ROW
+    key = derive_key(workload.key, KeyTag.ARRIVAL, index)
+    attempt_id = create_single_attempt(
+        run, socket.client_id, key, workload_id, index, AttemptKind.DATAGRAM
+    )
+    run.attempts[attempt_id].socket_id = socket_id
+    append_entry(run, socket.unsent_datagrams, attempt_id)
+    if socket.unsent_datagrams.head == socket.unsent_datagrams.tail:
+        push_operation(run, Opcode.SEND_DATAGRAM, attempt_id)
+    return run.attempts[attempt_id].request_id
 
 
-def following(run, socket):
-    """The socket's thread takes the next one."""
-    pop_front(run, socket.queued)
-    if socket.queued.head >= 0:
-        push(run, Op.SENDMSG, run.queued[socket.queued.head].first)
+def send_next_datagram(run: RunState, socket: UdpSocket) -> None:
+    """Remove the first datagram from a socket's queue, and start to send the next one."""
+    pop_front(run, socket.unsent_datagrams)
+    if socket.unsent_datagrams.head != NO_ROW:
+        push_operation(
+            run, Opcode.SEND_DATAGRAM, run.queue_entries[socket.unsent_datagrams.head].first
+        )
 
 
-def left(run, conn_id):
-    """Whether the entry in front of the swarm uses a flow's node, or the port on it, for nothing new any more."""
+def has_left_rotation(run: RunState, conn_id: int) -> bool:
+    """Return whether the external load balancer has stopped using a flow's node or host port."""
     conn = run.connections[conn_id]
-    client = run.clients[conn.client]
-    if client.who >= 0:
+    client = run.clients[conn.client_id]
+    if client.port_owner_key >= 0:
         return False
-    if client.vias > 0:
-        return not not_out(run, client.entries, conn.via)
-    if not client.host:
+    if client.entry_node_count > 0:
+        return not is_in_rotation(run, client.entry_nodes_offset, conn.entry_index)
+    if not client.uses_host_port:
         return False
-    if client.names >= 0 and not is_destination_available(
-        tables_at(run.flow_table), client.names, conn.candidate, run.now
+    if client.address_list_id != NO_ROW and not is_destination_available(
+        tables_at(run.flow_tables_address), client.address_list_id, conn.candidate_index, run.now_ps
     ):
         return True
-    return not not_out(run, client.entries, conn.candidate)
+    return not is_in_rotation(run, client.entry_nodes_offset, conn.candidate_index)
 
 
-def meets(run, conn_id):
-    """A datagram passes the tables; NO_WAYS if those to its back end have to be made first."""
-    conn, tables = run.connections[conn_id], tables_at(run.flow_table)
-    if conn.closed:
+def track_udp_flow(run: RunState, conn_id: int) -> int:
+    """Pass a datagram through conntrack and IPVS, and return the verdict.
+
+    `NO_ENTRY` means that it has created the flow's entries. A negative verdict drops it, except for
+    `ROUTES_MISSING`.
+    """
+    conn, tables = run.connections[conn_id], tables_at(run.flow_tables_address)
+    if conn.is_closed:
         return ACCEPTED
-    entry = match_datagram(tables, conn.flow, run.now)
-    if entry == NO_ENTRY:
-        if run.now < conn.served:
-            conn.served = run.now + timer_list_at(tables, UDP_ACTIVE).timeout_ps
+    entry_verdict = match_datagram(tables, conn.flow_id, run.now_ps)
+    if entry_verdict == NO_ENTRY:
+        if run.now_ps < conn.untranslated_until_ps:
+            conn.untranslated_until_ps = run.now_ps + timer_list_at(tables, UDP_ACTIVE).timeout_ps
             return NO_DESTINATION
-        met = balanced(run, conn_id)
-        if met != ACCEPTED:
-            if met == NO_DESTINATION and conn.stage == Serving.IDLE:
-                strays(run, conn)
-            return met
-        ways = ways_of(run, conn_id)
-        met = track_datagram(tables, conn.flow, ways.namespaces, ways.space, run.now)
-        conn.met = met
-        return NO_ENTRY if met == ACCEPTED else met
-    conn.met = entry
-    return entry
+        verdict = select_backend(run, conn_id)
+        if verdict != ACCEPTED:
+            if verdict == NO_DESTINATION and conn.server_phase == ServerPhase.IDLE:
+                add_untranslated_entry(run, conn)
+            return verdict
+        route_set = get_route_set(run, conn_id)
+        verdict = track_datagram(
+            tables, conn.flow_id, route_set.namespace_set_id, route_set.nat_space, run.now_ps
+        )
+        conn.last_verdict = verdict
+        return NO_ENTRY if verdict == ACCEPTED else verdict
+    conn.last_verdict = entry_verdict
+    return entry_verdict
 
 
-def strays(run, conn):
-    """A flow to a port of the mesh that nobody serves: no rule translates it yet, and conntrack remembers that for as long as it sends
-    (moby#35135: NAT rules are asked for new entries only)."""
-    tables = tables_at(run.flow_table)
-    balancer_id = flow_at(tables, conn.flow).balancer_id
-    if run.clients[conn.client].balanced == MESHED and not has_vip_record(
-        tables, balancer_id, run.now
+def add_untranslated_entry(run: RunState, conn: ConnectionRow) -> None:
+    """Add a conntrack entry without NAT for a flow to a routing mesh port that has no tasks.
+
+    NAT rules apply only to new entries, so the flow misses the service for as long as it keeps
+    sending (moby#35135).
+    """
+    tables = tables_at(run.flow_tables_address)
+    balancer_id = flow_at(tables, conn.flow_id).balancer_id
+    if run.clients[conn.client_id].ipvs_mode == IPVS_ROUTING_MESH and not has_vip_record(
+        tables, balancer_id, run.now_ps
     ):
-        conn.served = run.now + timer_list_at(tables, UDP_ACTIVE).timeout_ps
+        conn.untranslated_until_ps = run.now_ps + timer_list_at(tables, UDP_ACTIVE).timeout_ps
 
 
-def balances(run, skb_id):
-    """A datagram comes to the node that balances it: as `meets`."""
+def balance_datagram(run: RunState, skb_id: int) -> int:
+    """Choose the backend for a datagram at its entry node, reroute it, and return the verdict."""
     skb = run.skbs[skb_id]
-    attempt = run.attempts[skb.owner]
-    conn = run.connections[attempt.connection]
-    if run.clients[conn.client].at_send:
+    attempt = run.attempts[skb.owner_id]
+    conn = run.connections[attempt.connection_id]
+    if run.clients[conn.client_id].is_balanced_at_sender:
         return ACCEPTED
-    met = meets(run, attempt.connection)
-    if met == NO_WAYS:
-        return met
-    if met < 0:
-        skb.code = BY_TABLES
-        return met
-    conn.stage = Serving.SERVED
-    attempt.ways = conn.ways
-    ways = ways_of(run, attempt.connection)
-    skb.route = ways.syn if met == NO_ENTRY else ways.request
-    return met
+    verdict = track_udp_flow(run, attempt.connection_id)
+    if verdict < 0:
+        return verdict
+    conn.server_phase = ServerPhase.PROCESSING
+    attempt.route_set_id = conn.route_set_id
+    route_set = get_route_set(run, attempt.connection_id)
+    skb.route_id = route_set.syn_route_id if verdict == NO_ENTRY else route_set.request_route_id
+    return verdict
 
 
-def opens(run, attempt_id):
-    """A socket looks up its name, which takes no time, and makes a flow. False: ways have to be made, then again."""
-    attempt, socket = run.attempts[attempt_id], socket_of(run, attempt_id)
-    client, slot = run.clients[socket.client], run.slots[socket.slot]
-    if client.dns != DNS_NONE:
-        cut = run.clients[client.answer].cut
-        if cut & Cut.DNS or not name_known(run, attempt_id):
-            end(run, attempt_id, RequestOutcome.DNS)
+def open_udp_flow(run: RunState, attempt_id: int) -> bool:
+    """Resolve a socket's target at no cost, and create its flow. False means a missing route."""
+    attempt, socket = run.attempts[attempt_id], get_socket(run, attempt_id)
+    client, slot = run.clients[socket.client_id], run.pool_slots[socket.slot_id]
+    if client.dns_mode != DNS_NONE:
+        disconnect_flags = run.clients[client.resolved_row_id].disconnect_flags
+        if disconnect_flags & DisconnectFlag.BLOCKS_DNS or not pick_dns_address(run, attempt_id):
+            end_attempt(run, attempt_id, RequestOutcome.DNS)
             return True
-    attempt.slot = socket.slot
-    if not connect(run, attempt_id):
+    attempt.slot_id = socket.slot_id
+    if not open_connection(run, attempt_id):
         return False
-    attempt.slot = -1
-    if slot.connection >= 0:
-        conn = run.connections[slot.connection]
-        conn.accepted = 1
-        conn.attempt = -1  # it belongs to all of them
-        conn.served = -NEVER
+    attempt.slot_id = NO_ROW
+    if slot.connection_id != NO_ROW:
+        conn = run.connections[slot.connection_id]
+        conn.is_accepted = 1
+        conn.attempt_id = NO_ROW  # All datagrams of the socket share the flow.
+        conn.untranslated_until_ps = -NEVER
     return True
 
 
-def sendmsg(run, attempt_id):
-    """The socket's thread takes a datagram. False: ways have to be made, then again."""
-    attempt, socket = run.attempts[attempt_id], socket_of(run, attempt_id)
-    fill(run, attempt_id, LatencyComponent.QUEUE_CONNECTION)
-    if socket.slot < 0:
-        socket.slot = new_slot(run, socket.client, socket.number)
-    slot = run.slots[socket.slot]
-    if slot.connection >= 0 and left(run, slot.connection):
-        forget_connection(run, slot)
-    if slot.connection < 0:
-        if not opens(run, attempt_id):
+def start_datagram_send(run: RunState, attempt_id: int) -> bool:
+    """Start to send a socket's first datagram. False means a missing route."""
+    attempt, socket = run.attempts[attempt_id], get_socket(run, attempt_id)
+    attribute_elapsed_time(run, attempt_id, LatencyComponent.QUEUE_CONNECTION)
+    if socket.slot_id == NO_ROW:
+        socket.slot_id = create_slot(run, socket.client_id, socket.number)
+    slot = run.pool_slots[socket.slot_id]
+    if slot.connection_id != NO_ROW and has_left_rotation(run, slot.connection_id):
+        clear_slot_connection(run, slot)
+    if slot.connection_id == NO_ROW:
+        if not open_udp_flow(run, attempt_id):
             return False
-        if slot.connection < 0:
-            following(run, socket)
+        if slot.connection_id == NO_ROW:
+            send_next_datagram(run, socket)
             return True
-    conn_id = slot.connection
+    conn_id = slot.connection_id
     conn = run.connections[conn_id]
-    if attempt.connection < 0:
-        attempt.connection = conn_id
-        conn.refs += 1
-    first = conn.stage == Serving.IDLE
-    if run.clients[conn.client].at_send:
-        met = meets(run, conn_id)
-        if met == NO_WAYS:
+    if attempt.connection_id == NO_ROW:
+        attempt.connection_id = conn_id
+        conn.reference_count += 1
+    is_first_datagram = conn.server_phase == ServerPhase.IDLE
+    if run.clients[conn.client_id].is_balanced_at_sender:
+        verdict = track_udp_flow(run, conn_id)
+        if verdict == ROUTES_MISSING:
             return False
-        if met < 0:
-            following(run, socket)
-            end(run, attempt_id, hindered(conn))
+        if verdict < 0:
+            send_next_datagram(run, socket)
+            end_attempt(run, attempt_id, get_connect_failure(conn))
             return True
-        conn.stage = Serving.SERVED
-        first = met == NO_ENTRY
-    attempt.ways = conn.ways
-    ways = ways_of(run, conn_id)
-    send(run, attempt_id, slot.thread, ways.syn if first else ways.request)
+        conn.server_phase = ServerPhase.PROCESSING
+        is_first_datagram = verdict == NO_ENTRY
+    attempt.route_set_id = conn.route_set_id
+    route_set = get_route_set(run, conn_id)
+    start_send_syscall(
+        run,
+        attempt_id,
+        slot.thread_id,
+        route_set.syn_route_id if is_first_datagram else route_set.request_route_id,
+    )
     return True
 
 
-def send(run, attempt_id, thread_id, route_id):
-    """The system call of a thread; the outside has none."""
-    if thread_id < 0:
-        leave(run, attempt_id, route_id)
+def start_send_syscall(run: RunState, attempt_id: int, thread_id: int, route_id: int) -> None:
+    """Start the CPU work of the send call. External clients have none."""
+    if thread_id == NO_ROW:
+        emit_datagram(run, attempt_id, route_id)
         return
-    route, size = run.routes[route_id], socket_of(run, attempt_id).bytes
-    cost = stages_cost(run, attempt_id, route, route.first_send, route.sends, size)
-    start_work(run, thread_id, cost, Op.DID_SENDMSG, attempt_id, route_id)
+    route, size_bytes = run.routes[route_id], get_socket(run, attempt_id).payload_bytes
+    cost_ps = attribute_stage_costs(
+        run, attempt_id, route, route.first_send_stage_id, route.send_stage_count, size_bytes
+    )
+    start_cpu_work(run, thread_id, cost_ps, Opcode.DATAGRAM_SEND_DONE, attempt_id, route_id)
 
 
-def leave(run, attempt_id, route_id):
-    """Out of the socket, and on to the next one."""
-    attempt, socket = run.attempts[attempt_id], socket_of(run, attempt_id)
-    worked(run, attempt_id)
-    key, flow = fold(attempt.key, Tag.UNIT, 0), run.connections[attempt.connection].hash
-    skb_id = new_skb(run, route_id, socket.bytes, key, flow, Carried.UDP, attempt_id, 0, 0, 1)
-    onward(run, skb_id, run.now)
-    following(run, socket)
+def emit_datagram(run: RunState, attempt_id: int, route_id: int) -> None:
+    """Put a datagram on its route, and continue with the socket's next one."""
+    attempt, socket = run.attempts[attempt_id], get_socket(run, attempt_id)
+    attribute_cpu_wait(run, attempt_id)
+    key, flow_hash = (
+        derive_key(attempt.key, KeyTag.SKB, 0),
+        run.connections[attempt.connection_id].flow_hash,
+    )
+    skb_id = create_skb(
+        run,
+        route_id,
+        key,
+        flow_hash,
+        PacketKind.UDP,
+        attempt_id,
+        payload_bytes=socket.payload_bytes,
+    )
+    forward_skb(run, skb_id, run.now_ps)
+    send_next_datagram(run, socket)
 
 
-def received(run, skb_id):
-    """A datagram is at the receiver's socket. The outside is done with it at once."""
-    attempt_id = run.skbs[skb_id].owner
+def receive_datagram(run: RunState, skb_id: int) -> None:
+    """Put a datagram in its receiver's socket buffer, or fail it if that is closed or full."""
+    attempt_id = run.skbs[skb_id].owner_id
     attempt = run.attempts[attempt_id]
-    conn, ways = run.connections[attempt.connection], run.ways[attempt.ways]
-    take(run, attempt_id, run.skb_parts[skb_id], LatencyComponent.QUEUE_OTHER)
-    server_id, server = ways.server, run.servers[ways.server]
-    if silent(run, conn, server_id):
-        end(run, attempt_id, RequestOutcome.TIMEOUT)
+    conn, route_set = run.connections[attempt.connection_id], run.route_sets[attempt.route_set_id]
+    merge_attempt_breakdown(
+        run, attempt_id, run.skb_breakdowns[skb_id], LatencyComponent.QUEUE_OTHER
+    )
+    server_id, server = route_set.server_id, run.servers[route_set.server_id]
+    if is_peer_silent(run, conn, server_id):
+        end_attempt(run, attempt_id, RequestOutcome.TIMEOUT)
         return
-    if server_id < 0:
-        done_with(run, attempt_id, RequestOutcome.COMPLETED)
+    if server_id == NO_ROW:
+        finish_datagram(run, attempt_id, RequestOutcome.COMPLETED)
         return
-    if port_closed(run, attempt_id, conn, server):
-        end(run, attempt_id, RequestOutcome.REFUSED)
+    if is_port_closed(run, attempt_id, conn, server):
+        end_attempt(run, attempt_id, RequestOutcome.REFUSED)
         return
-    socket = socket_of(run, attempt_id)
-    size = socket.truesize_by_card if ways.card else socket.truesize
-    if can_buffer_accept(server.buffered, size, server.buffer, server.has_to_fit):
-        server.buffered += size
-        attempt.charged = size
-        attempt.held = server.life + 1
-        push(run, Op.SERVE, attempt_id)
+    socket = get_socket(run, attempt_id)
+    size_bytes = (
+        socket.remote_truesize_bytes if route_set.crosses_nic else socket.local_truesize_bytes
+    )
+    if can_buffer_accept(
+        server.udp_buffered_bytes, size_bytes, server.udp_buffer_bytes, server.must_datagram_fit
+    ):
+        server.udp_buffered_bytes += size_bytes
+        attempt.truesize_bytes = size_bytes
+        attempt.receiver_epoch = server.process_epoch
+        push_operation(run, Opcode.ACQUIRE_WORKER, attempt_id)
     else:
-        came(run, server.station)
-        dropped(run, server.station)
-        end(run, attempt_id, RequestOutcome.BUFFER_FULL)
+        record_arrival(run, server.resource_id)
+        record_drop(run, server.resource_id)
+        end_attempt(run, attempt_id, RequestOutcome.BUFFER_FULL)
 
 
-def lost(run, skb_id):
-    """It was dropped at a station, the tables did not take it, or nobody was there."""
+def fail_dropped_datagram(run: RunState, skb_id: int, cause: int) -> None:
+    """Fail a dropped datagram with the outcome that matches its `DropCause` and hop."""
     skb = run.skbs[skb_id]
-    attempt_id = skb.owner
-    if skb.code == BY_NOBODY:
-        fate = RequestOutcome.TIMEOUT
-    elif skb.code == BY_TABLES:
-        fate = hindered(run.connections[run.attempts[attempt_id].connection])
+    attempt_id = skb.owner_id
+    if cause == DropCause.SILENT:
+        outcome = RequestOutcome.TIMEOUT
+    elif cause != DropCause.RESOURCE:
+        outcome = get_connect_failure(run.connections[run.attempts[attempt_id].connection_id])
     else:
-        visit = next_visit(run, skb)
-        if visit.context == StageContext.LINK:
-            fate = RequestOutcome.QUEUE_FULL
-        elif skb.payload > visit.max_bytes:
-            fate = RequestOutcome.MTU
+        hop = get_next_hop(run, skb)
+        if hop.context == StageContext.LINK:
+            outcome = RequestOutcome.QUEUE_FULL
+        elif skb.payload_bytes > hop.max_payload_bytes:
+            outcome = RequestOutcome.MTU
         else:
-            fate = RequestOutcome.RING_FULL
-    end(run, attempt_id, fate)
+            outcome = RequestOutcome.RING_FULL
+    end_attempt(run, attempt_id, outcome)

@@ -1,5 +1,7 @@
-"""How the data plane's tables are filled from the model before the clock starts.
+"""Fills the data plane's tables from the network model before the clock starts.
 
-`world` puts together clients, servers and stations; `builder` makes their rows, with `machine_rows` and `workloads`. Routes between two tasks are made when a balancer first chooses
-them: `connection_routes` stage by stage, `route_patterns` for nodes that are alike, `route_rows` as rows that equal routes share.
+Read `topology` first: it creates the `resources`, each `server` and each `client`. `builder` turns
+them into rows, with help from `machine_rows` and `workloads`. `flow_tables` sets up conntrack and
+IPVS. Routes are built when a connection first needs them: `connection_routes` lists their stages,
+`route_patterns` generalizes them to similar nodes, and `route_rows` stores them.
 """

@@ -1,4 +1,4 @@
-"""The rows of a run before they are in memory: here those of servers and clients."""
+"""Builds the rows of all tables before they are copied to memory, above all servers and clients."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from itertools import accumulate
 from typing import Any
 from weakref import proxy
 
+from netsim.core.jit.records import NO_ROW
 from netsim.network.linux.congestion.dispatch import ALGORITHM_NAMES as CONGESTION_NAMES
 from netsim.network.linux.udp import must_datagram_fit
 from netsim.network.model.entities import OUTSIDE
@@ -23,409 +24,490 @@ from netsim.scenario.call_graph import (
 )
 from netsim.scenario.schema.work import DISCOVER_ONCE, Distribution
 from netsim.simulation.dataplane import tables
-from netsim.simulation.dataplane.commands import Holder
-from netsim.simulation.dataplane.keys import name_key
-from netsim.simulation.dataplane.random_streams import DRAW_STEPS, Kind, stream_key
-from netsim.simulation.dataplane.setup.client import Ask, Client
-from netsim.simulation.dataplane.setup.datagrams import Datagrams
+from netsim.simulation.dataplane.commands import AddressHolder
+from netsim.simulation.dataplane.keys import hash_name
+from netsim.simulation.dataplane.random_streams import DRAW_STEPS, DistributionKind, make_stream_key
+from netsim.simulation.dataplane.setup.client import Client, RequestSettings
 from netsim.simulation.dataplane.setup.machine_rows import add_links, add_nodes
-from netsim.simulation.dataplane.setup.route_patterns import Patterns
+from netsim.simulation.dataplane.setup.packet_stream import PacketStream
+from netsim.simulation.dataplane.setup.resources import SimulatedResource
+from netsim.simulation.dataplane.setup.route_patterns import RoutePatternBuilder
 from netsim.simulation.dataplane.setup.route_rows import RouteTables
+from netsim.simulation.dataplane.setup.row_buffer import RowBuffer, RowCells, encode_optional
 from netsim.simulation.dataplane.setup.server import Server
-from netsim.simulation.dataplane.setup.stations import Station
-from netsim.simulation.dataplane.setup.table import Numbers, Table, or_none
-from netsim.simulation.dataplane.setup.workloads import Sources
-from netsim.simulation.dataplane.setup.world import World
+from netsim.simulation.dataplane.setup.topology import Topology
+from netsim.simulation.dataplane.setup.workloads import WorkloadSources
 
 
-class Builder:
-    """The tables of one run, from a world and some ``streams``."""
+class TableBuilder:
+    """Collects the initial rows of a run's tables, and maps names to row IDs.
 
-    def __init__(self, world: World, streams: Sequence[Datagrams] = ()) -> None:
-        self.world = world
-        self.stations = Table(tables.Station)
-        self.links = Table(tables.Link)
-        self.cores = Table(tables.Core)
-        self.nodes = Table(tables.Node)
-        self.rings = Table(tables.Ring)
-        self.ways = Table(tables.Ways)
-        self.clients = Table(tables.Client)
-        self.manners = Table(tables.Manner)
-        self.lists: list[int] = []
-        #: Who answers at the address by which a node knows a task on a network, where that has changed, and rows of servers that
-        #: nobody is (`netsim.simulation.dataplane.address_holders`).
-        self.holders: dict[tuple[str, str, str], tuple[str, Holder]] = {}
-        self.elsewhere: dict[Holder, int] = {}
-        self.servers = Table(tables.Server)
-        self.bounds = Table(tables.Bound)
-        self.bound_rows: dict[str, int] = {}  # by task: one more than its row
-        self.message_queues = Table(tables.MessageQueue)
-        self.queue_rows: dict[tuple[str, str], int] = {}  # by queue and its broker's task
-        self.works = Table(tables.Work)
-        self.same_works: dict[int, int] = {}  # by the identity of a service's words
-        self.same_servers: dict[tuple[str, int, int], Numbers] = {}
-        self.quotas = Table(tables.Quota)
-        self.workloads = Table(tables.Workload)
-        self.streams = Table(tables.Stream)
-        self.sockets = Table(tables.Socket)
-        self.shared = Table(tables.SharedBuffer)
-        self.turns: list[Numbers] = []
-        self.fair: list[int] = []
-        self.lookups = Table(tables.Lookup)
-        self.lookup_cache: dict[Any, int] = {}
-        self.time_outs: dict[int, int] = {}
+    Each table attribute has the name of the `RunState` table that it fills.
+    """
+
+    def __init__(self, topology: Topology, streams: Sequence[PacketStream] = ()) -> None:
+        self.topology = topology
+        self.resources = RowBuffer(tables.ResourceCounters)
+        self.links = RowBuffer(tables.Transmitter)
+        self.cores = RowBuffer(tables.CpuCore)
+        self.nodes = RowBuffer(tables.NodeRow)
+        self.rings = RowBuffer(tables.ReceiveRing)
+        self.route_sets = RowBuffer(tables.RouteSet)
+        self.clients = RowBuffer(tables.ClientRow)
+        self.backend_policies = RowBuffer(tables.BackendPolicy)
+        self.int_lists: list[int] = []
+        #: By node, network and old task: what answers at the task's address since it was reused.
+        self.address_holders: dict[tuple[str, str, str], tuple[str, AddressHolder]] = {}
+        self.placeholder_server_ids: dict[AddressHolder, int] = {}
+        self.servers = RowBuffer(tables.ServerRow)
+        self.task_limits = RowBuffer(tables.TaskLimits)
+        self.task_limit_ids: dict[str, int] = {}  # By task.
+        self.message_queues = RowBuffer(tables.MessageQueue)
+        self.queue_ids: dict[tuple[str, str], int] = {}  # By queue and broker task.
+        self.route_works = RowBuffer(tables.RouteWork)
+        self.shared_work_ids: dict[int, int] = {}  # By the `id` of a service's spec.
+        self.server_templates: dict[tuple[str, int, int], RowCells] = {}
+        self.cpu_quotas = RowBuffer(tables.CpuQuota)
+        self.workloads = RowBuffer(tables.WorkloadRow)
+        self.packet_streams = RowBuffer(tables.PacketStreamRow)
+        self.udp_sockets = RowBuffer(tables.UdpSocket)
+        self.switch_buffers = RowBuffer(tables.SwitchBufferRow)
+        self.flow_departures_ps: list[RowCells] = []
+        self.fq_departures_ps: list[int] = []
+        self.dns_costs = RowBuffer(tables.DnsCostRow)
+        self.dns_cost_ids: dict[Any, int] = {}
+        self.timeout_queue_ids: dict[int, int] = {}
         self.floats: list[float] = [0.0]
-        self._spreads: dict[tuple[float, ...], int] = {}  # where equal ones stand there, once
-        self.node_index = {name: i for i, name in enumerate(world.model.nodes)}
-        self.server_index = {name: i for i, name in enumerate(world.servers)}
-        self.link_index: dict[str, int] = {}
-        self.routes = RouteTables(self.node_index, self.link_index)
-        self.patterns = Patterns(proxy(self))  # as in `Client`
-        self._lists_of: dict[tuple[str, tuple[str, ...]], int] = {}
-        self.client_list: list[tuple[Client, str]] = []
-        self.network_rows: dict[tuple[Client, str], int] = {}
-        self.client_rows: dict[Client, int] = {}
-        self.changes: list[tuple[str, int, dict[str, int]]] = []
-        self.max_calls = 1
-        self._with_networks = 0  # so many of the world's clients have rows for all their networks
-        self._stations(list(world.stations.all.values()))
+        # Maps parameters to their index in `floats`.
+        self._distribution_indexes: dict[tuple[float, ...], int] = {}
+        self.node_ids = {name: i for i, name in enumerate(topology.model.nodes)}
+        self.server_ids = {name: i for i, name in enumerate(topology.servers)}
+        self.link_ids: dict[str, int] = {}
+        self.route_tables = RouteTables(self.node_ids, self.link_ids)
+        self.patterns = RoutePatternBuilder(proxy(self))  # A proxy avoids a reference cycle.
+        self._shared_list_offsets: dict[tuple[str, tuple[str, ...]], int] = {}
+        self.client_and_network_by_row: list[tuple[Client, str]] = []
+        self.client_ids_by_network: dict[tuple[Client, str], int] = {}
+        self.client_ids: dict[Client, int] = {}
+        self.pending_updates: list[tuple[str, int, dict[str, int]]] = []
+        self.max_calls_per_request = 1
+        self._completed_client_count = 0  # Clients that have rows for all their networks.
+        self._add_resources(list(topology.resources.by_name.values()))
         add_links(self)
         add_nodes(self)
-        self._servers(list(world.servers.values()))
+        self._add_servers(list(topology.servers.values()))
         for stream in streams:
-            route, key, size = (
-                self.routes.route(stream.route),
-                name_key(stream.name),
-                stream.payload_bytes,
+            route, key = self.route_tables.add_route(stream.route), hash_name(stream.name)
+            size = stream.payload_bytes
+            self.packet_streams.add(
+                route_id=route,
+                payload_bytes=size,
+                gap_ps=stream.gap_ps,
+                key=key,
+                end_ps=stream.until_ps,
             )
-            self.streams.add(
-                route=route, bytes=size, gap=stream.gap_ps, key=key, until=stream.until_ps
-            )
-        self.sources = Sources(proxy(self))
-        self._other_networks()
+        self.workload_sources = WorkloadSources(proxy(self))
+        self._add_secondary_network_rows()
 
-    def change(self, table: str, row: int, **fields: int) -> None:
-        """Other values for a row that may be in memory already, where handlers write its other fields."""
-        self.changes.append((table, row, fields))
+    def queue_update(self, table: str, row: int, **fields: int) -> None:
+        """Queue an update of some fields of a row that may already be in memory."""
+        self.pending_updates.append((table, row, fields))
 
-    def listed(self, numbers: Iterable[int]) -> int:
-        """Put numbers into the lists: where they begin."""
-        first = len(self.lists)
-        self.lists += numbers
+    def add_int_list(self, values: Iterable[int]) -> int:
+        """Append integers to `int_lists`, and return the offset of the first."""
+        first = len(self.int_lists)
+        self.int_lists += values
         return first
 
-    def _stations(self, stations: Sequence[Station]) -> None:
-        kinds = {station.kind for station in stations}
+    def _add_resources(self, resources: Sequence[SimulatedResource]) -> None:
+        kinds = {resource.kind for resource in resources}
         rows = {
-            kind: self.stations.row(part=COMPONENT_INDEX.get(f"queue:{kind}", 0)) for kind in kinds
+            kind: self.resources.make_template(
+                wait_component=COMPONENT_INDEX.get(f"queue:{kind}", 0)
+            )
+            for kind in kinds
         }
-        self.stations.rows += [rows[station.kind] for station in stations]
+        self.resources.rows += [rows[resource.kind] for resource in resources]
 
-    def spread(self, what: Distribution) -> tuple[int, int]:
-        """Kind of a distribution and where its numbers stand."""
-        numbers = float(what.mean), what.cv, float(what.low), float(what.high)
-        if numbers not in self._spreads:
-            self._spreads[numbers] = len(self.floats)
-            self.floats += numbers
-        return int(Kind[what.kind.upper()]), self._spreads[numbers]
+    def add_distribution(self, distribution: Distribution) -> tuple[int, int]:
+        """Return a distribution's kind, and the index of its parameters in `floats`."""
+        parameters = (
+            float(distribution.mean),
+            distribution.cv,
+            float(distribution.low),
+            float(distribution.high),
+        )
+        if parameters not in self._distribution_indexes:
+            self._distribution_indexes[parameters] = len(self.floats)
+            self.floats += parameters
+        return int(DistributionKind[distribution.kind.upper()]), self._distribution_indexes[
+            parameters
+        ]
 
-    def _servers(self, servers: Sequence[Server]) -> None:
-        """Rows of tasks, and of the clients by which they call, ask the tasks that managers tell, and take messages to consumers."""
-        works = [self._calls_and_works(server) for server in servers]
+    def _add_servers(self, servers: Sequence[Server]) -> None:
+        """Add the rows of all tasks, and of the clients for their calls and deliveries."""
+        works = [self._add_calls_and_works(server) for server in servers]
         self.servers.extend(
-            [self._common(one) for one in servers],
-            key=[one.key for one in servers],
-            node=[self.node_index[one.node] for one in servers],
-            first_work=works,
-            quota=[-1 if one.quota_ps is None else self._quota(one.quota_ps) for one in servers],
-            station=[one.station.row for one in servers],
-            listens=[one.listens for one in servers],
-            bound=[self.bound_rows.get(one.name, 0) for one in servers],
+            [self._get_server_template(server) for server in servers],
+            key=[server.key for server in servers],
+            node_id=[self.node_ids[server.node] for server in servers],
+            first_work_id=works,
+            quota_id=[
+                NO_ROW if server.quota_ps is None else self._add_cpu_quota(server.quota_ps)
+                for server in servers
+            ],
+            resource_id=[server.worker_pool.row_id for server in servers],
+            is_listening=[server.listens_at_start for server in servers],
+            limits_id=[self.task_limit_ids.get(server.name, NO_ROW) for server in servers],
         )
         for server in servers:
-            for client, takers in server.takers.items():
-                rows = [self.client(taker) for taker in takers]
-                self.clients.set(self.client_rows[client], takers=self.listed(rows))
-        for at, clients in self.world.deliveries.items():
+            for client, backends in server.backend_clients.items():
+                rows = [self.add_client(backend) for backend in backends]
+                self.clients.set(
+                    self.client_ids[client], backend_clients_offset=self.add_int_list(rows)
+                )
+        for queue_key, clients in self.topology.deliveries.items():
             rows = [
-                self.client_rows[one] if one in self.client_rows else self.client(one)
-                for one in clients
+                self.client_ids[server] if server in self.client_ids else self.add_client(server)
+                for server in clients
             ]
-            first = self.listed(rows)
-            self.change(
-                "message_queues", self.queue_rows[at], first_consumer=first, consumers=len(rows)
+            first = self.add_int_list(rows)
+            self.queue_update(
+                "message_queues",
+                self.queue_ids[queue_key],
+                consumers_offset=first,
+                consumer_count=len(rows),
             )
 
-    def _queue(self, name: str, server: Server) -> int:
-        """The row of a queue at a broker's task."""
-        spec = self.world.scenario.queues[name]
-        self.queue_rows[name, server.name] = self.message_queues.add(
-            key=name_key(f"{name}@{server.name}"),
-            server=self.server_index[server.name],
-            station=self.world.stations.all[name].row,
-            size=tables.NEVER if spec.size is None else spec.size,
-            full=("reject", "block", "drop").index(spec.overflow),
-            messages=-1,
-            blocked=-1,
+    def _add_message_queue(self, name: str, server: Server) -> int:
+        """Add the row of a message queue at a broker task, and return its ID."""
+        spec = self.topology.scenario.queues[name]
+        self.queue_ids[name, server.name] = self.message_queues.add(
+            key=hash_name(f"{name}@{server.name}"),
+            server_id=self.server_ids[server.name],
+            resource_id=self.topology.resources.by_name[name].row_id,
+            max_depth=tables.NEVER if spec.size is None else spec.size,
+            overflow_policy=("reject", "block", "drop").index(spec.overflow),
+            messages=NO_ROW,
+            blocked_publishers=NO_ROW,
         )
-        return self.queue_rows[name, server.name]
+        return self.queue_ids[name, server.name]
 
-    def _calls_and_works(self, server: Server) -> int:
+    def _add_calls_and_works(self, server: Server) -> int:
+        """Add a server's client rows and work rows, and return its first work ID."""
         first = len(self.clients.rows)
-        for client in server.clients:
-            self.client(client)
-        if server.clients:
-            self.max_calls = max(self.max_calls, sum(client.count for client in server.clients))
-        if server.work.connections:
-            self._bound(server.name)
-        return self._works(server, first)
-
-    def _quota(self, quota_ps: int) -> int:
-        return self.quotas.add(budget=quota_ps, left=quota_ps, period=-tables.NEVER)
-
-    def _common(self, server: Server) -> Numbers:
-        """What a server's row has in common with those of its service on the same kernel."""
-        work, party, profile = server.work, server.task.endpoint, server.task.node.profile
-        alike = party, id(server.task.spec), id(profile)
-        if alike not in self.same_servers:
-            own, kernel = work.receive_buffer, profile.kernel
-            self.same_servers[alike] = self.servers.row(
-                workers=work.workers,
-                blocking=work.blocking,
-                backlog=work.backlog,
-                cpu_purpose=name_key(f"{party}.cpu"),
-                wait_purpose=name_key(f"{party}.wait"),
-                newest=-1,
-                free=-1,
-                queued=-1,
-                buffer=int(kernel["rmem_default"]) if own is None else own,
-                has_to_fit=must_datagram_fit(kernel["version"]),
+        for client in server.call_clients:
+            self.add_client(client)
+        if server.call_clients:
+            self.max_calls_per_request = max(
+                self.max_calls_per_request,
+                sum(client.repeat_count for client in server.call_clients),
             )
-        return self.same_servers[alike]
+        if server.work.connections:
+            self._ensure_task_limits(server.name)
+        return self._add_route_works(server, first)
 
-    def _works(self, server: Server, first: int) -> int:
-        """The row of what a server does for its first route; the others follow. Tasks of a service that calls nobody have the same."""
+    def _add_cpu_quota(self, quota_ps: int) -> int:
+        return self.cpu_quotas.add(
+            budget_ps=quota_ps, remaining_ps=quota_ps, period_index=-tables.NEVER
+        )
+
+    def _get_server_template(self, server: Server) -> RowCells:
+        """Return the row template that all tasks of a service on the same kernel share."""
+        work, endpoint, profile = server.work, server.task.endpoint, server.task.node.profile
+        template_key = endpoint, id(server.task.spec), id(profile)
+        if template_key not in self.server_templates:
+            buffer_bytes, kernel = work.receive_buffer, profile.kernel
+            self.server_templates[template_key] = self.servers.make_template(
+                max_workers=work.workers,
+                is_blocking=work.blocking,
+                listen_backlog=work.backlog,
+                cpu_stream_key=hash_name(f"{endpoint}.cpu"),
+                wait_stream_key=hash_name(f"{endpoint}.wait"),
+                newest_worker_id=NO_ROW,
+                free_worker_id=NO_ROW,
+                waiting_attempts=NO_ROW,
+                udp_buffer_bytes=int(kernel["rmem_default"])
+                if buffer_bytes is None
+                else buffer_bytes,
+                must_datagram_fit=must_datagram_fit(kernel["version"]),
+            )
+        return self.server_templates[template_key]
+
+    def _add_route_works(self, server: Server, first_client_id: int) -> int:
+        """Add a server's work rows and return the first ID. Tasks without calls share them."""
         spec = server.task.spec
-        if not server.clients and id(spec) in self.same_works:
-            return self.same_works[id(spec)]
-        queues = list_broker_queues(self.world.scenario, server.task.endpoint)
-        works = [self._work(server, one, first) for one in list_route_handlers(spec)]
+        if not server.call_clients and id(spec) in self.shared_work_ids:
+            return self.shared_work_ids[id(spec)]
+        queues = list_broker_queues(self.topology.scenario, server.task.endpoint)
+        works = [
+            self._add_route_work(server, handler, first_client_id)
+            for handler in list_route_handlers(spec)
+        ]
         for queue in queues:
-            row = self._work(server, replace(list_route_handlers(spec)[0], calls=()), first)
-            self.works.set(row, queue=self._queue(queue, server) + 1)
-        if not server.clients and not queues:
-            self.same_works[id(spec)] = works[0]
+            row = self._add_route_work(
+                server, replace(list_route_handlers(spec)[0], calls=()), first_client_id
+            )
+            self.route_works.set(row, publish_queue_id=self._add_message_queue(queue, server))
+        if not server.call_clients and not queues:
+            self.shared_work_ids[id(spec)] = works[0]
         return works[0]
 
-    def _bound(self, task: str) -> int:
-        """One more than the row of a task's bounds, which is made if need be; its server's row may be there already."""
-        if task not in self.bound_rows:
-            most = self.world.servers[task].work.connections or 0
-            self.bound_rows[task] = 1 + self.bounds.add(max_open=most)
-            if self.server_index[task] < len(self.servers.rows):
-                self.servers.set(self.server_index[task], bound=self.bound_rows[task])
-        return self.bound_rows[task]
+    def _ensure_task_limits(self, task: str) -> int:
+        """Return the ID of a task's limits, adding the row if it has none yet."""
+        if task not in self.task_limit_ids:
+            max_connections = self.topology.servers[task].work.connections or 0
+            self.task_limit_ids[task] = self.task_limits.add(max_open_connections=max_connections)
+            if self.server_ids[task] < len(self.servers.rows):
+                self.servers.set(self.server_ids[task], limits_id=self.task_limit_ids[task])
+        return self.task_limit_ids[task]
 
-    def _work(self, server: Server, one: RouteHandler, first: int) -> int:
-        """What a server does for one of its routes; ``first``: the row of its first client."""
-        cpu_kind, cpu = self.spread(one.cpu)
-        wait_kind, wait = self.spread(one.io_wait)
-        clients = server.clients[one.first_call_index : one.first_call_index + len(one.calls)]
-        return self.works.add(
-            cpu_kind=cpu_kind,
-            cpu=cpu,
-            wait_kind=wait_kind,
-            wait=wait,
-            first_call=first + one.first_call_index,
-            calls=len(clients),
-            choosy=any(client.share < 1 or not client.waits for client in clients),
+    def _add_route_work(self, server: Server, handler: RouteHandler, first_client_id: int) -> int:
+        """Add the work row of one application route. `first` is the server's first client row."""
+        cpu_kind, cpu = self.add_distribution(handler.cpu)
+        wait_kind, wait = self.add_distribution(handler.io_wait)
+        clients = server.call_clients[
+            handler.first_call_index : handler.first_call_index + len(handler.calls)
+        ]
+        return self.route_works.add(
+            cpu_distribution=cpu_kind,
+            cpu_float_index=cpu,
+            wait_distribution=wait_kind,
+            wait_float_index=wait,
+            first_client_id=first_client_id + handler.first_call_index,
+            call_count=len(clients),
+            publish_queue_id=NO_ROW,
+            has_conditional_calls=any(
+                client.call_probability < 1 or not client.is_blocking for client in clients
+            ),
         )
 
-    def _asked(self, client: Client) -> dict[str, int]:
-        """The columns of a client that say which routes of its target it asks for, and how often."""
+    def _build_call_fields(self, client: Client) -> dict[str, int]:
+        """Return the client fields that select the target's route and the call's frequency."""
         columns: dict[str, int] = {
-            "share": round(client.share * DRAW_STEPS),
-            "unwaited": not client.waits,
+            "call_probability": round(client.call_probability * DRAW_STEPS),
+            "is_async": not client.is_blocking,
+            "message_queue_id": NO_ROW,
         }
-        if client.takes_from is not None:
-            columns["queue"] = 1 + self.queue_rows[client.takes_from, client.source]
+        if client.delivered_queue is not None:
             columns |= {
-                "consumer": self.server_index[client.ask.target],
-                "free_workers": client.limit,
+                "message_queue_id": self.queue_ids[client.delivered_queue, client.source],
+                "consumer_server_id": self.server_ids[client.settings.target],
+                "free_consumer_workers": client.max_connections,
             }
-        party = resolve_endpoint(self.world.scenario, client.ask.target, client.node)
-        service = self.world.scenario.services.get(party)
-        if service is not None and client.ask.publish is not None:
-            place = list_broker_queues(self.world.scenario, party).index(client.ask.publish)
-            return {**columns, "route": len(list_route_handlers(service)) + place}
+        endpoint = resolve_endpoint(self.topology.scenario, client.settings.target, client.node)
+        service = self.topology.scenario.services.get(endpoint)
+        if service is not None and client.settings.publish_queue is not None:
+            index = list_broker_queues(self.topology.scenario, endpoint).index(
+                client.settings.publish_queue
+            )
+            return {**columns, "app_route_index": len(list_route_handlers(service)) + index}
         if service is None or not service.routes:
             return columns
         works = list_route_handlers(service)
-        if client.ask.route is not None:
-            return {**columns, "route": [one.route for one in works].index(client.ask.route)}
-        shares = self.listed(
-            round(share * DRAW_STEPS) for share in accumulate(one.share for one in works)
+        if client.settings.route is not None:
+            return {
+                **columns,
+                "app_route_index": [handler.route for handler in works].index(
+                    client.settings.route
+                ),
+            }
+        shares = self.add_int_list(
+            round(share * DRAW_STEPS) for share in accumulate(handler.share for handler in works)
         )
-        return {**columns, "routes": len(works), "shares": shares}
+        return {**columns, "app_route_count": len(works), "app_route_shares_offset": shares}
 
-    def client(self, client: Client) -> int:
-        """One client's row; its lists of entries, candidates and pointers."""
-        ask, spec, world, asked = client.ask, client.ask.connection, self.world, client.asked
-        first_port, ports = world.state.ports(client.node)
-        source, outside = world.servers.get(client.source), client.source == OUTSIDE
-        self.floats.append(ask.retries.jitter)
+    def add_client(self, client: Client) -> int:
+        """Add a client's row for its first network, and return the ID."""
+        settings, spec, topology, dns_lookup = (
+            client.settings,
+            client.settings.connection,
+            self.topology,
+            client.dns_lookup,
+        )
+        first_port, ports = topology.flow_tables.get_ephemeral_ports(client.node)
+        source, outside = topology.servers.get(client.source), client.source == OUTSIDE
+        self.floats.append(settings.retries.jitter)
         if (
             source is not None
-            and asked is not None
-            and asked.uses_embedded_dns
-            and asked.upstream_ps
+            and dns_lookup is not None
+            and dns_lookup.uses_embedded_dns
+            and dns_lookup.upstream_ps
         ):
-            self._bound(source.name)
-        row = self.client_rows[client] = self._client_row(client, client.networks[0])
+            self._ensure_task_limits(source.name)
+        row = self.client_ids[client] = self._reserve_client_id(client, client.networks[0])
         return self.clients.add(
-            node=self.node_index.get(client.node, -1),
-            server=-1 if source is None else self.server_index[source.name],
-            request=ask.request,
-            response=ask.response,
-            pooled=(spec.kind == "pool") * (tables.IDLE_FIRST if client.taker else tables.IN_TURN),
-            limit=client.limit,
-            requests=or_none(spec.requests),
-            idle=or_none(spec.idle),
-            tls=spec.tls,
-            timeout=or_none(ask.timeout),
-            retries=ask.retries.max,
-            backoff=ask.retries.backoff if ask.retries.exponential else -ask.retries.backoff,
-            jitter=len(self.floats) - 1,
-            count=client.count,
-            parallel=client.parallel,
+            node_id=self.node_ids.get(client.node, NO_ROW),
+            server_id=NO_ROW if source is None else self.server_ids[source.name],
+            request_bytes=settings.request_bytes,
+            response_bytes=settings.response_bytes,
+            pool_mode=(spec.kind == "pool")
+            * (tables.POOL_IDLE_FIRST if client.is_discovered_backend else tables.POOL_ROUND_ROBIN),
+            max_connections=client.max_connections,
+            max_requests_per_connection=encode_optional(spec.requests),
+            idle_timeout_ps=encode_optional(spec.idle),
+            uses_tls=spec.tls,
+            timeout_ps=encode_optional(settings.timeout_ps),
+            max_retries=settings.retries.max,
+            backoff_ps=settings.retries.backoff
+            if settings.retries.exponential
+            else -settings.retries.backoff,
+            jitter_float_index=len(self.floats) - 1,
+            repeat_count=client.repeat_count,
+            is_parallel=client.is_parallel,
             has_thread=not outside,
-            clients=world.model.outside.clients if outside else 1,
-            fifo=-1
-            if ask.timeout is None
-            else self.time_outs.setdefault(ask.timeout, len(self.time_outs)),
-            who=-1 if outside else name_key(client.source),
-            first_port=first_port,
-            ports=ports,
-            dns_cost=-1 if asked is None else self._lookup(asked),
-            cache=tables.KEPT if ask.dns.once else ask.dns.cache,
-            known_until=-tables.NEVER,
-            control=CONGESTION_NAMES.index(spec.congestion),
-            first_free=-1,
-            waiting=-1,
-            hash=client.hash_key,
-            by=row,
-            answer=row,
-            connect_timeout=or_none(ask.connect_timeout),
-            manner=self._manner(ask),
-            **self._asked(client),
-            **self._way_in(client, client.networks[0]),
+            machine_count=topology.model.outside.clients if outside else 1,
+            timeout_queue_id=NO_ROW
+            if settings.timeout_ps is None
+            else self.timeout_queue_ids.setdefault(
+                settings.timeout_ps, len(self.timeout_queue_ids)
+            ),
+            port_owner_key=NO_ROW if outside else hash_name(client.source),
+            first_ephemeral_port=first_port,
+            ephemeral_port_count=ports,
+            dns_cost_id=NO_ROW if dns_lookup is None else self._add_dns_cost(dns_lookup),
+            dns_cache_mode=tables.CACHE_FOREVER if settings.dns.once else settings.dns.cache,
+            dns_valid_until_ps=-tables.NEVER,
+            congestion_algorithm=CONGESTION_NAMES.index(spec.congestion),
+            first_free_slot_id=NO_ROW,
+            waiting_attempts=NO_ROW,
+            flow_hash_key=client.flow_hash_key,
+            active_row_id=row,
+            resolved_row_id=row,
+            connect_timeout_ps=encode_optional(settings.connect_timeout_ps),
+            backend_policy_id=self._add_backend_policy(settings),
+            **self._build_call_fields(client),
+            **self._build_reachability_fields(client, client.networks[0]),
         )
 
-    def _manner(self, ask: Ask) -> int:
-        """One more than the row that says which addresses and attempts a client chooses; 0 if it does so as usual."""
-        if not has_backend_policy(ask):
-            return 0
-        retries, passive = ask.retries, ask.passive_check
-        return 1 + self.manners.add(
-            nearest=ask.dns.address_selection == "nearest",
-            repeats=("any", "no-response", "no-connection").index(retries.retry_on),
-            stays=retries.same_backend,
-            each=retries.try_all_backends,
+    def _add_backend_policy(self, settings: RequestSettings) -> int:
+        """Add a client's backend policy and return its ID, or `NO_ROW` for the default."""
+        if not has_backend_policy(settings):
+            return NO_ROW
+        retries, passive = settings.retries, settings.passive_check
+        return self.backend_policies.add(
+            prefers_nearest_address=settings.dns.address_selection == "nearest",
+            retry_condition=("any", "no-response", "no-connection").index(retries.retry_on),
+            retries_same_backend=retries.same_backend,
+            tries_all_backends=retries.try_all_backends,
             max_fails=0 if passive is None else passive.max_fails,
-            fail_timeout=0 if passive is None else passive.fail_timeout,
-            failed=-tables.NEVER,
-            checked=-tables.NEVER,
+            fail_timeout_ps=0 if passive is None else passive.fail_timeout,
+            failed_at_ps=-tables.NEVER,
+            checked_at_ps=-tables.NEVER,
         )
 
-    def _other_networks(self) -> None:
-        """A row more for each further network by which new clients can go."""
-        for client in self.world.clients[self._with_networks :]:
+    def _add_secondary_network_rows(self) -> None:
+        """Add a row for each further network of the clients that are new."""
+        for client in self.topology.clients[self._completed_client_count :]:
             for network in client.networks[1:]:
-                self._client_row(client, network)
+                self._reserve_client_id(client, network)
                 self.clients.add(
-                    self.clients.rows[self.client_rows[client]], **self._way_in(client, network)
+                    self.clients.rows[self.client_ids[client]],
+                    **self._build_reachability_fields(client, network),
                 )
-        self._with_networks = len(self.world.clients)
+        self._completed_client_count = len(self.topology.clients)
 
-    def _client_row(self, client: Client, network: str) -> int:
-        """The row of a client by one of its networks, which is made next."""
-        row = self.network_rows[client, network] = len(self.client_list)
-        self.client_list.append((client, network))
+    def _reserve_client_id(self, client: Client, network: str) -> int:
+        """Reserve the ID of the next client row for a client and network."""
+        row = self.client_ids_by_network[client, network] = len(self.client_and_network_by_row)
+        self.client_and_network_by_row.append((client, network))
         return row
 
-    def _way_in(self, client: Client, network: str) -> dict[str, int]:
-        """The columns of a client that say how it reaches its target by a network."""
-        ask, world, reach = client.ask, self.world, client.reach(network)
-        state, where = world.state, reach.entry_nodes or (client.node,)
-        balancers = self.listed(state.balancer(name, ask.target, reach) for name in where)
-        towards = self.listed(state.at(name, ask.target, reach, "") for name in where)
-        entries = self._listed_once(self._node_of, reach.entry_nodes or reach.candidates)
-        balanced, asked = reach.balancer is not None, client.asked is not None
-        dns = tables.DNS_NONE if not asked else tables.DNS_ONE if balanced else tables.DNS_PICK
-        names = state.names(client.node, ask.target, reach) if asked else -1
-        if ask.discovery is not None:
-            drawn = stream_key(world.seed, world.replication, client.source, "discovery")
-            first = 0 if ask.discovery == DISCOVER_ONCE else drawn % ask.discovery
+    def _build_reachability_fields(self, client: Client, network: str) -> dict[str, int]:
+        """Return the client fields that describe how it reaches its target over a network."""
+        settings, topology, reach = client.settings, self.topology, client.get_reachability(network)
+        flow_tables, nodes = topology.flow_tables, reach.entry_nodes or (client.node,)
+        balancers = self.add_int_list(
+            flow_tables.get_ipvs_service_id(name, settings.target, reach) for name in nodes
+        )
+        destinations = self.add_int_list(
+            flow_tables.get_destination_key(name, settings.target, reach, "") for name in nodes
+        )
+        entries = self._add_shared_list(self._get_node_id, reach.entry_nodes or reach.candidates)
+        balanced, dns_lookup = reach.balancer is not None, client.dns_lookup is not None
+        dns = (
+            tables.DNS_NONE
+            if not dns_lookup
+            else tables.DNS_VIP
+            if balanced
+            else tables.DNS_ROUND_ROBIN
+        )
+        names = (
+            flow_tables.get_dns_list_id(client.node, settings.target, reach)
+            if dns_lookup
+            else NO_ROW
+        )
+        if settings.discovery_interval_ps is not None:
+            drawn = make_stream_key(topology.seed, topology.replication, client.source, "discovery")
+            first = (
+                0
+                if settings.discovery_interval_ps == DISCOVER_ONCE
+                else drawn % settings.discovery_interval_ps
+            )
             dns, names = (
-                tables.DNS_SHOWN,
-                state.shown(client.source, ask.target, reach, ask.discovery, first),
+                tables.DNS_API_DISCOVERY,
+                flow_tables.get_discovery_list_id(
+                    client.source, settings.target, reach, settings.discovery_interval_ps, first
+                ),
             )
         if client.source == OUTSIDE:
-            names = state.entries(ask.target, reach)
+            names = flow_tables.get_host_port_list_id(settings.target, reach)
+        is_mesh = balanced and reach.network == topology.model.ingress_network
         return {
-            "balanced": tables.MESHED
-            if balanced and reach.network == world.model.ingress_network
-            else balanced,
-            "at_send": not balanced or reach.kind == "vip",
-            "vias": len(reach.entry_nodes),
-            "candidates": len(reach.candidates),
-            "alike": self.patterns.alike(client.node, reach, ask.udp),
-            "targets": self._listed_once(self.target, reach.candidates),
-            "balancers": balancers,
-            "towards": towards,
-            "entries": entries,
-            "dns": dns,
-            "address": state.address(client.source, reach.network),
-            "host": reach.kind == "host" and not balanced,
-            "names": names,
-            "at_node": uses_node_address(world.model, reach),
+            "ipvs_mode": tables.IPVS_ROUTING_MESH if is_mesh else balanced,
+            "is_balanced_at_sender": not balanced or reach.kind == "vip",
+            "entry_node_count": len(reach.entry_nodes),
+            "candidate_count": len(reach.candidates),
+            "route_class": self.patterns.get_route_class(client.node, reach, udp=settings.is_udp),
+            "targets_offset": self._add_shared_list(self.encode_target, reach.candidates),
+            "balancers_offset": balancers,
+            "destination_keys_offset": destinations,
+            "entry_nodes_offset": entries,
+            "dns_mode": dns,
+            "source_address": flow_tables.get_source_address(client.source, reach.network),
+            "uses_host_port": reach.kind == "host" and not balanced,
+            "address_list_id": names,
+            "targets_node_address": uses_node_address(topology.model, reach),
         }
 
-    def target(self, name: str) -> int:
-        """Who is asked, as `netsim.simulation.dataplane.handlers.route_cache.target_node` knows it."""
-        if name in self.server_index:
-            return self.server_index[name]
-        return -2 - self.node_index[name] if name in self.node_index else -1
+    def encode_target(self, name: str) -> int:
+        """Encode a task, node or external host as `route_cache.get_target_node` expects."""
+        if name in self.server_ids:
+            return self.server_ids[name]
+        return -2 - self.node_ids[name] if name in self.node_ids else NO_ROW
 
-    def _node_of(self, name: str) -> int:
-        tasks = self.world.model.tasks
-        return self.node_index.get(tasks[name].node.name if name in tasks else name, -1)
+    def _get_node_id(self, name: str) -> int:
+        tasks = self.topology.model.tasks
+        return self.node_ids.get(tasks[name].node.name if name in tasks else name, NO_ROW)
 
-    def _listed_once(self, number_of: Callable[[str], int], names: tuple[str, ...]) -> int:
-        """Where the numbers of some names stand in the lists: once for all who ask the same ones."""
-        if (first := self._lists_of.get(key := (number_of.__name__, names))) is None:
-            first = self._lists_of[key] = self.listed(map(number_of, names))
+    def _add_shared_list(self, encode: Callable[[str], int], names: tuple[str, ...]) -> int:
+        """Return the offset of the encoded names in `int_lists`. Equal lists are shared."""
+        if (first := self._shared_list_offsets.get(key := (encode.__name__, names))) is None:
+            first = self._shared_list_offsets[key] = self.add_int_list(map(encode, names))
         return first
 
-    def _lookup(self, asked: DnsLookup) -> int:
-        """The row of what it costs to look up a name."""
-        none, one, two = (
-            lookup_cost(self.world.model, replace(asked, max_udp_records=1), n) for n in range(3)
+    def _add_dns_cost(self, lookup: DnsLookup) -> int:
+        """Return the ID of the cost row for a DNS lookup. Equal rows are shared."""
+        empty_cost, single_cost, truncated_cost = (
+            lookup_cost(self.topology.model, replace(lookup, max_udp_records=1), n)
+            for n in range(3)
         )
-        over = asked.max_udp_records if asked.uses_embedded_dns else UNLIMITED_RECORDS
-        key = (none, one, two, over)
-        if key not in self.lookup_cache:
-            self.lookup_cache[key] = self.lookups.add(
-                query=one.query_ps,
-                tcp=two.tcp_ps,
-                answer=none.answer_ps,
-                record=one.answer_ps - none.answer_ps,
-                wake=one.wake_ps,
-                upstream=one.upstream_ps,
-                absent=none.upstream_ps,
-                over=over,
-                race=one.race_ppb,
-                max_forwarded=dns_table().max_forwarded_queries if asked.uses_embedded_dns else 0,
-                patience=dns_table().forward_timeout_ps,
+        max_udp_records = lookup.max_udp_records if lookup.uses_embedded_dns else UNLIMITED_RECORDS
+        key = (empty_cost, single_cost, truncated_cost, max_udp_records)
+        if key not in self.dns_cost_ids:
+            self.dns_cost_ids[key] = self.dns_costs.add(
+                query_cpu_ps=single_cost.query_ps,
+                tcp_fallback_cpu_ps=truncated_cost.tcp_ps,
+                answer_cpu_ps=empty_cost.answer_ps,
+                per_record_cpu_ps=single_cost.answer_ps - empty_cost.answer_ps,
+                wakeup_ps=single_cost.wake_ps,
+                upstream_delay_ps=single_cost.upstream_ps,
+                nxdomain_delay_ps=empty_cost.upstream_ps,
+                max_udp_records=max_udp_records,
+                race_loss_ppb=single_cost.race_ppb,
+                max_forwarded_queries=dns_table().max_forwarded_queries
+                if lookup.uses_embedded_dns
+                else 0,
+                forward_wait_limit_ps=dns_table().forward_timeout_ps,
             )
-        return self.lookup_cache[key]
+        return self.dns_cost_ids[key]

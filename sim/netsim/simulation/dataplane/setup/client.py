@@ -1,4 +1,4 @@
-"""Who asks: one source of requests, with its pool of connections and the networks by which it can go."""
+"""Describes a client: one source that sends requests to one target through a connection pool."""
 
 from __future__ import annotations
 
@@ -13,38 +13,51 @@ from netsim.scenario.schema.work import DnsSpec
 
 if TYPE_CHECKING:
     from netsim.scenario.schema.work import ConnectionPolicy, PassiveCheck, RetrySpec
-    from netsim.simulation.dataplane.setup.world import World
+    from netsim.simulation.dataplane.setup.topology import Topology
 
 
 @dataclass(frozen=True, slots=True)
-class Ask:
-    """What is asked. Sizes in bytes, times in ps."""
+class RequestSettings:
+    """The target, sizes and policies of the requests that a client sends."""
 
     target: str
-    request: int
-    response: int
+    request_bytes: int
+    response_bytes: int
     connection: ConnectionPolicy
-    timeout: int | None
+    timeout_ps: int | None
     retries: RetrySpec
     dns: DnsSpec = DnsSpec()
-    udp: bool = False  # datagrams
-    route: str | None = None  # of the target; None: any, by their shares
-    discovery: int | None = None  # a list of its tasks is asked for so often (ps), or ONCE
-    publish: str | None = None  # the queue that gets a message
+    is_udp: bool = False
+    route: str | None = None  # The target's route. None: drawn by the routes' shares.
+    discovery_interval_ps: int | None = (
+        None  # How often the task list is polled, or `DISCOVER_ONCE`.
+    )
+    publish_queue: str | None = None  # The queue that receives a message.
     passive_check: PassiveCheck | None = None
-    connect_timeout: int | None = None
+    connect_timeout_ps: int | None = None
 
 
 class Client:
-    """The outside, a task or a node that asks one target. ``limit``: the most connections of its pool; ``share``
-    of the requests that make this call, and whether it ``waits`` for answers. ``networks``: by which it can go."""
+    """An external host, a task or a node that sends requests to one target.
+
+    Args:
+        topology: The run that the client registers with.
+        name: A unique name, which keys its random stream.
+        source: The task or node that sends, or `OUTSIDE`.
+        settings: What it sends.
+        pool: The largest number of connections.
+        count: How often the call is made for each request of its server.
+        parallel: Whether the call runs at the same time as adjacent parallel calls.
+        share: The fraction of its server's requests that make the call.
+        waits: Whether the caller waits for the response.
+    """
 
     def __init__(
         self,
-        world: World,
+        topology: Topology,
         name: str,
         source: str,
-        ask: Ask,
+        settings: RequestSettings,
         *,
         pool: int,
         count: int = 1,
@@ -52,23 +65,28 @@ class Client:
         share: float = 1.0,
         waits: bool = True,
     ) -> None:
-        self.world: World = proxy(world)  # no cycle: a world goes as soon as its run is over
-        self.source, self.ask = source, ask
-        self.node = world.servers[source].node if source in world.servers else source
-        self.limit, self.count, self.parallel = pool, count, parallel
-        self.share, self.waits = share, waits
-        self.taker = False  # whether it stands for one of the addresses that its caller knows
-        self.takes_from: str | None = None  # the queue whose messages it takes to its target
-        self.hash_key = world.stream(name, "flow")
-        self.asked: DnsLookup | None = None
-        if ask.discovery is None:
-            self.asked = plan_lookup(
-                world.model, world.reach(source, ask.target, None), source, ask.target
+        self.topology: Topology = proxy(topology)  # A proxy avoids a reference cycle.
+        self.source, self.settings = source, settings
+        self.node = topology.servers[source].node if source in topology.servers else source
+        self.max_connections, self.repeat_count, self.is_parallel = pool, count, parallel
+        self.call_probability, self.is_blocking = share, waits
+        self.is_discovered_backend = (
+            False  # Whether it stands for one backend of a caller with API discovery.
+        )
+        self.delivered_queue: str | None = None  # The queue whose messages it delivers.
+        self.flow_hash_key = topology.make_stream_key(name, "flow")
+        self.dns_lookup: DnsLookup | None = None
+        if settings.discovery_interval_ps is None:
+            self.dns_lookup = plan_lookup(
+                topology.model,
+                topology.resolve_target(source, settings.target, None),
+                source,
+                settings.target,
             )
-        self.networks = candidate_networks(world.model, source, ask.target)
-        world.clients.append(self)
+        self.networks = candidate_networks(topology.model, source, settings.target)
+        topology.clients.append(self)
 
-    def reach(self, network: str) -> Reachability:
-        """How it reaches its target by one of its networks."""
+    def get_reachability(self, network: str) -> Reachability:
+        """Return how the client reaches its target over one of its networks."""
         by = None if network == self.networks[0] else network
-        return self.world.reach(self.source, self.ask.target, by)
+        return self.topology.resolve_target(self.source, self.settings.target, by)

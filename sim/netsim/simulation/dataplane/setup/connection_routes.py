@@ -1,4 +1,4 @@
-"""The routes of a connection between two endpoints, made stage by stage."""
+"""Derives the route of each kind of packet on a connection from the network model's paths."""
 
 from __future__ import annotations
 
@@ -8,14 +8,14 @@ from netsim.network.model.entities import Model
 from netsim.network.path.reachability import Reachability
 from netsim.network.path.routes import reply_path, request_path
 from netsim.network.path.stage import PacketPath, PacketStage, StageContext
-from netsim.simulation.dataplane.setup.flow_tables import passed
-from netsim.simulation.dataplane.setup.route import Route
+from netsim.simulation.dataplane.setup.flow_tables import find_conntrack_path
+from netsim.simulation.dataplane.setup.route import PacketRoute
 
-WAKE = "core.wake"
+WAKEUP_STAGE = "core.wake"
 
 
-def sent_by_kernel(path: PacketPath) -> PacketPath:
-    """SYN-ACKs and ACKs leave from softirq: the sender's thread stages run on its receiving core."""
+def move_send_to_softirq(path: PacketPath) -> PacketPath:
+    """Move a path's sending stages to softirq, where SYN-ACKs and ACKs are generated."""
     stages = list(path.stages)
     for i, stage in enumerate(stages):
         if stage.context != StageContext.THREAD:
@@ -24,20 +24,31 @@ def sent_by_kernel(path: PacketPath) -> PacketPath:
     return PacketPath(tuple(stages), path.mss_bytes)
 
 
-def taken_by_kernel(path: PacketPath) -> PacketPath:
-    """SYNs and ACKs wake nobody: the path ends before the receiver's core wakes up."""
+def trim_receiver_wakeup(path: PacketPath) -> PacketPath:
+    """End a path before the receiver's wakeup, because SYNs and ACKs wake no thread."""
     stages: list[PacketStage] = list(path.stages)
     while stages and stages[-1].context == StageContext.THREAD and len(stages) > 1:
         stages.pop()
-    if stages and stages[-1].stage == WAKE:
+    if stages and stages[-1].stage == WAKEUP_STAGE:
         stages.pop()
     return PacketPath(tuple(stages), path.mss_bytes)
 
 
-class Ways:
-    """The routes of connections that go by one reach between one source and one destination."""
+class ConnectionRoutes:
+    """The routes of all packet kinds between one source and one destination.
 
-    __slots__ = ("syn", "syn_ack", "request", "reply", "request_ack", "reply_ack", "passed")
+    For UDP, `syn` is the route of a datagram that creates conntrack entries.
+    """
+
+    __slots__ = (
+        "syn",
+        "syn_ack",
+        "request",
+        "response",
+        "request_ack",
+        "response_ack",
+        "conntrack_path",
+    )
 
     def __init__(
         self,
@@ -46,16 +57,16 @@ class Ways:
         src: str,
         dst: str,
         via: str | None,
+        *,
         udp: bool = False,
     ) -> None:
-        """``udp``: of a stream of datagrams. ``syn`` is then the way of those that make the tables' entries; nothing comes back."""
         new = request_path(model, reach, src, dst, via, is_new=True, udp=udp)
-        there = request_path(model, reach, src, dst, via, is_new=False, udp=udp)
-        back = reply_path(model, reach, src, dst, via)
-        self.passed = passed(new)
-        self.syn = Route(new if udp else taken_by_kernel(new))
-        self.syn_ack = Route(sent_by_kernel(back))
-        self.request = Route(there)
-        self.reply = Route(back)
-        self.request_ack = Route(taken_by_kernel(sent_by_kernel(back)))
-        self.reply_ack = Route(taken_by_kernel(sent_by_kernel(there)))
+        request = request_path(model, reach, src, dst, via, is_new=False, udp=udp)
+        response = reply_path(model, reach, src, dst, via)
+        self.conntrack_path = find_conntrack_path(new)
+        self.syn = PacketRoute(new if udp else trim_receiver_wakeup(new))
+        self.syn_ack = PacketRoute(move_send_to_softirq(response))
+        self.request = PacketRoute(request)
+        self.response = PacketRoute(response)
+        self.request_ack = PacketRoute(trim_receiver_wakeup(move_send_to_softirq(response)))
+        self.response_ack = PacketRoute(trim_receiver_wakeup(move_send_to_softirq(request)))

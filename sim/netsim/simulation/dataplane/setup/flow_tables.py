@@ -1,4 +1,4 @@
-"""The tables that connections pass, by names: namespaces, balancers, clients, translated tuples."""
+"""Maps the names of nodes and services to their records in the conntrack, IPVS and DNS tables."""
 
 from __future__ import annotations
 
@@ -8,10 +8,11 @@ from typing import NamedTuple
 import numpy as np
 
 from netsim.core.arrays import Ints
+from netsim.core.jit.records import NO_ROW
 from netsim.core.messages import Message, message
 from netsim.network.drivers.ipam import address_to_int
 from netsim.network.linux import sysctl as sysctls
-from netsim.network.linux.conntrack import layout as y
+from netsim.network.linux.conntrack import layout
 from netsim.network.linux.conntrack.table import FlowTable, PersistenceSettings
 from netsim.network.linux.ipvs.layout import BY_PORT, FALLBACK
 from netsim.network.linux.ipvs.plugin_abi import collect_plugin_warnings
@@ -20,89 +21,101 @@ from netsim.network.path.reachability import Reachability, strip_tasks_prefix
 from netsim.network.path.stage import PacketPath
 from netsim.scenario.schema.services import ServiceSpec
 from netsim.scenario.schema.work import DISCOVER_ONCE
-from netsim.simulation.dataplane.commands import NEVER_PS, Change, What
-from netsim.simulation.dataplane.keys import name_key
+from netsim.simulation.dataplane.commands import NEVER_PS, CommandKind, DataPlaneCommand
+from netsim.simulation.dataplane.keys import hash_name
 
-#: Addresses of clients outside (RFC 2544).
-FIRST_OUTSIDE = address_to_int("198.18.0.0")
-HOST, SANDBOX, TASK = "host", "sandbox", "task"
-WHATS = {
-    What.BACKEND_ADD: y.ADD,
-    What.BACKEND_WEIGHT: y.SET_WEIGHT,
-    What.BACKEND_REMOVE: y.REMOVE,
-    What.PORT_ADD: y.ADD,
-    What.PORT_REMOVE: y.REMOVE,
-    What.SHOWN_ADD: y.ADD,
-    What.SHOWN_REMOVE: y.REMOVE,
+#: The address of the first external client, from the benchmarking range of RFC 2544.
+FIRST_EXTERNAL_ADDRESS = address_to_int("198.18.0.0")
+HOST_NETNS, SANDBOX_NETNS, TASK_NETNS = "host", "sandbox", "task"
+LIST_OPERATION_BY_COMMAND = {
+    CommandKind.BACKEND_ADD: layout.ADD,
+    CommandKind.BACKEND_WEIGHT: layout.SET_WEIGHT,
+    CommandKind.BACKEND_REMOVE: layout.REMOVE,
+    CommandKind.HOST_PORT_ADD: layout.ADD,
+    CommandKind.HOST_PORT_REMOVE: layout.REMOVE,
+    CommandKind.DISCOVERY_ADD: layout.ADD,
+    CommandKind.DISCOVERY_REMOVE: layout.REMOVE,
 }
-PORTS = (What.PORT_ADD, What.PORT_REMOVE)
-SHOWN = (What.SHOWN_ADD, What.SHOWN_REMOVE)
-_FLAGS = {"fallback": FALLBACK, "port": BY_PORT}
+HOST_PORT_COMMANDS = (CommandKind.HOST_PORT_ADD, CommandKind.HOST_PORT_REMOVE)
+DISCOVERY_COMMANDS = (CommandKind.DISCOVERY_ADD, CommandKind.DISCOVERY_REMOVE)
+_IPVS_FLAGS = {"fallback": FALLBACK, "port": BY_PORT}
 
 
-#: A list: the node that keeps it, or the outside, the target, and the network if it is not the first by which the target is asked.
-Virtual = tuple[str, str, str]
+#: Identifies a backend list: its owner, the target, and the network if it is not the default.
+BackendListKey = tuple[str, str, str]
 
 
-def _virtual(where: str, target: str, reach: Reachability) -> str:
-    return f"{where}|{target}" + (f"|{reach.requested_network}" if reach.requested_network else "")
+def _make_list_name(owner: str, target: str, reach: Reachability) -> str:
+    return f"{owner}|{target}" + (f"|{reach.requested_network}" if reach.requested_network else "")
 
 
-class Passed(NamedTuple):
-    """What a SYN meets on its path: at which nodes it gets an entry, and in which namespace there; where its source
-    is translated."""
+class ConntrackPath(NamedTuple):
+    """The node and namespace of each conntrack entry that a SYN creates, and where SNAT occurs."""
 
     entries: tuple[tuple[str, str], ...]
-    snat: str | None
+    snat_node: str | None
 
 
-def passed(path: PacketPath) -> Passed:
-    """The host's conntrack, the balancing sandbox's, or the task's own, where its published port is rewritten."""
+def find_conntrack_path(path: PacketPath) -> ConntrackPath:
+    """Find the conntrack namespaces (host, load balancer sandbox or task) and SNAT on a path."""
     entries, stages = [], path.stages
     for stage, after in zip(stages, (*stages[1:], None), strict=True):
         if stage.stage == "conntrack.new":
             following = "" if after is None else after.stage
             entries.append(
-                (stage.node, {"ipvs.new": SANDBOX, "nat.redirect": TASK}.get(following, HOST))
+                (
+                    stage.node,
+                    {"ipvs.new": SANDBOX_NETNS, "nat.redirect": TASK_NETNS}.get(
+                        following, HOST_NETNS
+                    ),
+                )
             )
-    return Passed(
+    return ConntrackPath(
         tuple(entries), next((stage.node for stage in stages if stage.stage == "nat.snat"), None)
     )
 
 
 @dataclass(slots=True)
-class Lists:
-    """The lists of one target that nodes keep: equal but for the times at which they hear of changes. ``places``: of tasks in them;
-    ``rows`` and ``nodes``: where each stands in the tables, and the number of its node."""
+class BackendListGroup:
+    """The copies of one target's backend list. They differ only in when each node learns of a
+    change.
+
+    Attributes:
+        reach: How the target is reached.
+        index_by_task: The position of each task in the list.
+        balancer_ids: The record of each copy in the flow tables.
+        node_indexes: The node that owns each copy.
+    """
 
     reach: Reachability
-    places: dict[str, int]
-    rows: list[int]
-    nodes: list[int]
+    index_by_task: dict[str, int]
+    balancer_ids: list[int]
+    node_indexes: list[int]
 
-    def are_of(self, reach: Reachability) -> bool:
-        """Whether they have these candidates."""
-        own = self.reach
-        return own is reach or (own.network == reach.network and own.candidates == reach.candidates)
+    def has_same_backends(self, reach: Reachability) -> bool:
+        """Return whether these lists have the same network and candidates as `reach`."""
+        other = self.reach
+        return other is reach or (
+            other.network == reach.network and other.candidates == reach.candidates
+        )
 
 
-class NetState:
-    """Who has which rows in a `FlowTable`. Rows are made when they are first needed."""
+class FlowTableRegistry:
+    """Creates the records of a run's `FlowTable` on first use, and finds them by name."""
 
     def __init__(self, model: Model) -> None:
         self.model = model
         self.table = FlowTable(model.outside.clients + len(model.tasks))
-        self.nodes = {name: self.table.add_node() for name in model.nodes}
-        self._balancers: dict[Virtual, int] = {}
-        self._groups: dict[Virtual, list[Lists]] = {}
-        self._changes: list[Change] = []
-        self._asked: dict[
-            Virtual, tuple[int, int]
-        ] = {}  # of lists that managers tell: how often, when first
-        self._lists: dict[tuple[str, tuple[str, ...]], Ints] = {}
+        self.node_ids = {name: self.table.add_node() for name in model.nodes}
+        self._balancer_ids: dict[BackendListKey, int] = {}
+        self._list_groups: dict[BackendListKey, list[BackendListGroup]] = {}
+        self._past_commands: list[DataPlaneCommand] = []
+        # For API discovery: the interval between polls and the time of the first one.
+        self._poll_schedules: dict[BackendListKey, tuple[int, int]] = {}
+        self._backend_arrays: dict[tuple[str, tuple[str, ...]], Ints] = {}
 
-    def setting(self, node: str, name: str) -> float:
-        """What a node's kernel is set to; the outside has the defaults."""
+    def get_kernel_setting(self, node: str, name: str) -> float:
+        """Return a kernel setting of a node. External clients have the defaults."""
         kernel = (
             self.model.nodes[node].profile.kernel
             if node in self.model.nodes
@@ -110,217 +123,266 @@ class NetState:
         )
         return kernel[name]
 
-    def ports(self, node: str) -> tuple[int, int]:
-        """The first ephemeral port of a node, and how many there are."""
-        first = int(self.setting(node, "ip_local_port_first"))
-        return first, max(1, int(self.setting(node, "ip_local_port_last")) - first + 1)
+    def get_ephemeral_ports(self, node: str) -> tuple[int, int]:
+        """Return a node's first ephemeral port and the number of ephemeral ports."""
+        first = int(self.get_kernel_setting(node, "ip_local_port_first"))
+        return first, max(1, int(self.get_kernel_setting(node, "ip_local_port_last")) - first + 1)
 
-    def address(self, source: str, network: str) -> int:
-        """A task's address on a network; of the outside, that of client 0."""
+    def get_source_address(self, source: str, network: str) -> int:
+        """Return a task's IPv4 address on a network, or the first external client's."""
         if source == OUTSIDE:
-            return FIRST_OUTSIDE
+            return FIRST_EXTERNAL_ADDRESS
         task = self.model.tasks.get(source)
         address = task.addresses.get(network, "") if task is not None else ""
         return address_to_int(address) if address else 0
 
-    def at(self, where: str, target: str, reach: Reachability, dst: str) -> int:
-        """Towards whom a client's ports are unique: the virtual address on a node, or who answers."""
-        return name_key(_virtual(where, target, reach) if reach.balancer is not None else dst)
+    def get_destination_key(self, owner: str, target: str, reach: Reachability, dst: str) -> int:
+        """Return the key of the destination, a VIP or a backend, that ports must be unique for."""
+        return hash_name(
+            _make_list_name(owner, target, reach) if reach.balancer is not None else dst
+        )
 
-    def balancer(self, where: str, target: str, reach: Reachability) -> int:
-        """The IPVS service for a target on a node, with its own list and pointer; -1 without one."""
+    def get_ipvs_service_id(self, owner: str, target: str, reach: Reachability) -> int:
+        """Return the ID of a node's IPVS service for a target, or `NO_ROW` without a VIP."""
         if reach.balancer is None:
-            return -1
-        key = (where, target, reach.requested_network)
-        if key not in self._balancers:
-            party = target.partition(":")[0]
-            service = self.model.scenario.services.get(party)
+            return NO_ROW
+        key = (owner, target, reach.requested_network)
+        if key not in self._balancer_ids:
+            endpoint = target.partition(":")[0]
+            service = self.model.scenario.services.get(endpoint)
             scheduler = "rr" if service is None else service.ipvs.scheduler
-            flags = 0 if service is None else sum(_FLAGS[word] for word in service.ipvs.flags)
-            vip = self.model.networks[reach.network].vips.get(party, "")
+            flags = 0 if service is None else sum(_IPVS_FLAGS[flag] for flag in service.ipvs.flags)
+            vip = self.model.networks[reach.network].vips.get(endpoint, "")
             row = self.table.add_balancer(
-                name_key(_virtual(where, target, reach)),
+                hash_name(_make_list_name(owner, target, reach)),
                 scheduler,
                 flags,
                 address_to_int(vip) if vip else 0,
-                len(reach.candidates) if scheduler == "rr" else self._list(reach),
-                reuse_mode=int(self.setting(where, "conn_reuse_mode")),
-                drops_reused_syn=sysctls.drops_reused_syn(self.setting(where, "version")),
-                expire_nodest=bool(self.setting(where, "expire_nodest_conn")),
-                persistence=self._persistence(where, service),
-                random_drop=self.setting(where, "drop_entry") == sysctls.DROP_ALWAYS,
-                node=self.nodes[where],
+                len(reach.candidates) if scheduler == "rr" else self._get_backend_array(reach),
+                reuse_mode=int(self.get_kernel_setting(owner, "conn_reuse_mode")),
+                drops_reused_syn=sysctls.drops_reused_syn(
+                    self.get_kernel_setting(owner, "version")
+                ),
+                expire_nodest=bool(self.get_kernel_setting(owner, "expire_nodest_conn")),
+                persistence=self._build_persistence_settings(owner, service),
+                random_drop=self.get_kernel_setting(owner, "drop_entry") == sysctls.DROP_ALWAYS,
+                node=self.node_ids[owner],
                 keeps_orphaned_entries=sysctls.keeps_orphaned_ipvs_entries(
-                    self.setting(where, "version")
+                    self.get_kernel_setting(owner, "version")
                 ),
             )
-            self._keep(key, row, reach)
-        return self._balancers[key]
+            self._register_list(key, row, reach)
+        return self._balancer_ids[key]
 
-    def names(self, where: str, target: str, reach: Reachability) -> int:
-        """The list by which a node's engine answers a service's name: the balancer's if it has a virtual address, else one of
-        its own; -1 of names that have no list, since they are a container's or no engine's."""
+    def get_dns_list_id(self, owner: str, target: str, reach: Reachability) -> int:
+        """Return the ID of the list from which a node's embedded DNS server answers for a service.
+
+        A service with a VIP uses its IPVS service. Names of containers and external hosts give
+        `NO_ROW`.
+        """
         if reach.kind == "vip":
-            return self.balancer(where, target, reach)
+            return self.get_ipvs_service_id(owner, target, reach)
         name = target.partition(":")[0]
         service = (
             self.model.tasks[name].service
             if name in self.model.tasks
             else strip_tasks_prefix(self.model, name)
         )
-        if reach.kind != "direct" or service not in self.model.services or where not in self.nodes:
-            return -1
-        return self._addresses(where, target, reach)
+        if (
+            reach.kind != "direct"
+            or service not in self.model.services
+            or owner not in self.node_ids
+        ):
+            return NO_ROW
+        return self._get_address_list_id(owner, target, reach)
 
-    def entries(self, target: str, reach: Reachability) -> int:
-        """The entry's list for a port of a service in mode host; -1 of others."""
+    def get_host_port_list_id(self, target: str, reach: Reachability) -> int:
+        """Return the external load balancer's list for a host-mode port, or `NO_ROW`."""
         if reach.kind != "host" or target.partition(":")[0] not in self.model.services:
-            return -1
-        return self._addresses(OUTSIDE, target, reach)
+            return NO_ROW
+        return self._get_address_list_id(OUTSIDE, target, reach)
 
-    def shown(
+    def get_discovery_list_id(
         self, source: str, target: str, reach: Reachability, every_ps: int, first_ps: int
     ) -> int:
-        """The list of running tasks that a task keeps, which asks a manager so often, or once as it begins; ``first_ps``: at one of these times."""
-        self._asked[source, target, reach.requested_network] = every_ps, first_ps
-        return self._addresses(source, target, reach)
+        """Return the ID of the task list that a caller polls from the Swarm API.
 
-    def _addresses(self, where: str, target: str, reach: Reachability) -> int:
-        key = (where, target, reach.requested_network)
-        if key not in self._balancers:
+        It polls at `first_ps` plus multiples of `every_ps`, or only at its start for
+        `DISCOVER_ONCE`.
+        """
+        self._poll_schedules[source, target, reach.requested_network] = every_ps, first_ps
+        return self._get_address_list_id(source, target, reach)
+
+    def _get_address_list_id(self, owner: str, target: str, reach: Reachability) -> int:
+        key = (owner, target, reach.requested_network)
+        if key not in self._balancer_ids:
             row = self.table.add_balancer(
-                name_key(_virtual(where, target, reach)),
+                hash_name(_make_list_name(owner, target, reach)),
                 "rr",
                 0,
                 0,
-                self._list(reach),
+                self._get_backend_array(reach),
                 reuse_mode=0,
                 drops_reused_syn=False,
                 expire_nodest=False,
-                node=self.nodes.get(where, 0),
+                node=self.node_ids.get(owner, 0),
             )
-            self._keep(key, row, reach)
-        return self._balancers[key]
+            self._register_list(key, row, reach)
+        return self._balancer_ids[key]
 
-    def _keep(self, key: Virtual, row: int, reach: Reachability) -> None:
-        """A list that is made when it is first used has the changes that were told before."""
-        where, target, by = key
-        alike = where if key in self._asked or where not in self.nodes else "", target, by
-        groups = self._groups.setdefault(alike, [])
-        group = next((one for one in groups if one.are_of(reach)), None)
+    def _register_list(self, key: BackendListKey, row: int, reach: Reachability) -> None:
+        """Register a new backend list, and replay all earlier commands on it."""
+        owner, target, network = key
+        group_key = (
+            owner if key in self._poll_schedules or owner not in self.node_ids else "",
+            target,
+            network,
+        )
+        groups = self._list_groups.setdefault(group_key, [])
+        group = next(
+            (candidate for candidate in groups if candidate.has_same_backends(reach)), None
+        )
         if group is None:
-            group = Lists(
+            group = BackendListGroup(
                 reach, {name: place for place, name in enumerate(reach.candidates)}, [], []
             )
             groups.append(group)
-        self._balancers[key] = row
-        index = self.model.nodes[where].index if where in self.nodes else 0
-        for change in self._changes:
-            self._later(alike, replace(group, rows=[row], nodes=[index]), change, True)
-        group.rows.append(row)
-        group.nodes.append(index)
+        self._balancer_ids[key] = row
+        index = self.model.nodes[owner].index if owner in self.node_ids else 0
+        for command in self._past_commands:
+            self._schedule_in_lists(
+                group_key,
+                replace(group, balancer_ids=[row], node_indexes=[index]),
+                command,
+                is_replay=True,
+            )
+        group.balancer_ids.append(row)
+        group.node_indexes.append(index)
 
-    def _list(self, reach: Reachability) -> Ints:
-        """Who may be chosen, as `FlowTable.balancer` takes it: the same on every node."""
+    def _get_backend_array(self, reach: Reachability) -> Ints:
+        """Return the address and weight of each candidate. All nodes share the array."""
         key = (reach.network, reach.candidates)
-        if key not in self._lists:
-            dests = [(self.address(name, reach.network), 1) for name in reach.candidates]
-            self._lists[key] = np.array(dests, np.int64)
-        return self._lists[key]
+        if key not in self._backend_arrays:
+            dests = [(self.get_source_address(name, reach.network), 1) for name in reach.candidates]
+            self._backend_arrays[key] = np.array(dests, np.int64)
+        return self._backend_arrays[key]
 
-    def _persistence(self, where: str, service: ServiceSpec | None) -> PersistenceSettings | None:
+    def _build_persistence_settings(
+        self, owner: str, service: ServiceSpec | None
+    ) -> PersistenceSettings | None:
         if service is None or service.ipvs.persistence is None:
             return None
-        quiescent = bool(self.setting(where, "expire_quiescent_template"))
+        quiescent = bool(self.get_kernel_setting(owner, "expire_quiescent_template"))
         return PersistenceSettings(
             service.ipvs.persistence, service.ipvs.persistence_prefix, quiescent
         )
 
-    def change(self, change: Change) -> None:
-        """A task's row in the lists of its service changes, on every node at that node's time, or in that of the entry. Raises
-        ``ValueError`` for a task that was not there when the run began."""
-        task = self.model.tasks[change.subject]
-        groups = [(key, group) for key, groups in self._groups.items() for group in groups]
+    def apply_backend_command(self, command: DataPlaneCommand) -> None:
+        """Schedule a backend change in every list that contains the task, each at its node's time.
+
+        Raises:
+            ValueError: If the task did not exist when the lists were created.
+        """
+        task = self.model.tasks[command.subject]
+        groups = [(key, group) for key, groups in self._list_groups.items() for group in groups]
         for key, group in groups:
-            there = self._told(key, change) and group.reach.network in (
+            is_affected = self._is_list_affected(key, command) and group.reach.network in (
                 *task.networks,
                 self.model.ingress_network,
             )
             if (
                 key[1].partition(":")[0] == task.endpoint
-                and change.subject not in group.places
-                and there
+                and command.subject not in group.index_by_task
+                and is_affected
             ):
                 raise ValueError(
-                    f"{change.subject} came at run time and cannot enter the lists of {key[1]}"
+                    f"{command.subject} was created during the run and is not a backend of {key[1]}"
                 )
-        self._changes.append(change)
+        self._past_commands.append(command)
         for key, group in groups:
-            self._later(key, group, change)
+            self._schedule_in_lists(key, group, command)
 
-    def boot(self, node: str, now_ps: int) -> None:
-        """A node that lost power is up again, with empty tables of connections."""
+    def reset_node(self, node: str, now_ps: int) -> None:
+        """Clear the conntrack and IPVS connection entries of a node that has rebooted."""
         balancers = [
-            row for (where, *_), row in self._balancers.items() if where == node and row >= 0
+            row for (owner, *_), row in self._balancer_ids.items() if owner == node and row >= 0
         ]
-        self.table.clear_node(self.nodes[node], balancers, now_ps)
+        self.table.clear_node(self.node_ids[node], balancers, now_ps)
 
-    def _told(self, key: Virtual, change: Change) -> bool:
-        """Whether a list has rows of this kind."""
-        if key in self._asked or change.what in SHOWN:
-            return key in self._asked and change.what in SHOWN
-        return (key[0] == OUTSIDE) == (change.what in PORTS)
+    def _is_list_affected(self, key: BackendListKey, command: DataPlaneCommand) -> bool:
+        """Return whether this kind of command applies to this kind of list."""
+        if key in self._poll_schedules or command.kind in DISCOVERY_COMMANDS:
+            return key in self._poll_schedules and command.kind in DISCOVERY_COMMANDS
+        return (key[0] == OUTSIDE) == (command.kind in HOST_PORT_COMMANDS)
 
-    def _later(self, key: Virtual, group: Lists, change: Change, before: bool = False) -> None:
-        """A change comes to lists, to each when its node hears of it. ``before``: it was told before there were such lists."""
-        if change.subject not in group.places or not self._told(key, change):
+    def _schedule_in_lists(
+        self,
+        key: BackendListKey,
+        group: BackendListGroup,
+        command: DataPlaneCommand,
+        *,
+        is_replay: bool = False,
+    ) -> None:
+        """Schedule a command in a group of lists. `is_replay` means that it predates the lists."""
+        if command.subject not in group.index_by_task or not self._is_list_affected(key, command):
             return
-        if change.network and change.network != group.reach.network:
+        if command.network and command.network != group.reach.network:
             return
-        times = change.times_ps
-        due = np.full(len(group.rows), change.at_ps) if times is None else times[group.nodes]
-        if key in self._asked:
-            every, first = self._asked[key]
-            known = due <= -self.model.scenario.warmup_ps  # what is so from the beginning
-            if every == DISCOVER_ONCE and not before:
-                later = np.full_like(due, NEVER_PS)
+        times = command.times_ps
+        due_ps = (
+            np.full(len(group.balancer_ids), command.at_ps)
+            if times is None
+            else times[group.node_indexes]
+        )
+        if key in self._poll_schedules:
+            every, first = self._poll_schedules[key]
+            is_initial = (
+                due_ps <= -self.model.scenario.warmup_ps
+            )  # The initial state needs no poll.
+            if every == DISCOVER_ONCE and not is_replay:
+                seen_at_ps = np.full_like(due_ps, NEVER_PS)
             else:
-                later = first - (first - due) // (every or 1) * (every or 1)
-            due = np.where(known | (due >= NEVER_PS), due, later)
+                seen_at_ps = first - (first - due_ps) // (every or 1) * (every or 1)
+            due_ps = np.where(is_initial | (due_ps >= NEVER_PS), due_ps, seen_at_ps)
         self.table.schedule_change(
-            np.array(group.rows),
-            group.places[change.subject],
-            WHATS[change.what],
-            change.value,
-            due,
+            np.array(group.balancer_ids),
+            group.index_by_task[command.subject],
+            LIST_OPERATION_BY_COMMAND[command.kind],
+            command.value,
+            due_ps,
         )
 
-    def limits(self, node: str) -> dict[str, int]:
-        """What a node's kernel keeps of connections in a namespace at the most; see `netsim.simulation.dataplane.tables.Node`."""
-        evicts = sysctls.can_evict_closing_nat_entries(self.setting(node, "version"))
-        return {"max_tracked": int(self.setting(node, "nf_conntrack_max")), "evicts": evicts}
+    def get_conntrack_limits(self, node: str) -> dict[str, int]:
+        """Return the `NodeRow` fields that limit a node's conntrack table."""
+        evicts = sysctls.can_evict_closing_nat_entries(self.get_kernel_setting(node, "version"))
+        return {
+            "conntrack_max": int(self.get_kernel_setting(node, "nf_conntrack_max")),
+            "can_evict_nat": evicts,
+        }
 
-    def tracked(self, node: str) -> tuple[int, int]:
-        """Entries that a node's conntrack has in all its namespaces, and the buckets of its table."""
-        entries = y.node_at(self.table.memory, self.nodes[node]).count
-        return entries, int(self.setting(node, "nf_conntrack_buckets"))
+    def get_conntrack_size(self, node: str) -> tuple[int, int]:
+        """Return a node's conntrack entry count in all namespaces, and its bucket count."""
+        entries = layout.node_at(self.table.memory, self.node_ids[node]).count
+        return entries, int(self.get_kernel_setting(node, "nf_conntrack_buckets"))
 
-    def peaks(self) -> dict[str, int]:
-        """The most entries that each node had at once in all its namespaces."""
-        peaks = {name: y.node_at(self.table.memory, row).peak for name, row in self.nodes.items()}
+    def get_conntrack_peaks(self) -> dict[str, int]:
+        """Return the highest conntrack entry count of each node that had any."""
+        peaks = {
+            name: layout.node_at(self.table.memory, row).peak for name, row in self.node_ids.items()
+        }
         return {name: peak for name, peak in sorted(peaks.items()) if peak}
 
-    def warnings(self) -> list[Message]:
-        """What broke connections without a request's error naming it, and what helps."""
-        broken = self.table.tables.orphaned_packets
-        own = collect_plugin_warnings(
+    def collect_warnings(self) -> list[Message]:
+        """Return warnings about failed scheduler plug-ins and orphaned IPVS connections."""
+        orphaned_packets = self.table.tables.orphaned_packets
+        other = collect_plugin_warnings(
             {service.ipvs.scheduler for service in self.model.scenario.services.values()}
         )
-        if not broken:
-            return own
+        if not orphaned_packets:
+            return other
         if (
             self.model.scenario.duration + self.model.scenario.warmup_ps
             < sysctls.load_conntrack_timeouts_ps()["idle"]
         ):
-            return [*own, message("run_warning.ipvs_backend_removed", packets=broken)]
-        return [*own, message("run_warning.ipvs_entry_expired", packets=broken)]
+            return [*other, message("run_warning.ipvs_backend_removed", packets=orphaned_packets)]
+        return [*other, message("run_warning.ipvs_entry_expired", packets=orphaned_packets)]

@@ -1,9 +1,10 @@
-"""Rows of what nodes have: transmitters with what limits them, cores, receive rings."""
+"""Builds the rows of the nodes' hardware: links, switch buffers, cores and receive rings."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from netsim.core.jit.records import NO_ROW
 from netsim.network.linux.gro import INTERLEAVE_SLOTS
 from netsim.network.linux.shaping import MILLION
 from netsim.network.linux.sysctl import rejects_late_packets
@@ -11,132 +12,160 @@ from netsim.network.model.entities import parallel_link_names
 from netsim.network.model.fabric import parallel_link_groups
 from netsim.network.path.stage import LinkSpec
 from netsim.simulation.dataplane import tables
-from netsim.simulation.dataplane.keys import name_key
-from netsim.simulation.dataplane.setup.stations import Ring, Station
-from netsim.simulation.dataplane.setup.table import numbers, or_none
+from netsim.simulation.dataplane.keys import hash_name
+from netsim.simulation.dataplane.setup.resources import RingSpec, SimulatedResource
+from netsim.simulation.dataplane.setup.row_buffer import encode_optional, pack_cells
 
 if TYPE_CHECKING:
-    from netsim.simulation.dataplane.setup.builder import Builder
+    from netsim.simulation.dataplane.setup.builder import TableBuilder
 
-#: A GSO skb of 64 KiB with its headers on each packet.
+#: The wire size of a 64 KiB GSO skb, including the headers of all its packets.
 MAX_SKB_BYTES = 72_000
 
 
-def add_links(builder: Builder) -> None:
-    """Rows of all transmitters, and of the buffers that they share."""
-    stations, model = builder.world.stations, builder.world.model
-    # It matters whose packets alternate on the wires where some card polls and something moves in bulk.
+def add_links(builder: TableBuilder) -> None:
+    """Add the rows of all links and shared switch buffers."""
+    resources, model = builder.topology.resources, builder.topology.model
+    # Packet interleaving matters only for GRO, which needs bulk flows and a NIC that polls.
     bulk = any(load.bulk is not None for load in model.scenario.load.values())
-    merges = bulk and any(
+    uses_gro = bulk and any(
         node.profile.cost("nic.rx").cold_start_ps > 0 for node in model.nodes.values()
     )
     shared = {
-        name: number for number, memory in enumerate(stations.shared) for name in memory.links
+        name: number
+        for number, memory in enumerate(resources.switch_buffers)
+        for name in memory.links
     }
-    for name, spec in stations.links.items():
-        station = stations.all[name]
-        builder.link_index[name] = builder.links.add(
-            station=station.row,
-            rate=spec.rate_bps or 0,
-            buffer=or_none(spec.buffer_bytes),
-            ring=or_none(spec.ring_packets),
-            free_at=-tables.NEVER,
-            queued=-1,
-            ahead_at=-tables.NEVER,
-            node=builder.node_index.get(station.node, -1),
-            port=station.kind == "switch",
-            **_limits(builder, station, spec, shared.get(name, -1), merges),
+    for name, spec in resources.links.items():
+        resource = resources.by_name[name]
+        builder.link_ids[name] = builder.links.add(
+            resource_id=resource.row_id,
+            rate_bps=spec.rate_bps or 0,
+            buffer_bytes=encode_optional(spec.buffer_bytes),
+            ring_packets=encode_optional(spec.ring_packets),
+            free_at_ps=-tables.NEVER,
+            older_skbs=NO_ROW,
+            sparse_free_at_ps=-tables.NEVER,
+            node_id=builder.node_ids.get(resource.node, NO_ROW),
+            is_switch_port=resource.kind == "switch",
+            **_build_link_features(
+                builder, resource, spec, shared.get(name, NO_ROW), tracks_interleaving=uses_gro
+            ),
         )
     for group, count, spread in parallel_link_groups(model):
-        first = builder.link_index[f"{group}1"]
-        builder.links.set(first, lanes=count if spread else 1)
-        for place, name in enumerate(parallel_link_names(group, count)):
-            assert builder.link_index[name] == first + place  # one after the other
-            builder.links.set(first + place, lane=place)
-    for memory in stations.shared:
-        ports = builder.listed(builder.link_index[name] for name in memory.links)
-        builder.shared.add(
-            size=memory.size_bytes, alpha=memory.alpha, first_link=ports, links=len(memory.links)
+        first = builder.link_ids[f"{group}1"]
+        builder.links.set(first, active_lane_count=count if spread else 1)
+        for index, name in enumerate(parallel_link_names(group, count)):
+            # Parallel links have consecutive rows.
+            assert builder.link_ids[name] == first + index
+            builder.links.set(first + index, lane_offset=index)
+    for memory in resources.switch_buffers:
+        ports = builder.add_int_list(builder.link_ids[name] for name in memory.links)
+        builder.switch_buffers.add(
+            size_bytes=memory.size_bytes,
+            alpha_permille=memory.alpha_permille,
+            links_offset=ports,
+            link_count=len(memory.links),
         )
 
 
-def _limits(
-    builder: Builder, station: Station, spec: LinkSpec, shared: int, merges: bool
+def _build_link_features(
+    builder: TableBuilder,
+    resource: SimulatedResource,
+    spec: LinkSpec,
+    shared: int,
+    *,
+    tracks_interleaving: bool,
 ) -> dict[str, int]:
-    """The columns of a transmitter that `Link.limits` tells of."""
-    columns = {"packet": spec.min_packet_interval_ps, "shared": shared}
-    limits = tables.LIMIT_PACKETS * (spec.min_packet_interval_ps > 0) | tables.LIMIT_SHARED * (
-        shared >= 0
-    )
-    if merges:
-        cpus = builder.world.stations.cpus.get(station.node) if station.kind == "nic_tx" else None
-        builder.turns.append(numbers([-tables.NEVER] * INTERLEAVE_SLOTS))
-        flows = (
-            INTERLEAVE_SLOTS if cpus is None else min(INTERLEAVE_SLOTS, len(cpus.cores))
-        )  # a transmit queue for each core (XPS)
-        columns |= {"turns": len(builder.turns), "alternate": flows}
-        limits |= tables.LIMIT_TURNS
-    if spec.baseline_bps is not None:
-        # While an skb is on its way, credit for the next one gathers, or the baseline would not be reached.
-        most = max(spec.credit_bytes, MAX_SKB_BYTES) * MILLION
-        baseline = max(1, spec.baseline_bps // 8)
-        columns |= {"baseline": baseline, "max_credit": most, "credit_out": tables.NEVER}
+    """Return a link's `feature_flags`, and the fields of the features that are on."""
+    columns = {"min_packet_interval_ps": spec.min_packet_interval_ps, "switch_buffer_id": shared}
+    features = tables.HAS_PACKET_RATE_LIMIT if spec.min_packet_interval_ps > 0 else 0
+    if shared >= 0:
+        features |= tables.HAS_SHARED_BUFFER
+    if tracks_interleaving:
+        # A NIC has one transmit queue for each core (XPS).
+        cpus = (
+            builder.topology.resources.cpus_by_node.get(resource.node)
+            if resource.kind == "nic_tx"
+            else None
+        )
+        flows = INTERLEAVE_SLOTS if cpus is None else min(INTERLEAVE_SLOTS, len(cpus.cores))
         columns |= {
-            "credit": spec.credit_bytes * MILLION,
-            "credit_since": -builder.world.scenario.warmup_ps,
+            "flow_departures_id": len(builder.flow_departures_ps),
+            "max_interleaved_flows": flows,
         }
-        limits |= tables.LIMIT_CREDIT
-    elif spec.flow_queue_count:
-        columns |= {"fair": len(builder.fair) + 1, "queues": spec.flow_queue_count}
-        builder.fair += [-tables.NEVER] * spec.flow_queue_count
-        limits |= tables.LIMIT_FAIR
-    return {**columns, "limits": limits}
+        builder.flow_departures_ps.append(pack_cells([-tables.NEVER] * INTERLEAVE_SLOTS))
+        features |= tables.TRACKS_INTERLEAVING
+    if spec.baseline_bps is not None:
+        columns |= {
+            "baseline_bytes_per_s": max(1, spec.baseline_bps // 8),
+            # The bucket must hold one whole skb, or the link could not reach its baseline rate.
+            "max_credit_microbytes": max(spec.credit_bytes, MAX_SKB_BYTES) * MILLION,
+            "credit_microbytes": spec.credit_bytes * MILLION,
+            "credit_updated_at_ps": -builder.topology.scenario.warmup_ps,
+            "credit_exhausted_at_ps": tables.NEVER,
+        }
+        features |= tables.HAS_BURST_CREDIT
+    elif count := spec.flow_queue_count:
+        columns |= {"first_flow_queue_id": len(builder.fq_departures_ps), "flow_queue_count": count}
+        builder.fq_departures_ps += [-tables.NEVER] * count
+        features |= tables.HAS_FAIR_QUEUEING
+    return {**columns, "feature_flags": features}
 
 
-def add_nodes(builder: Builder) -> None:
-    """Rows of all cores, nodes and rings."""
-    stations, state = builder.world.stations, builder.world.state
-    idle = builder.cores.row(softirq_until=-tables.NEVER, first_waiting=-1, thread=-1, last=-1)
-    empty = builder.rings.row(queued=-1, raised=-tables.NEVER)
-    cores = [core for machine in stations.cores.values() for core in machine]
+def add_nodes(builder: TableBuilder) -> None:
+    """Add the rows of all cores, nodes and receive rings."""
+    resources, state = builder.topology.resources, builder.topology.flow_tables
+    idle = builder.cores.make_template(
+        softirq_until_ps=-tables.NEVER,
+        first_waiting_id=NO_ROW,
+        running_thread_id=NO_ROW,
+        last_thread_id=NO_ROW,
+    )
+    empty = builder.rings.make_template(waiting_skbs=NO_ROW, last_interrupt_ps=-tables.NEVER)
+    cores = [core for machine in resources.cores_by_machine.values() for core in machine]
     builder.cores.extend(
         [idle] * len(cores),
-        key=[name_key(one.name) for one in cores],
-        station=[one.row for one in cores],
+        key=[hash_name(item.name) for item in cores],
+        resource_id=[item.row_id for item in cores],
     )
-    rows, all_rings = {core: row for row, core in enumerate(cores)}, list[Ring]()
-    for name, node in builder.world.model.nodes.items():
-        cpu, rings, cost = stations.cpus[name], stations.rings[name], node.profile.cost
-        machine = stations.cores[cpu.cores[0].node]
+    rows, all_rings = {core: row for row, core in enumerate(cores)}, list[RingSpec]()
+    for name, node in builder.topology.model.nodes.items():
+        cpu, rings, cost = (
+            resources.cpus_by_node[name],
+            resources.rings_by_node[name],
+            node.profile.cost,
+        )
+        machine = resources.cores_by_machine[cpu.cores[0].node]
         builder.nodes.add(
-            first_core=rows[machine[0]],
-            cores=len(cpu.cores),
-            core_shift=rows[cpu.cores[0]] - rows[machine[0]],
-            core_wrap=len(machine),
-            shared=cpu.shared,
-            smt=round((node.smt_speed or 0) * 1e6),
-            quantum=cpu.quantum_ps,
-            first_ring=len(all_rings),
-            rings=len(rings),
-            queues=stations.queues[name],
-            rfs="rfs" in node.nic.offloads,
-            tls=cost("tls.handshake").fixed_ps,
-            tls_record=cost("tls.record").fixed_ps,
-            tls_record_fs=cost("tls.record").per_byte_fs,
-            socket=cost("tcp.socket").fixed_ps,
-            key=name_key(name),
-            group=-1,
-            tracked=state.nodes[name],
-            buckets=state.tracked(name)[1],
-            strict=rejects_late_packets(node.profile.kernel["version"]),
-            **builder.patterns.columns(node),
-            **state.limits(name),
+            first_core_id=rows[machine[0]],
+            core_count=len(cpu.cores),
+            core_offset=rows[cpu.cores[0]] - rows[machine[0]],
+            machine_core_count=len(machine),
+            shares_cores=cpu.is_shared,
+            smt_speed_ppm=round((node.smt_speed or 0) * 1e6),
+            time_slice_ps=cpu.quantum_ps,
+            first_ring_id=len(all_rings),
+            ring_count=len(rings),
+            rx_queue_count=resources.rx_queue_counts[name],
+            uses_rfs="rfs" in node.nic.offloads,
+            tls_handshake_ps=cost("tls.handshake").fixed_ps,
+            tls_record_ps=cost("tls.record").fixed_ps,
+            tls_per_byte_fs=cost("tls.record").per_byte_fs,
+            accept_cpu_ps=cost("tcp.socket").fixed_ps,
+            key=hash_name(name),
+            partition_index=tables.UNSET,
+            conntrack_node_id=state.node_ids[name],
+            conntrack_buckets=state.get_conntrack_size(name)[1],
+            rejects_late_packets=rejects_late_packets(node.profile.kernel["version"]),
+            **builder.patterns.build_node_fields(node),
+            **state.get_conntrack_limits(name),
         )
         all_rings += rings
     builder.rings.extend(
         [empty] * len(all_rings),
-        station=[one.station.row for one in all_rings],
-        size=[one.size_packets for one in all_rings],
-        core=[one.core for one in all_rings],
-        moderation=[one.moderation_ps for one in all_rings],
+        resource_id=[item.resource.row_id for item in all_rings],
+        size_packets=[item.size_packets for item in all_rings],
+        core_index=[item.core_index for item in all_rings],
+        moderation_ps=[item.moderation_ps for item in all_rings],
     )

@@ -1,4 +1,4 @@
-"""A path made ready for its stations: thread stages at both ends, visits in between."""
+"""Groups the stages of a packet path into sender stages, hops and receiver stages."""
 
 from __future__ import annotations
 
@@ -7,17 +7,17 @@ from collections.abc import Sequence
 from netsim.network.path.stage import PacketPath, PacketStage, StageContext, select_link
 
 FS_PER_PS = 1000
-PS_BITS = 8 * 10**12  # of a byte at 1 bit/s
-ANY_SIZE = 1 << 62
-#: What each further fragment has again: an IPv4 header (RFC 791) and its own frame (IEEE 802.3, as in netsim.network.path.builder).
-FRAGMENT_BYTES = 20 + 38
-MIN_FRAME_BYTES = 84  # 64 B frame + preamble 8 + gap 12 (IEEE 802.3)
+BYTE_PS_AT_1_BPS = 8 * 10**12  # The transmission time of one byte at 1 bit/s.
+UNLIMITED_BYTES = 1 << 62
+#: The overhead of each further fragment: an IPv4 header (RFC 791) and Ethernet framing.
+FRAGMENT_OVERHEAD_BYTES = 20 + 38
+MIN_FRAME_BYTES = 84  # A 64-byte frame, the preamble and the interframe gap (IEEE 802.3).
 
-Cost = list[tuple[str, int]]
+StageCosts = list[tuple[str, int]]
 
 
 def stage_cost_ps(stage: PacketStage, payload_bytes: int, packets: int) -> int:
-    """Picoseconds of one stage for one skb."""
+    """Return the time that one stage needs for an skb, without contention."""
     if payload_bytes <= stage.free_up_to_bytes:
         return 0
     return (
@@ -27,122 +27,146 @@ def stage_cost_ps(stage: PacketStage, payload_bytes: int, packets: int) -> int:
     )
 
 
-class Visit:
-    """Consecutive stages on one station."""
+class RouteHop:
+    """Consecutive stages of a path that run on the same resource. It becomes a `HopRow`."""
 
     __slots__ = (
         "context",
-        "station",
+        "resource",
         "node",
         "stages",
         "overhead_bytes",
-        "chooses",
-        "max_bytes",
-        "fragments",
-        "crowded",
-        "poll_ps",
-        "steered",
-        "stations",
-        "_costs",
+        "selects_backend",
+        "max_payload_bytes",
+        "fragment_count",
+        "has_contention_cost",
+        "interrupt_ps",
+        "rps_mode",
+        "lane_resources",
+        "_costs_by_size",
     )
 
     def __init__(self, first: PacketStage, overhead_bytes: int, mss_bytes: int) -> None:
         self.context = first.context
-        self.station = first.resource
+        self.resource = first.resource
         lanes = range(1, first.link_count + 1) if first.link_count > 1 else ("",)
-        self.stations = tuple(f"{first.resource}{number}" for number in lanes)
+        self.lane_resources = tuple(f"{first.resource}{number}" for number in lanes)
         self.node = first.node
         self.stages = [first]
-        self.overhead_bytes = overhead_bytes  # per wire packet, when it leaves this visit
-        self.chooses = first.selects_backend
-        most = first.max_payload_bytes
-        #: An skb of more bytes has packets that are too large for the card that it came to; of a link, that have been cut
-        #: into so many fragments before it.
-        self.max_bytes = ANY_SIZE if most is None or mss_bytes <= most else most
-        self.fragments = first.fragments
-        self.crowded = first.has_contention_cost
-        self.poll_ps = first.cold_start_ps
-        self.steered = first.rps_mode
-        self._costs: dict[int, Cost] = {}
+        self.overhead_bytes = overhead_bytes  # Per packet, when it leaves this hop.
+        self.selects_backend = first.selects_backend
+        limit_bytes = first.max_payload_bytes
+        #: A larger skb exceeds the receiving NIC's MTU, or crosses this link in fragments.
+        self.max_payload_bytes = (
+            UNLIMITED_BYTES if limit_bytes is None or mss_bytes <= limit_bytes else limit_bytes
+        )
+        self.fragment_count = first.fragments
+        self.has_contention_cost = first.has_contention_cost
+        self.interrupt_ps = first.cold_start_ps
+        self.rps_mode = first.rps_mode
+        self._costs_by_size: dict[int, StageCosts] = {}
 
-    def takes(self, stage: PacketStage, overhead_bytes: int) -> bool:
-        """Make the next stage a part of it, if that goes on on the same core; whether it does."""
+    def try_merge_stage(self, stage: PacketStage, overhead_bytes: int) -> bool:
+        """Append the next stage if it runs on the same core, and return whether it does."""
         same = stage.context == self.context and stage.node == self.node and not stage.rps_mode
         if not same or stage.context in (StageContext.LINK, StageContext.DELAY):
             return False
         self.stages.append(stage)
-        self.poll_ps += stage.cold_start_ps
+        self.interrupt_ps += stage.cold_start_ps
         self.overhead_bytes = overhead_bytes
-        self.chooses |= stage.selects_backend
-        self.crowded |= stage.has_contention_cost
+        self.selects_backend |= stage.selects_backend
+        self.has_contention_cost |= stage.has_contention_cost
         return True
 
     @property
-    def again_ps(self) -> int:
-        """What each further skb of a unit costs here, beside what its wire packets do."""
+    def extra_skb_ps(self) -> int:
+        """The CPU time for each further skb when GRO cannot merge all packets into one."""
         return sum(s.fixed_ps for s in self.stages if s.stage != "nic.rx")
 
-    def pieces(self, payload_bytes: int) -> int:
-        """Frames on this link for each wire packet of an skb: the last one of an skb counts as the others."""
-        return self.fragments if payload_bytes > self.max_bytes else 1
+    def count_fragments(self, payload_bytes: int) -> int:
+        """Return the number of IP fragments that each packet of an skb has on this link."""
+        return self.fragment_count if payload_bytes > self.max_payload_bytes else 1
 
-    def costs(self, payload_bytes: int, packets: int) -> Cost:
-        """Time by stage, at least 1 ps in all. Kept, since most messages have one of a few sizes."""
-        if payload_bytes not in self._costs:
-            kept = [(s.stage, stage_cost_ps(s, payload_bytes, packets)) for s in self.stages]
-            self._costs[payload_bytes] = (
-                kept if any(ps for _, ps in kept) else [(kept[0][0], 1), *kept[1:]]
+    def get_stage_costs(self, payload_bytes: int, packets: int) -> StageCosts:
+        """Return each stage's name and time for an skb, at least 1 ps in total. It is cached."""
+        if payload_bytes not in self._costs_by_size:
+            costs = [(s.stage, stage_cost_ps(s, payload_bytes, packets)) for s in self.stages]
+            self._costs_by_size[payload_bytes] = (
+                costs if any(ps for _, ps in costs) else [(costs[0][0], 1), *costs[1:]]
             )
-        return self._costs[payload_bytes]
+        return self._costs_by_size[payload_bytes]
 
-    def station_of(self, flow: int, used: Sequence[int] | None = None) -> str:
-        """The transmitter that a flow with this hash takes; ``used``: the places of those that are, if not all are."""
-        if used is None:
-            return self.stations[select_link(flow, len(self.stations))]
-        return self.stations[used[select_link(flow, len(used))]]
+    def select_lane(self, flow: int, active_lanes: Sequence[int] | None = None) -> str:
+        """Return the parallel link that a flow hashes to, among the `active_lanes` if given."""
+        if active_lanes is None:
+            return self.lane_resources[select_link(flow, len(self.lane_resources))]
+        return self.lane_resources[active_lanes[select_link(flow, len(active_lanes))]]
 
 
-class Route:
-    """The visits of a path. THREAD stages at its two ends belong to the sender's and receiver's threads."""
+class PacketRoute:
+    """The hops of a path, and the stages at both ends that run on the endpoints' threads."""
 
-    __slots__ = ("send", "recv", "visits", "mss_bytes", "pieces", "queue_bytes")
+    __slots__ = (
+        "send_stages",
+        "receive_stages",
+        "hops",
+        "mss_bytes",
+        "batch_packets",
+        "tsq_limit_bytes",
+    )
 
     def __init__(self, path: PacketPath) -> None:
         self.mss_bytes = path.mss_bytes
-        self.queue_bytes = path.tsq_limit_bytes
+        self.tsq_limit_bytes = path.tsq_limit_bytes
         stages = path.stages
         first, last = 0, len(stages)
         while first < last and stages[first].context == StageContext.THREAD:
             first += 1
         while last > first and stages[last - 1].context == StageContext.THREAD:
             last -= 1
-        self.send = stages[:first]
-        self.recv = stages[last:]
-        costly = all(any(s.per_byte_fs for s in end) for end in (self.send, self.recv))
-        #: Wire packets of a bulk flow that go on together, 0: a whole skb. Nobody need know where both ends cost nothing.
-        self.pieces = path.packets_per_rx_batch if costly else 0
-        overhead = sum(s.bytes_added for s in self.send)
-        self.visits: list[Visit] = []
+        self.send_stages = stages[:first]
+        self.receive_stages = stages[last:]
+        has_byte_costs = all(
+            any(s.per_byte_fs for s in end) for end in (self.send_stages, self.receive_stages)
+        )
+        #: Packets of a bulk flow that travel together, or 0 for whole skbs. Batches matter only if
+        #: both ends have a cost per byte.
+        self.batch_packets = path.packets_per_rx_batch if has_byte_costs else 0
+        overhead = sum(s.bytes_added for s in self.send_stages)
+        self.hops: list[RouteHop] = []
         for stage in stages[first:last]:
             overhead += stage.bytes_added
-            if not (self.visits and self.visits[-1].takes(stage, overhead)):
-                self.visits.append(Visit(stage, overhead, path.mss_bytes))
+            if not (self.hops and self.hops[-1].try_merge_stage(stage, overhead)):
+                self.hops.append(RouteHop(stage, overhead, path.mss_bytes))
 
-    def packets(self, payload_bytes: int) -> int:
-        """Wire packets of one skb."""
+    def count_packets(self, payload_bytes: int) -> int:
+        """Return the number of packets in an skb of this size."""
         return max(1, -(-payload_bytes // self.mss_bytes))
 
-    def send_cost(self, payload_bytes: int, goes_on: bool = False) -> Cost:
-        """What the sending thread does, by stage; ``goes_on``: with what it is at already."""
-        return self._ends(self.send, payload_bytes, goes_on)
+    def compute_send_costs(
+        self, payload_bytes: int, *, continues_syscall: bool = False
+    ) -> StageCosts:
+        """Return the sender's CPU time by stage. A continued call skips the fixed costs."""
+        return self._compute_thread_costs(
+            self.send_stages, payload_bytes, continues_syscall=continues_syscall
+        )
 
-    def recv_cost(self, payload_bytes: int, goes_on: bool = False) -> Cost:
-        """What the receiving thread does, by stage; ``goes_on``: within the same system call."""
-        return self._ends(self.recv, payload_bytes, goes_on)
+    def compute_receive_costs(
+        self, payload_bytes: int, *, continues_syscall: bool = False
+    ) -> StageCosts:
+        """Return the receiver's CPU time by stage. A continued call skips the fixed costs."""
+        return self._compute_thread_costs(
+            self.receive_stages, payload_bytes, continues_syscall=continues_syscall
+        )
 
-    def _ends(self, stages: tuple[PacketStage, ...], payload_bytes: int, goes_on: bool) -> Cost:
-        packets = self.packets(payload_bytes)
+    def _compute_thread_costs(
+        self, stages: tuple[PacketStage, ...], payload_bytes: int, *, continues_syscall: bool
+    ) -> StageCosts:
+        packets = self.count_packets(payload_bytes)
         return [
-            (s.stage, stage_cost_ps(s, payload_bytes, packets) - (s.fixed_ps if goes_on else 0))
+            (
+                s.stage,
+                stage_cost_ps(s, payload_bytes, packets) - (s.fixed_ps if continues_syscall else 0),
+            )
             for s in stages
         ]

@@ -1,86 +1,93 @@
-"""Rows of routes, their visits and stages: equal ones share theirs."""
+"""Stores routes, hops and stages as table rows. Equal ones share a row."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from netsim.core.jit.records import NO_ROW
 from netsim.network.path.stage import PacketStage, StageContext
 from netsim.results.records.latency_components import COMPONENT_INDEX
 from netsim.simulation.dataplane import tables
-from netsim.simulation.dataplane.setup.route import Route, Visit
-from netsim.simulation.dataplane.setup.table import Table, numbers
+from netsim.simulation.dataplane.setup.route import PacketRoute, RouteHop
+from netsim.simulation.dataplane.setup.row_buffer import RowBuffer, pack_cells
 
 
 class RouteTables:
-    """The tables of routes, visits and stages. ``node_index``, ``link_index``: rows of nodes and links by name."""
+    """The route, hop and stage rows of a run. It takes the row IDs of nodes and links."""
 
     def __init__(self, node_index: Mapping[str, int], link_index: Mapping[str, int]) -> None:
-        self.node_index = node_index
-        self.link_index = link_index
-        self.routes = Table(tables.Route)
-        self.visits = Table(tables.Visit)
-        self.stages = Table(tables.Stage)
-        self._known_routes: dict[Any, int] = {}
-        self._known_visits: dict[tuple[int, ...], int] = {}
-        self._known_stages: dict[Any, int] = {}
+        self.node_ids = node_index
+        self.link_ids = link_index
+        self.routes = RowBuffer(tables.RouteRow)
+        self.hops = RowBuffer(tables.HopRow)
+        self.stages = RowBuffer(tables.StageRow)
+        self._route_ids: dict[Any, int] = {}
+        self._hop_ids: dict[tuple[int, ...], int] = {}
+        self._stage_ids: dict[Any, int] = {}
 
-    def route(self, route: Route) -> int:
-        """A route's row with its visits and stages; equal routes share theirs."""
-        return self.route_row(
-            tuple(self.visit_row(self.fields(v)) for v in route.visits), self.rest(route)
+    def add_route(self, route: PacketRoute) -> int:
+        """Add a route with its hops and stages, and return its ID."""
+        return self.add_route_row(
+            tuple(self.add_hop_row(self.build_hop_fields(v)) for v in route.hops),
+            self.build_route_fields(route),
         )
 
-    def rest(self, route: Route) -> tuple[int, ...]:
-        """The fields of `netsim.simulation.dataplane.tables.Route` from ``mss`` on, which are the same wherever the route leads."""
-        send, recv = self.stage_rows(route.send), self.stage_rows(route.recv)
-        return (route.mss_bytes, *send, *recv, route.pieces, route.queue_bytes)
+    def build_route_fields(self, route: PacketRoute) -> tuple[int, ...]:
+        """Return the `RouteRow` fields from `mss_bytes` on, which do not depend on nodes."""
+        send, recv = self.add_stages(route.send_stages), self.add_stages(route.receive_stages)
+        return (route.mss_bytes, *send, *recv, route.batch_packets, route.tsq_limit_bytes)
 
-    def route_row(self, visits: tuple[int, ...], rest: tuple[int, ...]) -> int:
-        """The row of a route of the visits in these rows."""
-        row = self._known_routes.get((visits, rest))
+    def add_route_row(self, hops: tuple[int, ...], other_fields: tuple[int, ...]) -> int:
+        """Add a route from its hop IDs and other fields, and return its ID."""
+        row = self._route_ids.get((hops, other_fields))
         if row is None:
             rows = self.routes.rows
-            row = self._known_routes[visits, rest] = len(rows)
-            rows.append(numbers((len(visits), *rest)))
-            for first in range(0, len(visits), tables.Route.WIDTH):
-                some = visits[first : first + tables.Route.WIDTH]
-                rows.append(numbers((*some, *[0] * (tables.Route.WIDTH - len(some)))))
+            row = self._route_ids[hops, other_fields] = len(rows)
+            rows.append(pack_cells((len(hops), *other_fields)))
+            for first in range(0, len(hops), tables.RouteRow.WIDTH):
+                chunk = hops[first : first + tables.RouteRow.WIDTH]
+                rows.append(pack_cells((*chunk, *[0] * (tables.RouteRow.WIDTH - len(chunk)))))
         return row
 
-    def visit_row(self, visit: tuple[int, ...]) -> int:
-        """The row of a visit with these fields up to ``again``."""
-        row = self._known_visits.get(visit)
+    def add_hop_row(self, hop: tuple[int, ...]) -> int:
+        """Add a hop from its fields up to `extra_skb_ps`, and return its ID."""
+        row = self._hop_ids.get(hop)
         if row is None:
-            row = self._known_visits[visit] = len(self.visits.rows)
-            self.visits.rows.append(
-                numbers((*visit, -1, *[0] * (tables.Visit.WIDTH - len(visit) - 1)))
+            row = self._hop_ids[hop] = len(self.hops.rows)
+            self.hops.rows.append(
+                pack_cells((*hop, tables.UNSET, *[0] * (tables.HopRow.WIDTH - len(hop) - 1)))
             )
         return row
 
-    def fields(self, visit: Visit) -> tuple[int, ...]:
-        """The fields of `netsim.simulation.dataplane.tables.Visit` up to ``again``."""
-        where = self.node_index.get(visit.node, -1)
-        if visit.context == StageContext.LINK:
-            where = self.link_index[visit.stations[0]]  # the others stand behind it
-        return (int(visit.context), where, len(visit.stations), *self.anywhere(visit))
-
-    def anywhere(self, visit: Visit) -> tuple[int, ...]:
-        """The fields from ``overhead`` on, which are the same wherever the visit is."""
+    def build_hop_fields(self, hop: RouteHop) -> tuple[int, ...]:
+        """Return the `HopRow` fields up to `extra_skb_ps`."""
+        location_id = self.node_ids.get(hop.node, NO_ROW)
+        if hop.context == StageContext.LINK:
+            location_id = self.link_ids[hop.lane_resources[0]]  # Parallel links follow the first.
         return (
-            visit.overhead_bytes,
-            int(visit.chooses),
-            visit.max_bytes,
-            int(visit.crowded),
-            *self.stage_rows(visit.stages),
-            visit.poll_ps,
-            visit.fragments,
-            visit.steered,
-            visit.again_ps if visit.context == StageContext.SOFTIRQ else 0,
+            int(hop.context),
+            location_id,
+            len(hop.lane_resources),
+            *self.build_hop_cost_fields(hop),
         )
 
-    def stage_rows(self, stages: Sequence[PacketStage]) -> tuple[int, int]:
-        """Where equal stages in a row stand (`netsim.simulation.dataplane.tables.Stage`), and how many they are."""
+    def build_hop_cost_fields(self, hop: RouteHop) -> tuple[int, ...]:
+        """Return the `HopRow` fields from `overhead_bytes` on, which hold on any node."""
+        return (
+            hop.overhead_bytes,
+            int(hop.selects_backend),
+            hop.max_payload_bytes,
+            int(hop.has_contention_cost),
+            *self.add_stages(hop.stages),
+            hop.interrupt_ps,
+            hop.fragment_count,
+            hop.rps_mode,
+            hop.extra_skb_ps if hop.context == StageContext.SOFTIRQ else 0,
+        )
+
+    def add_stages(self, stages: Sequence[PacketStage]) -> tuple[int, int]:
+        """Add a sequence of stages, and return the first ID and their number."""
         key = tuple(
             (
                 COMPONENT_INDEX[s.stage],
@@ -95,10 +102,10 @@ class RouteTables:
             )
             for s in stages
         )
-        first = self._known_stages.get(key)
+        first = self._stage_ids.get(key)
         if first is None:
-            first = self._known_stages[key] = len(self.stages.rows)
+            first = self._stage_ids[key] = len(self.stages.rows)
             self.stages.rows += [
-                numbers((*row, *[0] * (tables.Stage.WIDTH - len(row)))) for row in key
+                pack_cells((*row, *[0] * (tables.StageRow.WIDTH - len(row)))) for row in key
             ]
         return first, len(key)

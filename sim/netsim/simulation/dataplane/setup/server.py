@@ -1,4 +1,4 @@
-"""A task that answers: its workers, their time, and what holds them back."""
+"""Describes a server: one task with its worker pool, its CPU limit and its outgoing calls."""
 
 from __future__ import annotations
 
@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING
 
 from netsim.network.linux.cpu_speed import QUOTA_PERIOD_PS
 from netsim.simulation.dataplane.commands import NEVER_PS
-from netsim.simulation.dataplane.keys import name_key
-from netsim.simulation.dataplane.setup.stations import Stations
+from netsim.simulation.dataplane.keys import hash_name
+from netsim.simulation.dataplane.setup.resources import ResourceInventory
 
 if TYPE_CHECKING:
     from netsim.network.model.entities import Task
@@ -15,29 +15,39 @@ if TYPE_CHECKING:
 
 
 class Server:
-    """One task. ``listens``: SYNs are answered when the run begins; ``awaited``: it begins later, so nothing that happens to its
-    node before means anything to it. ``ended_ps``: when its process ended last. ``clients``: those by which it calls others;
-    ``sources``: those by which workloads come from it."""
+    """One task that serves requests.
 
-    def __init__(self, stations: Stations, task: Task) -> None:
+    Attributes:
+        call_clients: The clients for its downstream calls.
+        other_clients: Its clients for workloads, discovered backends and queue deliveries.
+        listens_at_start: Whether it accepts connections when the run begins.
+        starts_later: Whether it has yet to start. Faults of its node do not affect it until then.
+        exited_at_ps: When its process last exited.
+    """
+
+    def __init__(self, resources: ResourceInventory, task: Task) -> None:
         self.task = task
         self.name = task.name
         self.node = task.node.name
         self.work = task.spec.work
-        self.key = name_key(task.name)
+        self.key = hash_name(task.name)
         cpus = task.spec.resources.limits.cpus
-        #: Processor time in each 100 ms; None: all that there is.
+        #: The CPU time that it may use in each 100 ms period, or None without a limit.
         self.quota_ps = None if cpus is None else max(1, round(cpus * QUOTA_PERIOD_PS))
-        self.station = stations.add(f"{task.name}/workers", "workers", self.node, self.work.workers)
-        self.clients: list[Client] = []
-        self.sources: list[Client] = []
-        #: Of clients whose targets managers tell, the one by which each of these is asked.
-        self.takers: dict[Client, list[Client]] = {}
-        self.listens, self.awaited = True, False
-        self.ended_ps = -NEVER_PS
+        self.worker_pool = resources.add(
+            f"{task.name}/workers", "workers", self.node, self.work.workers
+        )
+        self.call_clients: list[Client] = []
+        self.other_clients: list[Client] = []
+        #: For each call with API discovery, one client for each backend.
+        self.backend_clients: dict[Client, list[Client]] = {}
+        self.listens_at_start, self.starts_later = True, False
+        self.exited_at_ps = -NEVER_PS
 
-    def check_return(self, now_ps: int) -> None:
-        """Raises ``ValueError`` where its process ended so short ago that threads of it may still be held back by their quota;
-        Docker starts a container again after 100 ms at the earliest."""
-        if (since_ps := now_ps - self.ended_ps) < QUOTA_PERIOD_PS:
-            raise ValueError(f"{self.name} ended {since_ps} ps ago: it starts again after 100 ms")
+    def check_restart_delay(self, now_ps: int) -> None:
+        """Raise `ValueError` if the process exited less than one quota period ago.
+
+        Its old threads could still be throttled. Docker waits at least 100 ms before a restart.
+        """
+        if (since_ps := now_ps - self.exited_at_ps) < QUOTA_PERIOD_PS:
+            raise ValueError(f"{self.name} exited {since_ps} ps ago, but a restart takes 100 ms")

@@ -1,164 +1,197 @@
-"""Rows of workloads, and the clients by which each of them comes: of the outside, of nodes, of tasks that come and go."""
+"""Builds the rows of workloads, and tracks their clients as source tasks start and stop."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from netsim.core.jit.records import NO_ROW
 from netsim.network.linux.udp import compute_truesize_bytes
 from netsim.network.model.entities import OUTSIDE
 from netsim.scenario.call_graph import list_workload_routes
-from netsim.simulation.dataplane.arrival_process import Line
-from netsim.simulation.dataplane.keys import name_key
-from netsim.simulation.dataplane.random_streams import GAPS
-from netsim.simulation.dataplane.setup.client import Ask, Client
+from netsim.simulation.dataplane.arrival_process import PiecewiseLinearRate
+from netsim.simulation.dataplane.keys import hash_name
+from netsim.simulation.dataplane.random_streams import GAP_DISTRIBUTIONS
+from netsim.simulation.dataplane.setup.client import Client, RequestSettings
+from netsim.simulation.dataplane.tables import CLOSED_LOOP, UNSET
 
 if TYPE_CHECKING:
-    from netsim.simulation.dataplane.setup.builder import Builder
+    from netsim.simulation.dataplane.setup.builder import TableBuilder
 
 
-class Sources:
-    """By workload, the ``clients`` that share its requests now. ``of_nodes``: by node, those of processes on the node itself."""
+class WorkloadSources:
+    """The clients that send each workload's requests.
 
-    def __init__(self, builder: Builder) -> None:
-        self.builder, self.world = builder, builder.world
-        self.names = sorted(self.world.scenario.load)  # in the order of their rows
+    Attributes:
+        clients: By workload, the clients that currently share its requests.
+        clients_by_node: By node, the clients that run on the node itself.
+    """
+
+    def __init__(self, builder: TableBuilder) -> None:
+        self.builder, self.topology = builder, builder.topology
+        self.names = sorted(self.topology.scenario.load)  # In row order.
         self.clients: dict[str, list[Client]] = {}
-        self.of_nodes: dict[str, list[Client]] = {}
-        #: By task that begins later, with their workloads.
-        self._awaited: dict[str, list[tuple[str, Client]]] = {}
-        self._sockets: dict[str, list[int]] = {}  # rows of each workload of datagrams, by flow
+        self.clients_by_node: dict[str, list[Client]] = {}
+        #: By task that has yet to start: its workloads and their clients.
+        self._future_clients: dict[str, list[tuple[str, Client]]] = {}
+        self._socket_ids: dict[str, list[int]] = {}  # By UDP workload, one for each flow.
         for name in self.names:
-            self._first_clients(name)
-            self._workload(name)
-            self._share(name)
+            self._create_initial_clients(name)
+            self._add_workload(name)
+            self._distribute_workload(name)
         rows = builder.workloads
-        for number, name in enumerate(
-            self.names
-        ):  # rows behind these count what becomes of each route
-            if routes := list_workload_routes(self.world.scenario, name):
-                rows.set(number, routes=len(rows.rows))
+        # Further rows hold the totals of each application route.
+        for number, name in enumerate(self.names):
+            if routes := list_workload_routes(self.topology.scenario, name):
+                rows.set(number, first_route_row_id=len(rows.rows))
                 for _ in routes:
-                    rows.add(response=rows.get(number, "response"), routes=-1)
+                    rows.add(
+                        response_bytes=rows.get(number, "response_bytes"), first_route_row_id=NO_ROW
+                    )
 
-    def _workload(self, name: str) -> None:
-        """A workload's row, and its arrival times."""
-        world, load, floats = self.world, self.world.scenario.load[name], self.builder.floats
-        begin = -world.scenario.warmup_ps if load.start == 0 else load.start
-        think_kind, think = self.builder.spread(load.think_time)
+    def _add_workload(self, name: str) -> None:
+        """Add a workload's row and its rate profile."""
+        topology, load, floats = (
+            self.topology,
+            self.topology.scenario.load[name],
+            self.builder.floats,
+        )
+        begin = -topology.scenario.warmup_ps if load.start == 0 else load.start
+        think_kind, think = self.builder.add_distribution(load.think_time)
         row = self.builder.workloads.add(
-            key=name_key(name),
-            gap_kind=-1,
-            think_kind=think_kind,
-            think=think,
-            begin=begin,
-            end=world.scenario.duration,
-            response=load.response_size if load.datagram is None else load.datagram,
-            bulk=load.bulk or 0,
-            flows=load.flows,
-            write=load.write_size or 0,
-            routes=-1,
+            key=hash_name(name),
+            gap_distribution=CLOSED_LOOP,
+            think_distribution=think_kind,
+            think_float_index=think,
+            start_ps=begin,
+            end_ps=topology.scenario.duration,
+            response_bytes=load.response_size if load.datagram is None else load.datagram,
+            bulk_bytes=load.bulk or 0,
+            flow_count=load.flows,
+            write_bytes=load.write_size or 0,
+            first_route_row_id=NO_ROW,
         )
         if load.rate is not None:
-            kind, key = GAPS[load.rate.kind], world.stream(name, "arrivals")
-            self.builder.workloads.set(
-                row, gap_kind=kind, gap_key=key, cv=len(floats), line=len(floats) + 1
+            kind, key = (
+                GAP_DISTRIBUTIONS[load.rate.kind],
+                topology.make_stream_key(name, "arrivals"),
             )
-            line = Line(load.rate.points, begin)
+            self.builder.workloads.set(
+                row,
+                gap_distribution=kind,
+                gap_stream_key=key,
+                gap_cv_float_index=len(floats),
+                rate_profile_float_index=len(floats) + 1,
+            )
+            profile = PiecewiseLinearRate(load.rate.points, begin)
             floats += [
                 load.rate.cv,
-                len(line.times),
-                line.segment,
+                len(profile.times_s),
+                profile.first_segment,
                 0.0,
-                *line.times,
-                *line.rates,
+                *profile.times_s,
+                *profile.rates_per_s,
             ]
 
-    def _first_clients(self, workload: str) -> None:
-        """The outside or a node as one, or one for each task that a workload comes from. Those of tasks that are still awaited are put by."""
-        load, servers = self.world.scenario.load[workload], self.world.servers
-        tasks = self.world.model.services.get(load.from_)
+    def _create_initial_clients(self, workload: str) -> None:
+        """Create one client for each source of a workload, and set aside later tasks'."""
+        load, servers = self.topology.scenario.load[workload], self.topology.servers
+        tasks = self.topology.model.services.get(load.from_)
         names = [load.from_] if tasks is None else [task.name for task in tasks]
-        awaited = {name for name in names if name in servers and servers[name].awaited}
-        pool = max(1, -(-load.connection.pool // max(1, len(names) - len(awaited))))
+        future_tasks = {name for name in names if name in servers and servers[name].starts_later}
+        pool_size = max(1, -(-load.connection.pool // max(1, len(names) - len(future_tasks))))
         self.clients[workload] = [
-            self._client(workload, name, pool) for name in names if name not in awaited
+            self._create_client(workload, name, pool_size)
+            for name in names
+            if name not in future_tasks
         ]
         for name in names:
-            if name in awaited:
-                self._awaited.setdefault(name, []).append(
-                    (workload, self._client(workload, name, pool))
+            if name in future_tasks:
+                self._future_clients.setdefault(name, []).append(
+                    (workload, self._create_client(workload, name, pool_size))
                 )
 
-    def _client(self, workload: str, source: str, pool: int) -> Client:
-        """A new client of a workload, with its row; a datagram is a request that nobody answers."""
-        load = self.world.scenario.load[workload]
-        ask = Ask(
+    def _create_client(self, workload: str, source: str, pool_size: int) -> Client:
+        """Create a workload's client on one source, with its row."""
+        load = self.topology.scenario.load[workload]
+        settings = RequestSettings(
             load.to,
             *load.sizes,
             load.connection,
             load.timeout,
             load.retries,
             load.dns,
-            udp=load.datagram is not None,
+            is_udp=load.datagram is not None,
             route=load.route,
-            connect_timeout=load.connect_timeout,
+            connect_timeout_ps=load.connect_timeout,
         )
         name = workload if source == OUTSIDE else f"{workload}@{source}"
-        client = Client(self.world, name, source, ask, pool=pool)
-        if source in self.world.servers:
-            self.world.servers[source].sources.append(client)
+        client = Client(self.topology, name, source, settings, pool=pool_size)
+        if source in self.topology.servers:
+            self.topology.servers[source].other_clients.append(client)
         else:
-            self.of_nodes.setdefault(source, []).append(client)
-        self.builder.client(client)
+            self.clients_by_node.setdefault(source, []).append(client)
+        self.builder.add_client(client)
         return client
 
-    def _share(self, workload: str) -> None:
-        """A workload's requests are shared among the clients that it has now. One that is new there has new sockets for datagrams."""
-        builder, load, sockets = self.builder, self.world.scenario.load[workload], -1
-        rows = [builder.client_rows[client] for client in self.clients[workload]]
-        if load.datagram is not None and (rows or workload in self._sockets):
-            flows, size = self._sockets.setdefault(workload, [-1] * load.flows), load.datagram
+    def _distribute_workload(self, workload: str) -> None:
+        """Spread a workload over its current clients. A new client gets new UDP sockets."""
+        builder, load, sockets = self.builder, self.topology.scenario.load[workload], NO_ROW
+        rows = [builder.client_ids[client] for client in self.clients[workload]]
+        if load.datagram is not None and (rows or workload in self._socket_ids):
+            flows, size = (
+                self._socket_ids.setdefault(workload, [NO_ROW] * load.flows),
+                load.datagram,
+            )
             for flow, socket in enumerate(flows if rows else ()):
                 client = rows[flow % len(rows)]
-                if socket < 0 or builder.sockets.get(socket, "client") != client:
-                    flows[flow] = builder.sockets.add(
-                        client=client,
-                        slot=-1,
-                        queued=-1,
+                if socket < 0 or builder.udp_sockets.get(socket, "client_id") != client:
+                    flows[flow] = builder.udp_sockets.add(
+                        client_id=client,
+                        slot_id=NO_ROW,
+                        unsent_datagrams=NO_ROW,
                         number=flow + 1,
-                        bytes=size,
-                        latency=-1,
-                        truesize=compute_truesize_bytes(size, via_nic=False),
-                        truesize_by_card=compute_truesize_bytes(size, via_nic=True),
+                        payload_bytes=size,
+                        last_latency_ps=UNSET,
+                        local_truesize_bytes=compute_truesize_bytes(size, via_nic=False),
+                        remote_truesize_bytes=compute_truesize_bytes(size, via_nic=True),
                     )
-            sockets = builder.listed(flows)
+            sockets = builder.add_int_list(flows)
         number = self.names.index(workload)
-        builder.change(
-            "workloads", number, sources=builder.listed(rows), clients=len(rows), sockets=sockets
+        builder.queue_update(
+            "workloads",
+            number,
+            clients_offset=builder.add_int_list(rows),
+            client_count=len(rows),
+            sockets_offset=sockets,
         )
 
-    def begin(self, task: str) -> None:
-        """A task that was awaited has begun."""
-        for workload, client in self._awaited.pop(task, []):
-            self._stand(workload, client)
+    def activate_task(self, task: str) -> None:
+        """Activate the clients of a task that has just started."""
+        for workload, client in self._future_clients.pop(task, []):
+            self._replace_slot_client(workload, client)
 
-    def _stand(self, workload: str, new: Client) -> None:
-        """Put a client where that of its task's slot stands (of a global service: its node), or at the end."""
+    def _replace_slot_client(self, workload: str, new: Client) -> None:
+        """Replace the client in the same service slot (or node, if global), or append it."""
         clients = self.clients[workload]
-        place = next(
-            (i for i, old in enumerate(clients) if self._slot(old) == self._slot(new)), len(clients)
+        index = next(
+            (i for i, old in enumerate(clients) if self._get_slot(old) == self._get_slot(new)),
+            len(clients),
         )
-        clients[place : place + 1] = [new]
-        self._share(workload)
+        clients[index : index + 1] = [new]
+        self._distribute_workload(workload)
 
-    def end_slot(self, service: str, slot: int) -> None:
-        """A slot of a replicated service is gone: workloads that come from it lose a client."""
+    def remove_slot(self, service: str, slot: int) -> None:
+        """Remove the clients of a service slot that scaling down has deleted."""
         for workload, clients in self.clients.items():
-            if self.world.scenario.load[workload].from_ == service:
-                clients[:] = [client for client in clients if self._slot(client) != (service, slot)]
-                self._share(workload)
+            if self.topology.scenario.load[workload].from_ == service:
+                clients[:] = [
+                    client for client in clients if self._get_slot(client) != (service, slot)
+                ]
+                self._distribute_workload(workload)
 
-    def _slot(self, client: Client) -> tuple[str | None, object]:
-        task = self.world.model.tasks[client.source]
-        spread = task.service is not None and self.world.scenario.services[task.service].is_global
-        return task.service, task.node.name if spread else task.slot
+    def _get_slot(self, client: Client) -> tuple[str | None, object]:
+        task = self.topology.model.tasks[client.source]
+        is_global = (
+            task.service is not None and self.topology.scenario.services[task.service].is_global
+        )
+        return task.service, task.node.name if is_global else task.slot

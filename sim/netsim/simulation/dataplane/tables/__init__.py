@@ -1,255 +1,292 @@
-"""Every table of the data plane's memory: what its rows are, and what their fields mean.
+"""The layout of the data plane's memory: one array of 64-bit integers, divided into tables.
 
-Times are picoseconds on the scenario's clock, sizes bytes, shares millionths, where nothing else is said; a field that names a row
-of another table holds its number there, -1 for none. `Run` stands first in memory: counters, settings, and where the tables
-begin. The rows are in `machines`, `routes`, `parties` and `traffic`, and all are to be had here: handlers get `Run` as ``run``, and rows by their
-number, ``run.attempts[attempt_id].due``.
+`RunState` is the first row and holds the header of every table. Handlers receive it as `run` and
+reach other rows by ID, as in `run.attempts[attempt_id].deadline_ps`. This package also exports the
+row classes of `hosts`, `routes`, `applications` and `in_flight`.
+
+All fields are integers. A field named `*_id` holds the ID of a row, or `NO_ROW`. A field named
+`is_*`, `has_*` or `uses_*` is 0 or 1. Times are on the simulation clock, where the measured period
+starts at 0. A `key` identifies its row for random draws and tie-breaking; see `dataplane.keys`.
 """
 
-# mypy: disable-error-code="valid-type,type-arg,misc"
-# ruff: noqa: F401, I001
+# ruff: noqa: F401
 from __future__ import annotations
 
-from netsim.results.records.latency_components import COMPONENT_COUNT
-from netsim.simulation.dataplane.tables.hosts import (
-    LIMIT_CREDIT,
-    LIMIT_FAIR,
-    LIMIT_PACKETS,
-    LIMIT_SHARED,
-    LIMIT_TURNS,
-    Core,
-    Link,
-    Node,
-    Quota,
-    Ring,
-    SharedBuffer,
-    Station,
-    Thread,
+from typing import Annotated
+
+from netsim.core.jit.records import (
+    CELLS_PER_CACHE_LINE,
+    IntView,
+    QueueEnds,
+    Row,
+    Table,
+    make_root_accessor,
 )
-from netsim.simulation.dataplane.tables.applications import (
-    AFTER_ANY,
-    AFTER_CONNECT,
-    AFTER_SILENCE,
-    BLOCK,
-    DNS_NONE,
-    DNS_ONE,
-    DNS_PICK,
-    DNS_SHOWN,
-    DROP,
-    IDLE_FIRST,
-    IN_TURN,
-    KEPT,
-    MESHED,
-    REJECT,
-    Bound,
-    Client,
-    Fifo,
-    Lookup,
-    Manner,
-    MessageQueue,
-    Server,
-    Slot,
-    Socket,
-    Stream,
-    Work,
-    Worker,
-    Workload,
-)
-from netsim.simulation.dataplane.tables.routes import (
-    BY_DESTINATION,
-    NO_SPACE,
-    SPACE_OF,
-    Known,
-    Pattern,
-    Route,
-    Routes,
-    Stage,
-    Visit,
-    Ways,
-)
-from netsim.simulation.dataplane.tables.in_flight import (
-    BY_NOBODY,
-    BY_STATION,
-    BY_TABLES,
-    DATAGRAM,
-    REQUEST,
-    SPLIT_QUEUED,
-    TURN_BITS,
-    Attempt,
-    Connection,
-    Request,
-    Skb,
-    Transfer,
-)
-from netsim.simulation.dataplane.request_stats import W_ROW
 from netsim.network.linux.congestion.window import CongestionState as CongestionState
 from netsim.network.linux.gro import INTERLEAVE_SLOTS
-from netsim.core.jit.records import CELLS_PER_CACHE_LINE, QueueEnds, Row, Table, make_root_accessor
+from netsim.results.records.latency_components import COMPONENT_COUNT
+from netsim.simulation.dataplane.request_stats import REQUEST_ROW_CELLS
+from netsim.simulation.dataplane.tables.applications import (
+    CACHE_FOREVER,
+    CLOSED_LOOP,
+    DNS_API_DISCOVERY,
+    DNS_NONE,
+    DNS_ROUND_ROBIN,
+    DNS_VIP,
+    IPVS_ROUTING_MESH,
+    OVERFLOW_BLOCK,
+    OVERFLOW_DROP_OLDEST,
+    OVERFLOW_REJECT,
+    POOL_IDLE_FIRST,
+    POOL_ROUND_ROBIN,
+    RETRY_ON_ANY_FAILURE,
+    RETRY_ON_NO_CONNECTION,
+    RETRY_ON_NO_RESPONSE,
+    BackendPolicy,
+    ClientRow,
+    DnsCostRow,
+    MessageQueue,
+    PacketStreamRow,
+    PoolSlot,
+    RouteWork,
+    ServerRow,
+    ServerWorker,
+    TaskLimits,
+    TimeoutQueue,
+    UdpSocket,
+    WorkloadRow,
+    has_exited,
+)
+from netsim.simulation.dataplane.tables.hosts import (
+    HAS_BURST_CREDIT,
+    HAS_FAIR_QUEUEING,
+    HAS_PACKET_RATE_LIMIT,
+    HAS_SHARED_BUFFER,
+    TRACKS_INTERLEAVING,
+    CpuCore,
+    CpuQuota,
+    CpuThread,
+    NodeRow,
+    ReceiveRing,
+    ResourceCounters,
+    SwitchBufferRow,
+    Transmitter,
+)
+from netsim.simulation.dataplane.tables.in_flight import (
+    INTERLEAVE_FLOW_BITS,
+    TRACKS_LATENCY,
+    TRACKS_LATENCY_AND_TSQ,
+    UNREAD_SIZE_BITS,
+    UNTRACKED,
+    AttemptKind,
+    ConnectionRow,
+    RequestAttempt,
+    RequestRow,
+    Skb,
+    TcpTransfer,
+)
+from netsim.simulation.dataplane.tables.routes import (
+    NAT_SPACE_OF_ROLE,
+    NAT_SPACE_PER_DESTINATION,
+    NO_NAT_SPACE,
+    HopRow,
+    RouteCacheEntry,
+    RouteIds,
+    RoutePattern,
+    RouteRow,
+    RouteSet,
+    StageRow,
+)
 
+#: A time that is never reached. Its negative stands for "long ago".
 NEVER = 1 << 62
-#: Of an skb, an attempt or a request: the parts of its time, in whole cache lines.
-W_PARTS = -(-COMPONENT_COUNT // CELLS_PER_CACHE_LINE) * CELLS_PER_CACHE_LINE
-W_HEAP = 3  # time, order, event
+#: The value of a limit or duration field that is not set.
+UNSET = -1
+#: The cells in a latency breakdown: one per latency component, padded to whole cache lines.
+BREAKDOWN_CELLS = -(-COMPONENT_COUNT // CELLS_PER_CACHE_LINE) * CELLS_PER_CACHE_LINE
+HEAP_ENTRY_CELLS = 3  # A heap entry holds the time, the sort order and the ID of an event.
+WHEEL_BUCKET_COUNT = 1 << 12  # Buckets in the timing wheel.
+MAX_TIES = 1 << 8  # The most simultaneous events that are sorted in one batch.
+MAX_PREFETCH_ITEMS = 1 << 10  # The most rows that are prefetched in one batch.
+SIMD_WIDTH = 8  # Integers that one SIMD comparison handles.
+#: The values of `RunState.vip_holder_id` that are not a node.
+NO_FLOATING_VIP, VIP_UNASSIGNED = -2, -1
+#: The values of `ScheduledEvent.location`.
+NOT_QUEUED, IN_WHEEL, IN_HEAP, IN_TIES = range(4)
 
 
-class Queued(Row, line=False):
-    """Three numbers that wait somewhere, and who is next."""
+class QueueEntry(Row, line=False):
+    """An entry of a linked FIFO queue. Each queue field documents its three values."""
 
     first: int
     second: int
     third: int
-    next: int
+    next_id: int
 
 
-class Operation(Row, line=False):
-    """An operation with its three arguments."""
+class PendingOperation(Row, line=False):
+    """An opcode with its subject and operands. `handlers.opcodes.Op` lists their meanings."""
 
-    operation: int
-    a: int
-    b: int
-    c: int
-
-
-class Event(Operation):
-    """The same, and when it is due."""
-
-    time: int
-    order: int  # phase and key
-    next: int
-    where: int  # NOWHERE, ...
+    opcode: int
+    subject_id: int
+    first_operand: int
+    second_operand: int
 
 
-NOWHERE, WHEEL, HEAP, TIE = range(4)
+class ScheduledEvent(PendingOperation):
+    """An operation that is scheduled for a simulation time."""
+
+    time_ps: int
+    sort_order: int  # Orders simultaneous events; see `events.queue.make_sort_order`.
+    next_id: int  # The next event in the same wheel bucket, or in the free list.
+    location: int  # The structure that holds the event, such as `IN_WHEEL`.
 
 
-class Run(Row):
-    """What stands first in memory. The fields from ``stations`` on are the tables, in their order."""
+class PrefetchItem(Row, line=False):
+    """A row that is being prefetched and whose references will be followed next."""
 
-    now: int
-    in_heap: int  # events
-    visits: int  # of stations, so far
+    step: int  # A `handlers.prefetch.PrefetchStep`.
+    row_id: int
+    opcode: int  # The operation that will need the row.
+
+
+class RunState(Row):
+    """The root of the data plane's memory: the clock, settings, counters and all table headers."""
+
+    now_ps: int
+    heap_size: int
+    event_count: int  # Events that resources have handled so far.
     stack_depth: int
-    duration: int
-    slice: int  # length of a time slice,
-    slices: int
-    slice_now: int  # which it is now,
-    slice_from: int
-    slice_to: int
-    until: int
-    open_requests: int
-    started: int
-    ended_count: int
-    chance: int  # what draws are made from
-    even: int  # whether shares are spread evenly over requests: an idle data plane that a few ask tells means
-    need_client: int  # ways that have to be made
-    need_via: int
-    need_candidate: int
-    entry_kind: int  # how the entry in front of the swarm chooses
-    entry_turn: int  # how often it has
-    entry_key: int
-    entry_holder: (
-        int  # 0: it is no address that moves; -1: nobody has it; else the node's number + 1
-    )
-    entries_out: int
-    outside_loss: int  # of packets from outside, in units of 2**-52,
-    outside_late: int  # and those that come when they were sent again
-    initial_window: int  # packets
-    unit_bytes: int  # of the largest skb
-    window_bytes: int  # of a receiver
+    duration_ps: int  # The length of the measured period, which starts at time 0.
+
+    # The measured period is divided into equal time slices for the timeline.
+    slice_ps: int
+    slice_count: int
+    current_slice: int
+    slice_start_ps: int
+    slice_end_ps: int
+
+    batch_end_ps: int  # The time that the current call of `advance` runs to.
+    open_request_count: int  # Measured requests that have not finished.
+    started_request_count: int
+    finished_request_count: int  # Used rows of `finished_requests`.
+    random_key: int  # Derived from the seed and the replication; salts all draws.
+    uses_quasi_random: int  # Spread shares evenly, so that few requests give a good mean.
+
+    # The routes that are missing when the loop returns `LoopStatus.NEEDS_ROUTES`.
+    missing_client_id: int
+    missing_entry_index: int
+    missing_candidate_index: int
+
+    # The external load balancer in front of the swarm.
+    external_lb_policy: int  # An `ExternalLbPolicy`.
+    external_lb_choice_count: int
+    external_lb_random_key: int
+    vip_holder_id: int  # The node that has its floating (VRRP) address.
+    out_of_rotation_count: int
+
+    # The probabilities, in units of 1 / `DRAW_STEPS`, for each packet from an external client.
+    external_loss_probability: int
+    external_reorder_probability: int
+
+    initial_cwnd_packets: int
+    max_skb_bytes: int
+    receive_window_bytes: int
     send_buffer_bytes: int
-    rto_min: int
-    rto_max: int
-    tlp_min: int
-    syn_timeout: int
-    syn_retries: int
-    retries2: int
-    tls_hello_bytes: int
-    tls_answer_bytes: int
-    poll_packets: int
-    card_units: int
-    closing: int  # whether connections cost anything to close
-    dns_ttl: int
-    dns_retry: int
-    dns_tries: int
-    deepest: int  # calls of calls that are made where a circle of them never ends; 0: there is none
-    troubles: int  # links in trouble
-    gone: int  # packets of the skb at hand that found no room,
-    lost: int  # and that the wire lost
-    other_receivers: int  # cores, beside the one at hand
-    flow_table: int  # addresses
-    histograms: int
-    floats: int
-    bulk_code: int
-    trouble_code: int
-    datagram_code: int
-    choice_code: int
-    queue_code: int
-    lookahead_code: int
-    bucket_shift: int  # the width of a bucket of the wheel, as a power of two
-    words: int  # which words of bits have any
-    until_tuning: int  # events
-    tuned_at: int
-    first_tied: int  # events of one picosecond, and their time
-    tied: int
-    tied_time: int
-    looked_until: int  # up to when the rows of events have been fetched (`handlers.lookahead`)
-    asked: int  # rows that are being fetched
-    retimed: int  # how often skbs under way have got other times
-    stations: Table[Station]
-    slices_busy: Table[1]
-    links: Table[Link]
-    cores: Table[Core]
-    nodes: Table[Node]
-    rings: Table[Ring]
-    routes: Table[Route]
-    visit_rows: Table[Visit]
-    stages: Table[Stage]
-    ways: Table[Ways]
-    patterns: Table[Pattern]
-    known: Table[Known]
-    clients: Table[Client]
-    manners: Table[Manner]
-    lists: Table[int]
-    lookups: Table[Lookup]
-    servers: Table[Server]
-    bounds: Table[Bound]
-    works: Table[Work]
+    rto_min_ps: int
+    rto_max_ps: int
+    tlp_min_ps: int  # The shortest timeout of a tail loss probe.
+    syn_timeout_ps: int
+    max_syn_retries: int
+    tcp_retries2: int  # The sysctl: timeouts in a row after which TCP gives up.
+    tls_client_hello_bytes: int
+    tls_server_hello_bytes: int
+    napi_budget_packets: int
+    nic_ring_skbs: int  # Skbs that the NIC holds, which no other flow can overtake.
+    sends_fins: int  # False if closing a connection costs no CPU time on any node.
+    dns_ttl_ps: int
+    dns_retry_ps: int
+    max_dns_attempts: int
+    max_call_depth: int  # Cuts off endless cycles of asynchronous calls. 0: no limit.
+    link_fault_count: int  # While it is 0, transmitters skip all fault checks.
+
+    # The memory addresses of arrays that live outside this one.
+    flow_tables_address: int
+    histograms_address: int
+    floats_address: int
+
+    # The addresses of the code in `handlers.lazy_units`, or 0 if the scenario does not need it.
+    bulk_code_address: int
+    link_fault_code_address: int
+    udp_code_address: int
+    choice_code_address: int
+    queue_code_address: int
+    prefetch_code_address: int
+
+    # The event queue; see the `events` package.
+    bucket_width_log2: int
+    occupied_word_mask: int  # Bit i is set if word i of `bucket_bitmap` is not 0.
+    events_until_tuning: int
+    tuned_at_ps: int
+    tie_head: int  # The index of the next event in the sorted batch of ties.
+    tie_count: int
+    tie_time_ps: int
+
+    prefetched_until_ps: int
+    prefetch_count: int  # Used rows of `prefetch_queue`.
+    rate_change_count: int
+
+    resources: Table[ResourceCounters]
+    busy_ps_by_slice: Table[Annotated[IntView, 1]]  # `slice_count` rows per resource.
+    links: Table[Transmitter]
+    cores: Table[CpuCore]
+    nodes: Table[NodeRow]
+    rings: Table[ReceiveRing]
+    routes: Table[RouteRow]
+    hops: Table[HopRow]
+    stages: Table[StageRow]
+    route_sets: Table[RouteSet]
+    route_patterns: Table[RoutePattern]
+    route_cache: Table[RouteCacheEntry]
+    clients: Table[ClientRow]
+    backend_policies: Table[BackendPolicy]
+    int_lists: Table[int]  # Variable-length lists. Fields named `*_offset` point into it.
+    dns_costs: Table[DnsCostRow]
+    servers: Table[ServerRow]
+    task_limits: Table[TaskLimits]
+    route_works: Table[RouteWork]
     message_queues: Table[MessageQueue]
-    workers: Table[Worker]
-    quotas: Table[Quota]
-    workloads: Table[Workload]
-    fifos: Table[Fifo]
-    streams: Table[Stream]
-    sockets: Table[Socket]
-    shared: Table[SharedBuffer]
-    turns: Table[INTERLEAVE_SLOTS]
-    fair: Table[1]
+    workers: Table[ServerWorker]
+    cpu_quotas: Table[CpuQuota]
+    workloads: Table[WorkloadRow]
+    timeout_queues: Table[TimeoutQueue]
+    packet_streams: Table[PacketStreamRow]
+    udp_sockets: Table[UdpSocket]
+    switch_buffers: Table[SwitchBufferRow]
+    # For each link and flow slot, when the flow's last packet leaves.
+    flow_departures_ps: Table[Annotated[IntView, INTERLEAVE_SLOTS]]
+    fq_departures_ps: Table[Annotated[IntView, 1]]  # The same for each fq_codel flow queue.
     skbs: Table[Skb]
-    skb_parts: Table[W_PARTS]
-    attempts: Table[Attempt]
-    attempt_parts: Table[W_PARTS]
-    requests: Table[Request]
-    request_parts: Table[W_PARTS]
-    transfers: Table[Transfer]
-    connections: Table[Connection]
-    slots: Table[Slot]
-    threads: Table[Thread]
-    queued: Table[Queued]
-    events: Table[Event]
-    heap: Table[W_HEAP]
-    buckets: Table[1]
-    bits: Table[1]
-    ties: Table[1]
-    upcoming: Table[Operation]
-    stack: Table[Operation]
-    ended: Table[W_ROW]
+    skb_breakdowns: Table[Annotated[IntView, BREAKDOWN_CELLS]]
+    attempts: Table[RequestAttempt]
+    attempt_breakdowns: Table[Annotated[IntView, BREAKDOWN_CELLS]]
+    requests: Table[RequestRow]
+    request_breakdowns: Table[Annotated[IntView, BREAKDOWN_CELLS]]
+    transfers: Table[TcpTransfer]
+    connections: Table[ConnectionRow]
+    pool_slots: Table[PoolSlot]
+    threads: Table[CpuThread]
+    queue_entries: Table[QueueEntry]
+    events: Table[ScheduledEvent]
+    event_heap: Table[Annotated[IntView, HEAP_ENTRY_CELLS]]
+    wheel_buckets: Table[Annotated[IntView, 1]]  # The first event of each bucket.
+    bucket_bitmap: Table[Annotated[IntView, 1]]  # One bit for each bucket that has events.
+    tie_buffer: Table[Annotated[IntView, 1]]
+    prefetch_queue: Table[PrefetchItem]
+    operation_stack: Table[PendingOperation]  # Runs before the next event, at the same time.
+    finished_requests: Table[
+        Annotated[IntView, REQUEST_ROW_CELLS]
+    ]  # Not yet added to the statistics.
 
 
-#: What waits to be read (`Transfer.unread`): its size, and above these bits into how many skbs it came.
-READ_BITS = 32
-NEAR = 1 << 12  # buckets of the wheel of events
-TIES = 1 << 8  # events of one picosecond that are sorted at once
-AHEAD = 1 << 10  # rows that are fetched together
-VECTOR = 8  # numbers that are compared together
-
-run_at = make_root_accessor(Run)
+view_run_state = make_root_accessor(RunState)

@@ -1,277 +1,284 @@
-"""Who asks and who answers: clients, servers with their workers, queues of messages, sources of load."""
+"""The rows of applications: clients, servers, workers, message queues and workloads."""
 
 from __future__ import annotations
 
 from netsim.core.jit.records import QueueEnds, Row
 
-
-class Client(Row):
-    """Who asks. One that can go by several networks has a row more for each: what they say of the way is that network's, and so is cut."""
-
-    node: int
-    server: int  # the task that it belongs to
-    request: int  # bytes
-    response: int
-    pooled: int  # 0: each connection is for one request; IN_TURN, IDLE_FIRST
-    limit: int  # connections
-    requests: int  # for each connection; -1: no end
-    idle: int
-    tls: int
-    timeout: int
-    retries: int
-    count: int  # of equal calls
-    parallel: int  # with the next one
-    made: int  # places for connections
-    first_free: int  # of them
-    last_free: int
-    waiting: QueueEnds  # attempts that wait for one
-    fifo: int  # its time-outs
-    life: int  # odd: its process has ended; one more when it begins anew
-    dns: int  # DNS_ONE, ...
-    route: int  # that it asks for; of its target's, where their shares are drawn, the first,
-    routes: int  # how many these are; 0: none is drawn
-    manner: int  # one more than its row of manners; 0: it has none
-    # So far the three cache lines that a request on an open connection needs.
-    balanced: (
-        int  # whether IPVS chooses; MESHED: at a port whose rules are there while anybody serves it
-    )
-    at_send: int  # whether the back end is chosen as the SYN leaves
-    by: int  # the row by which new connections go,
-    vias: int  # entries that it may choose among
-    answer: int  # and that by which they go once the name is looked up again
-    candidates: int
-    alike: int  # those of one number have the same ways, from the same node to the same target
-    targets: int  # in the lists: for each candidate, who that is (netsim.simulation.dataplane.handlers.route_cache.target_node)
-    balancers: int  # in the lists: the service in the tables of flows, for each entry
-    backoff: int  # below 0: it does not double, and counts from the begin of the last attempt
-    jitter: int  # where it stands in the floats
-    has_thread: int
-    clients: int  # machines that the outside is
-    hash: int  # what flow hashes are drawn from
-    flows: int  # that it has had
-    host: int  # whether it asks a port in mode host
-    entries: int  # in the lists: nodes of the entries, or of the candidates
-    dns_cost: int  # a row of lookups
-    cache: int  # whether answers are kept for their time to live, or for ever (KEPT)
-    record: int  # which address was put first
-    known_until: int
-    who: int  # has ports of its own; -1: each machine outside
-    address: int
-    first_port: int
-    ports: int
-    towards: int  # whom ports are unique, in the lists, for each entry
-    cut: int  # netsim.simulation.dataplane.handlers.opcodes.Cut
-    control: int  # congestion control
-    shares: int  # in the lists: up to which of 2**52 each of its routes goes
-    share: int  # of the requests that make this call (of 2**52)
-    drawn: int  # of an idle data plane: how many shares were drawn for it,
-    routed: int  # and how many routes
-    takers: int  # in the lists: of one whose targets managers tell, the client for each of them
-    unwaited: int  # whether nobody waits for its answers
-    queue: int  # one more than the queue of messages that it takes to a consumer; 0: none
-    consumer: int  # server
-    free_workers: int  # of that, as the broker knows them
-    names: int  # the list of its node that its name is answered from, or the entry's of ports in mode host; -1: what is always there
-    at_node: int  # whether the node's kernel answers with RST when nobody has the port
-    connect_timeout: int  # after its first SYN; -1: as long as the kernel tries
+# The values of `ClientRow.dns_mode`: no lookup, a VIP, one of the tasks' addresses (DNS round
+# robin), or a task list that the client polls from the Swarm API.
+DNS_NONE, DNS_VIP, DNS_ROUND_ROBIN, DNS_API_DISCOVERY = range(4)
+# The value of `ClientRow.dns_cache_mode` for a client that resolves a name only once.
+CACHE_FOREVER = 2
+# The value of `ClientRow.ipvs_mode` for a port of the routing mesh. Its NAT rules exist only while
+# the service has tasks.
+IPVS_ROUTING_MESH = 2
+# The values of `ClientRow.pool_mode`. A pool either uses all its connections in turn, like many
+# separate machines, or prefers an idle connection to a new one, like a single process.
+POOL_ROUND_ROBIN, POOL_IDLE_FIRST = 1, 2
+# The values of `BackendPolicy.retry_condition`.
+RETRY_ON_ANY_FAILURE, RETRY_ON_NO_RESPONSE, RETRY_ON_NO_CONNECTION = range(3)
+# The values of `MessageQueue.overflow_policy`.
+OVERFLOW_REJECT, OVERFLOW_BLOCK, OVERFLOW_DROP_OLDEST = range(3)
+#: The value of `WorkloadRow.gap_distribution` for a workload of users or bulk flows.
+CLOSED_LOOP = -1
 
 
-# Client.dns: not at all, for a virtual address, for one of those of tasks; or a manager has told these
-DNS_NONE, DNS_ONE, DNS_PICK, DNS_SHOWN = range(4)
-KEPT = 2  # Client.cache
-MESHED = 2  # Client.balanced
-# Client.pooled: which connection is used: all that there may be in turn, as those of many machines; one that is idle, as in a process
-IN_TURN, IDLE_FIRST = 1, 2
+def has_exited(process_epoch: int) -> bool:
+    """Return whether a process is down. Its epoch increases at each exit and each restart."""
+    return process_epoch & 1 == 1
 
 
-class Manner(Row, line=False):
-    """Which addresses a client takes and which failed attempts it repeats, where that is not the usual way; of one of the addresses
-    that it knows, what became of attempts there."""
+class ClientRow(Row):
+    """A source of requests to one target, with its connection pool.
 
-    nearest: int  # whether it takes the address that is most like its own, as glibc does
-    repeats: int  # AFTER_ANY, ...
-    stays: int  # whether it repeats an attempt at the same address
-    each: int  # whether each address that it knows may be tried once, however many they are
-    max_fails: int  # failures after which an address is left out; 0: never,
-    fail_timeout: int  # and for how long
-    fails: int
-    failed: int  # when the last one was known
-    checked: int  # when it was tried again
+    A client that can use several networks has one more row for each further network. Those rows
+    describe only how the target is reached, and what is cut off.
+    """
+
+    node_id: int
+    server_id: int  # The task that the client belongs to.
+    request_bytes: int
+    response_bytes: int
+    pool_mode: int  # 0 opens a connection for each request.
+    max_connections: int
+    max_requests_per_connection: int  # Or `UNSET`.
+    idle_timeout_ps: int  # Or `UNSET`.
+    uses_tls: int
+    timeout_ps: int  # Or `UNSET`.
+    max_retries: int
+    repeat_count: int  # How often the call is made for each request.
+    is_parallel: int  # Whether it runs at the same time as adjacent parallel calls.
+    slot_count: int
+    first_free_slot_id: int
+    last_free_slot_id: int
+    waiting_attempts: QueueEnds  # Entries: attempt ID.
+    timeout_queue_id: int
+    process_epoch: int  # See `has_exited`.
+    dns_mode: int
+    app_route_index: int  # The target's route to request, or the first to draw from.
+    app_route_count: int  # The number of routes to draw from. 0: no draw.
+    backend_policy_id: int
+    # A request on an open connection reads only the three cache lines above.
+    ipvs_mode: int  # 0 without IPVS, 1 for a VIP, or `IPVS_ROUTING_MESH`.
+    is_balanced_at_sender: int  # Whether the backend is known when the SYN leaves.
+    active_row_id: int  # The client row of the network that new connections use.
+    entry_node_count: int  # Nodes that the external load balancer can choose from.
+    resolved_row_id: int  # Becomes `active_row_id` after the next DNS lookup.
+    candidate_count: int  # Backends that may serve a connection.
+    route_class: int  # Clients of one class have equal routes between the same nodes.
+    targets_offset: int  # For each candidate, see `route_cache.get_target_node`.
+    balancers_offset: int  # For each entry node, its IPVS service.
+    backoff_ps: int  # Doubles with each retry. If negative: a fixed retry interval.
+    jitter_float_index: int
+    has_thread: int  # False for external clients, whose CPU time is not modeled.
+    machine_count: int  # The number of external machines that this row stands for.
+    flow_hash_key: int
+    opened_connection_count: int
+    uses_host_port: int  # Whether the target publishes its port in host mode.
+    entry_nodes_offset: int  # The entry nodes, or else the nodes of the candidates.
+    dns_cost_id: int
+    dns_cache_mode: int  # 0 for no cache, 1 to respect the TTL, or `CACHE_FOREVER`.
+    resolved_candidate_index: int
+    dns_valid_until_ps: int
+    port_owner_key: int  # Names its ephemeral port range. Negative: one for each machine.
+    source_address: int
+    first_ephemeral_port: int
+    ephemeral_port_count: int
+    destination_keys_offset: int  # For each entry node, the key of its virtual service.
+    disconnect_flags: int  # See `opcodes.DisconnectFlag`.
+    congestion_algorithm: int
+    app_route_shares_offset: int  # Cumulative, in units of 1 / `DRAW_STEPS`.
+    call_probability: int  # In units of 1 / `DRAW_STEPS`.
+    call_draw_count: int  # Only counted if `RunState.uses_quasi_random`.
+    round_robin_counter: int
+    backend_clients_offset: int  # With API discovery: one client row for each task.
+    is_async: int  # Whether the caller continues without waiting for the response.
+    message_queue_id: int  # The queue whose messages this client delivers.
+    consumer_server_id: int
+    free_consumer_workers: int  # As the broker counts them.
+    address_list_id: int  # The DNS records or host ports to choose from. Static: `NO_ROW`.
+    targets_node_address: int  # If so, the node refuses SYNs when the task is gone.
+    connect_timeout_ps: int  # Or `UNSET`, to wait for all SYN retries.
 
 
-# Manner.repeats: any failure, also an answer that says so; those without an answer; those without a connection
-AFTER_ANY, AFTER_SILENCE, AFTER_CONNECT = range(3)
+class BackendPolicy(Row, line=False):
+    """A client's rules for choosing and retrying backends, and the passive health of a backend."""
+
+    prefers_nearest_address: int  # Sort DNS answers by common prefix, as glibc does.
+    retry_condition: int
+    retries_same_backend: int
+    tries_all_backends: int
+    max_fails: int  # Failures after which a backend is skipped. 0: never.
+    fail_timeout_ps: int  # How long it is skipped.
+    failure_count: int
+    failed_at_ps: int
+    checked_at_ps: int
 
 
-class Fifo(Row, line=False):
-    """Time-outs of one duration, in the order in which they fall due."""
+class TimeoutQueue(Row, line=False):
+    """The attempts that have the same timeout, in deadline order. They share one timer event."""
 
-    first: int  # attempt
-    last: int
-    time: int  # of the next event that looks at them
+    first_attempt_id: int
+    last_attempt_id: int
+    timer_at_ps: int
+    timer_key: int
+
+
+class DnsCostRow(Row, line=False):
+    """The CPU times, delays and limits of one kind of DNS lookup."""
+
+    query_cpu_ps: int  # On the client's thread.
+    tcp_fallback_cpu_ps: int
+    answer_cpu_ps: int  # On a thread of dockerd's embedded DNS server.
+    per_record_cpu_ps: int
+    wakeup_ps: int
+    upstream_delay_ps: int
+    nxdomain_delay_ps: int
+    max_udp_records: int  # A larger answer is requested again over TCP.
+    race_loss_ppb: int  # The share of answers that a race in the resolver loses.
+    max_forwarded_queries: int  # In flight upstream, per container. 0: no limit.
+    forward_wait_limit_ps: int  # A query that would wait longer is refused.
+
+
+class ServerRow(Row):
+    """A task that serves requests. Its workers get their rows when they are first needed."""
+
     key: int
+    node_id: int
+    max_workers: int
+    is_blocking: int  # Whether a worker stays occupied during downstream calls.
+    listen_backlog: int
+    accept_queue_length: int
+    first_work_id: int  # The `RouteWork` of its first route. The others follow.
+    cpu_stream_key: int
+    wait_stream_key: int
+    quota_id: int
+    extra_thread_count: int  # Threads that are not workers.
+    resource_id: int
+    worker_count: int
+    newest_worker_id: int
+    free_worker_id: int  # The top of the stack of idle workers.
+    waiting_attempts: QueueEnds  # Entries: arrival time, attempt ID, next opcode.
+    is_listening: int
+    process_epoch: int  # See `has_exited`.
+    is_unreachable: int  # Whether packets to its address get no reply at all.
+    udp_buffer_bytes: int
+    udp_buffered_bytes: int
+    must_datagram_fit: int  # Whether the kernel refuses to overfill the buffer.
+    limits_id: int
 
 
-class Lookup(Row, line=False):
-    """What looking up a name costs."""
+class TaskLimits(Row, line=False):
+    """A task's open connections and forwarded DNS queries, if either is limited."""
 
-    query: int  # the client's thread,
-    tcp: int  # and over TCP
-    answer: int  # the engine's thread,
-    record: int  # and for each record
-    wake: int
-    upstream: int  # the outside's answer,
-    absent: int  # and for a name without records
-    over: int  # the most records over UDP
-    race: int  # answers that are lost to a race in the resolver (1/10**9)
-    max_forwarded: int  # queries for names outside that the engine has in flight for one container; 0: it is not asked
-    patience: int  # how long one waits for its turn
+    open_connections: int
+    max_open_connections: int  # 0: no limit.
+    forwarded_queries: int  # In flight or waiting.
 
 
-class Server(Row):
-    """A task that answers. Each worker has a row when it is first needed."""
+class RouteWork(Row, line=False):
+    """The CPU time, wait time and downstream calls of one application route of a server."""
 
-    key: int
-    node: int
-    workers: int  # the most
-    blocking: int  # whether a worker is held while others are asked
-    backlog: int  # of its listen queue
-    waiting: int  # connections, from their SYN until they are accepted
-    first_work: int  # what it does for requests of its first route, or for all of them
-    cpu_purpose: int  # of draws
-    wait_purpose: int
-    quota: int
-    spare: int  # threads beside the workers'
-    station: int
-    made: int  # workers that have a row,
-    newest: int  # the one that was made last,
-    free: int  # and the one that was free last
-    queued: QueueEnds  # since when, the attempt, and what is done with it
-    listens: int
-    life: int  # odd: its process has ended; one more when it begins anew
-    silent: int  # whether its address answers no more
-    buffer: int  # of a socket for datagrams,
-    buffered: int  # and what is in it
-    has_to_fit: int  # whether a datagram does
-    bound: int  # one more than its row of bounds; 0: it has none
-
-
-class Bound(Row, line=False):
-    """What a task has at once of something that its program or its engine limits."""
-
-    open: int  # connections,
-    max_open: int  # and how many it takes; 0: no end
-    forwarded: int  # queries for names outside that its engine has in flight or in line
-
-
-class Work(Row, line=False):
-    """What a server does for the requests of one of its routes."""
-
-    cpu_kind: int  # of the distribution, and where it stands in the floats
-    cpu: int
-    wait_kind: int
-    wait: int
-    first_call: int  # client
-    calls: int
-    choosy: int  # whether some calls are not made by every request, or not waited for
-    queue: int  # one more than the queue that it puts a message into; 0: none
+    cpu_distribution: int
+    cpu_float_index: int  # Locates the distribution's parameters.
+    wait_distribution: int
+    wait_float_index: int
+    first_client_id: int  # Each call has a client row, and the rows are consecutive.
+    call_count: int
+    has_conditional_calls: int  # Whether any call is asynchronous or made only sometimes.
+    publish_queue_id: int  # The queue that receives a message for each request.
 
 
 class MessageQueue(Row):
-    """A queue of messages at a broker's task. What is counted is so in the measured period."""
+    """A message queue at a broker task. The totals cover the measured period."""
 
     key: int
-    server: int
-    station: int
-    size: int
-    full: int  # REJECT, ...
-    depth: int
-    messages: QueueEnds  # since when, number, tries
-    blocked: QueueEnds  # attempts that wait for room
-    number: int  # of the next message
-    first_consumer: int  # in the lists: clients
-    consumers: int
-    turn: int
-    published: int
-    done: int
-    failed: int
-    rejected: int
-    dropped: int
-    lost: int  # since the broker's process ended
+    server_id: int
+    resource_id: int
     max_depth: int
-    oldest: int  # how long a message waited at the most
+    overflow_policy: int
+    depth: int
+    messages: QueueEnds  # Entries: publish time, message number, redelivery count.
+    blocked_publishers: QueueEnds  # Entries: attempt ID.
+    next_message_number: int
+    consumers_offset: int  # The client rows that deliver to the consumers.
+    consumer_count: int
+    next_consumer_index: int
+    published_count: int
+    done_count: int
+    failed_count: int
+    rejected_count: int
+    dropped_count: int
+    lost_count: int  # Lost because the broker exited.
+    peak_depth: int
+    max_wait_ps: int
 
 
-REJECT, BLOCK, DROP = range(3)
+class ServerWorker(Row, line=False):
+    """One of a server's workers, which handles one request at a time."""
+
+    next_free_id: int
+    busy_since_ps: int  # `NEVER` while it is idle.
+    thread_id: int
+    older_worker_id: int  # Links all workers of the server.
 
 
-class Worker(Row, line=False):
-    """A worker of a server."""
+class WorkloadRow(Row):
+    """A workload's arrival process and its totals in the measured period."""
 
-    next: int  # free one
-    since: int  # busy; NEVER: it is free
-    thread: int
-    older: int  # which its server made before
-
-
-class Workload(Row):
-    """Where requests come from, and what has become of them."""
-
-    sources: int  # in the lists: its clients
-    clients: int
+    clients_offset: int
+    client_count: int
     key: int
-    gap_kind: int  # between two arrivals; -1: it is closed
-    gap_key: int
-    cv: int  # in the floats, as the line of its rate
-    line: int
-    think_kind: int
-    think: int
-    response: int
-    begin: int
-    end: int
-    completed: int  # in the measured period,
-    goodput: int  # and bytes
-    bulk: int  # bytes of a bulk transfer
-    flows: int
-    sockets: int  # in the lists; -1: it has none
-    jitter: int  # of datagrams: summed differences of latencies,
-    jitters: int  # and how many
-    write: int  # bytes that a thread of a bulk flow writes at a time
-    routes: (
-        int  # the row of the first of the same for each route that it asks for; -1: there are none
-    )
+    gap_distribution: int  # Of the time between arrivals, or `CLOSED_LOOP`.
+    gap_stream_key: int
+    gap_cv_float_index: int
+    rate_profile_float_index: int  # Point count, segment, time, then all times and rates.
+    think_distribution: int
+    think_float_index: int
+    response_bytes: int
+    start_ps: int
+    end_ps: int
+    completed_count: int
+    goodput_bytes: int
+    bulk_bytes: int  # The total of all flows.
+    flow_count: int
+    sockets_offset: int  # `NO_ROW` unless it sends datagrams.
+    jitter_sum_ps: int  # Latency differences between consecutive datagrams.
+    jitter_sample_count: int
+    write_bytes: int  # The size of each write call of a bulk flow.
+    first_route_row_id: int  # Further rows hold the totals of each application route.
 
 
-class Stream(Row):
-    """Datagrams of one size at a constant rate over one route."""
+class PacketStreamRow(Row):
+    """Packets of one size that are sent over one route at a constant rate, without sockets."""
 
-    route: int
-    bytes: int
-    gap: int
+    route_id: int
+    payload_bytes: int
+    gap_ps: int
     key: int
-    until: int
-    sent: int
-    arrived: int
-    lost: int
+    end_ps: int
+    sent_count: int
+    arrived_count: int
+    lost_count: int
 
 
-class Socket(Row):
-    """A socket that sends datagrams."""
+class UdpSocket(Row):
+    """A sending UDP socket."""
 
-    client: int
-    slot: int
-    queued: QueueEnds  # attempts that wait for its thread
+    client_id: int
+    slot_id: int
+    unsent_datagrams: QueueEnds  # Entries: attempt ID.
     number: int
-    bytes: int
-    truesize: int  # what a receiver on the same node is charged with,
-    truesize_by_card: int  # and one behind a card
-    latency: int  # the last one at its receiver; -1: none
+    payload_bytes: int
+    local_truesize_bytes: int  # Charged to a receive buffer on the same node.
+    remote_truesize_bytes: int  # Charged when the datagram came through a NIC.
+    last_latency_ps: int  # Or `UNSET`.
 
 
-class Slot(Row, line=False):
-    """A client's place for a connection, and the thread that uses it."""
+class PoolSlot(Row, line=False):
+    """A place in a client's connection pool, with the thread that uses the connection."""
 
-    number: int
-    connection: int
-    thread: int
-    next: int  # free one
+    number: int  # Counted from 1 within the client.
+    connection_id: int
+    thread_id: int
+    next_free_id: int

@@ -1,178 +1,187 @@
-"""What nodes have that requests contend for: cores with threads, cards, switch ports, receive rings."""
+"""The rows of the resources that requests contend for: links, cores, threads and rings."""
 
 from __future__ import annotations
 
 from netsim.core.jit.records import QueueEnds, Row
 
-
-class Station(Row):
-    """What is counted at a station."""
-
-    busy: int  # serving, in the measured period
-    waited: int  # all who arrived then, together
-    waits: int  # how many they are
-    arrived: int
-    served: int
-    bytes: int  # sent in the measured period
-    part: int  # under which waiting here stands in the parts of a request's time
-    sliced: int  # of busy, what stands in the time slices already
-    drops: int  # in the measured period
-    dropped: int
-    computed: int  # of cores: what threads that compute have had
-    daemon: int  # the same of dockerd's threads
+# The bits of `Transmitter.feature_flags`.
+(
+    HAS_PACKET_RATE_LIMIT,
+    HAS_BURST_CREDIT,
+    HAS_SHARED_BUFFER,
+    TRACKS_INTERLEAVING,
+    HAS_FAIR_QUEUEING,
+) = 1, 2, 4, 8, 16
 
 
-class Link(Row):
-    """A transmitter. What every skb needs stands first. The newest skb is in the row itself, until it leaves."""
+class ResourceCounters(Row):
+    """The statistics of one resource: a core, a transmitter, a ring, a worker pool or a queue."""
 
-    station: int
-    limits: int  # LIMIT_ bits: without any, the fields from packet on are not looked at
-    buffer: int  # -1: none
-    ring: int  # packets; -1: no end
-    free_at: int  # when the newest skb has left
-    bytes: int  # that wait or are being sent
-    packets: int
-    newest: int  # its packets; 0: it has left
+    busy_ps: int  # This field and the next two cover the measured period.
+    wait_sum_ps: int
+    wait_count: int
+    arrival_count: int  # Since the start of the warm-up, like the next field.
+    served_count: int
+    sent_bytes: int  # In the measured period.
+    wait_component: int  # The latency component that waiting here is attributed to.
+    sliced_busy_ps: int  # The part of `busy_ps` that the time slices already contain.
+    measured_drop_count: int
+    total_drop_count: int
+    background_cpu_ps: int  # For a core: the time of tasks' background threads.
+    dockerd_cpu_ps: int
+
+
+class Transmitter(Row):
+    """A NIC transmit queue or a switch port. The fields that every skb needs come first.
+
+    The newest skb is stored in the row itself, so an idle link needs no queue entry.
+    """
+
+    resource_id: int
+    feature_flags: int  # If 0, the fields from `min_packet_interval_ps` on are not read.
+    buffer_bytes: int  # Or `UNSET`.
+    ring_packets: int  # Or `UNSET`.
+    free_at_ps: int  # When the newest skb has left.
+    backlog_bytes: int  # Waiting or being sent.
+    backlog_packets: int
+    newest_packets: int  # 0 once the newest skb has left.
     newest_bytes: int
-    wire: int  # of which an skb was asked last,
-    service: int  # and how long it took
-    queued: QueueEnds  # when it has left, its bytes and packets
-    rate: int  # bit/s; 0: never a bottleneck
-    delay: int  # of a link in trouble
-    node: int
-    port: int  # whether it is a switch port
-    cut: int
-    loss: int  # in units of 2**-52
-    apart: int  # whether what comes from another side of a partition is lost
-    packet: int  # the least for each wire packet
-    baseline: int  # bytes per second beside burst credit, which is in millionths of a byte
-    max_credit: int
-    credit: int
-    credit_since: int
-    credit_out: int  # when somebody waited for credit first
-    shared: int  # the buffer that it shares
-    lanes: int  # transmitters side by side that are used, from this one on,
-    lane: int  # and which is used in this one's place
-    turns: int  # one more than its row of times until when each flow has something here; 0: nobody asks
-    alternate: int  # packets of so many flows alternate at the most
-    fair: int  # one more than where the same stands for each of its queues that take turns; 0: it has none
-    queues: int
-    ahead_at: int  # when those that went ahead are done
+    cached_wire_bytes: int  # The last skb size, whose transmission time is the next field.
+    cached_transmit_ps: int
+    older_skbs: QueueEnds  # Entries: departure time, bytes, packets.
+    rate_bps: int  # 0: unlimited.
+    fault_delay_ps: int
+    node_id: int
+    is_switch_port: int
+    is_down: int
+    loss_probability: int  # In units of 1 / `DRAW_STEPS`.
+    checks_partition: int  # Whether packets from another side of a partition are dropped.
+    min_packet_interval_ps: int
+    baseline_bytes_per_s: int  # The rate without burst credit.
+    max_credit_microbytes: int
+    credit_microbytes: int
+    credit_updated_at_ps: int
+    credit_exhausted_at_ps: int  # When an skb first had to wait for credit.
+    switch_buffer_id: int
+    active_lane_count: int  # For the first of several parallel links: how many are used.
+    lane_offset: int  # The parallel link that carries the flows hashed to this one.
+    flow_departures_id: int
+    max_interleaved_flows: int
+    first_flow_queue_id: int  # A row of `RunState.fq_departures_ps`.
+    flow_queue_count: int
+    sparse_free_at_ps: int  # When the skbs of sparse flows, which go first, have left.
 
 
-# Link.limits
-LIMIT_PACKETS, LIMIT_CREDIT, LIMIT_SHARED, LIMIT_TURNS, LIMIT_FAIR = 1, 2, 4, 8, 16
+class SwitchBufferRow(Row, line=False):
+    """The packet memory that the ports of a switch share."""
+
+    size_bytes: int
+    alpha_permille: int  # The factor of the dynamic threshold.
+    used_bytes: int  # Includes departed skbs until their port calls `dequeue_departed`.
+    links_offset: int
+    link_count: int
 
 
-class SharedBuffer(Row, line=False):
-    """The memory of a switch. What is used counts skbs that have left by now until their port is settled."""
-
-    size: int
-    alpha: int  # thousandths
-    used: int
-    first_link: int  # in the lists
-    links: int
-
-
-class Core(Row):
-    """A core with the threads that wait for it, in order of their deadlines."""
+class CpuCore(Row):
+    """A CPU core with its run queue, which is sorted by virtual deadline."""
 
     key: int
-    station: int
-    softirq_until: int  # when the receive work known so far is done
-    first_waiting: int  # thread
-    last_waiting: int
-    waiting: int  # how many
-    thread: int  # that runs
-    grant: int  # what it may have now
-    end: int  # when it has had that
-    serial: int  # of grants: an end of an older one means nothing
-    last: int  # thread whose work ended here last and before its turn,
-    last_at: int  # and when
-    count: int  # threads, running and waiting
-    zero: int  # from which their vruntimes are counted
-    total: int  # of these
-    protected: int  # until its thread has had so much, who wakes waits
+    resource_id: int
+    softirq_until_ps: int  # When all softirq work accepted so far is done.
+    first_waiting_id: int
+    last_waiting_id: int
+    waiting_count: int
+    running_thread_id: int
+    granted_ps: int  # The CPU time that the running thread gets in this turn.
+    turn_end_ps: int
+    turn_number: int  # An end-of-turn event with another number is stale.
+    last_thread_id: int  # The last thread that finished before its time slice was over.
+    last_finished_at_ps: int
+    runnable_count: int  # Running and waiting threads.
+    base_vruntime_ps: int
+    vruntime_sum_ps: int  # Of the runnable threads, relative to `base_vruntime_ps`.
+    protected_vruntime_ps: int  # A wakeup cannot preempt before this vruntime.
 
 
-class Node(Row):
-    """A node: which cores and receive rings are its own."""
+class NodeRow(Row):
+    """A node's cores, receive rings, links and kernel limits."""
 
-    first_core: int  # of its machine
-    cores: int
-    first_ring: int
-    rings: int
-    quantum: int  # time slice
-    tls: int  # of one side of a handshake
-    tls_record: int  # to encrypt or decrypt, for each message,
-    tls_record_fs: int  # and for each byte (fs)
+    first_core_id: int  # Of the physical machine.
+    core_count: int
+    first_ring_id: int
+    ring_count: int
+    time_slice_ps: int
+    tls_handshake_ps: int  # CPU time for one side.
+    tls_record_ps: int  # CPU time to encrypt or decrypt a message, plus the next field.
+    tls_per_byte_fs: int
     key: int
-    spare: int  # threads made for processes on the node itself
-    down: int
-    steal: int  # of its processor time
-    group: int  # side of a partition
-    out: int  # whether the entry leaves it out
-    core_shift: int  # its first core is so many behind the machine's first,
-    core_wrap: int  # and after so many they begin anew
-    shared: int  # whether other nodes run on its cores
-    smt: int  # what two hardware threads of a core lose to each other; 0: there is one
-    tracked: int  # its row in the tables of flows
-    buckets: int  # of its conntrack
-    rfs: int
-    softirq_until: int  # none of its cores has receive work of its own after that
-    queues: int  # rings of its card; those behind them are the backlogs of its cores
-    socket: int  # of a connection that a task there accepts
-    like: int  # nodes of one number differ by their names only, and by
-    place: int  # rack and site,
-    machine: int  # and hypervisor. Its links, as `netsim.simulation.dataplane.setup.route_patterns` names them:
-    card: int
-    port: int
-    rack_up: int
-    rack_down: int
-    site_wan: int
-    host_card: int
-    host_port: int
-    max_tracked: int  # nf_conntrack_max
-    evicts: int  # netsim.network.linux.conntrack.layout.ConntrackNamespace
-    strict: int  # whether conntrack takes packets for invalid that come late
+    host_thread_count: int  # Threads of processes that run outside any container.
+    is_down: int
+    cpu_steal_ppm: int
+    partition_index: int  # The side of a network partition. Negative: reaches all sides.
+    is_out_of_rotation: int  # Whether the external load balancer skips it.
+    core_offset: int  # The position of its first core among the machine's.
+    machine_core_count: int
+    shares_cores: int  # Whether other VMs run on the same cores.
+    smt_speed_ppm: int  # 0 without simultaneous multithreading.
+    conntrack_node_id: int
+    conntrack_buckets: int
+    uses_rfs: int
+    softirq_until_ps: int  # The maximum over its cores.
+    rx_queue_count: int  # The NIC's rings. Any further rings are per-core RPS backlogs.
+    accept_cpu_ps: int
+    node_class: int  # Nodes of one class differ only in name, location and hypervisor.
+    location_index: int  # Identifies the rack and site.
+    hypervisor_index: int
+    # The links, in the order of `setup.route_patterns.LINK_FIELDS`.
+    nic_link_id: int
+    switch_port_link_id: int
+    rack_uplink_id: int
+    rack_downlink_id: int
+    wan_link_id: int
+    hypervisor_nic_link_id: int
+    hypervisor_port_link_id: int
+    conntrack_max: int
+    can_evict_nat: int
+    rejects_late_packets: int  # Whether conntrack marks late duplicates as invalid.
 
 
-class Ring(Row):
-    """A receive ring, or the backlog of a core."""
+class ReceiveRing(Row):
+    """A NIC receive ring, or the RPS backlog of a core."""
 
-    station: int
-    size: int  # packets
-    core: int  # that takes from it
-    packets: int
-    queued: QueueEnds  # until when, how many packets, whose turn
-    raised: int  # its last interrupt
-    moderation: int
-
-
-class Quota(Row, line=False):
-    """Processor time that a task may use in each 100 ms."""
-
-    budget: int
-    left: int
-    period: int
+    resource_id: int
+    size_packets: int
+    core_index: int  # The core of the node that polls it.
+    backlog_packets: int
+    waiting_skbs: QueueEnds  # Entries: finish time, packets, interleave slot of the flow.
+    last_interrupt_ps: int
+    moderation_ps: int
 
 
-class Thread(Row):
-    """Something that runs on a core. ``a`` and ``b`` go with what follows its work, ``kind``."""
+class CpuQuota(Row, line=False):
+    """The CFS bandwidth limit of a task: its CPU time in each 100 ms period."""
+
+    budget_ps: int
+    remaining_ps: int
+    period_index: int
+
+
+class CpuThread(Row):
+    """A schedulable thread, its current work, and the operation to run when that is done."""
 
     key: int
-    quota: int
-    core: int  # on which it ran last; -1: none
-    remaining: int
-    cost: int  # of its work,
-    since: int  # which came then
-    kind: int  # Op.DID_WORK, ...
-    a: int
-    b: int
-    next: int  # that waits for the same core
-    node: int
-    server: int  # -1: the node's own
-    vruntime: int
-    deadline: int
-    lag: int  # what it lacked when it slept
-    slice: int
+    quota_id: int
+    core_index: int  # The core that it last ran on, or `NO_ROW`.
+    remaining_ps: int
+    work_ps: int
+    work_started_ps: int
+    done_opcode: int
+    done_subject_id: int
+    done_operand: int
+    next_waiting_id: int
+    node_id: int
+    server_id: int  # `NO_ROW` for a thread outside any container.
+    vruntime_ps: int
+    deadline_ps: int
+    lag_ps: int  # The CPU time that it was owed when it went to sleep.
+    time_slice_ps: int

@@ -1,168 +1,178 @@
-"""What is under way: requests with their attempts, connections, messages over them, and the skbs of these."""
+"""The rows of traffic in flight: requests, attempts, connections, transfers and skbs."""
 
 from __future__ import annotations
 
 from netsim.core.jit.records import QueueEnds, Row
 from netsim.network.linux.congestion.window import CongestionState
 
+# The values of `Skb.accounting`: nothing, its latency breakdown, or also its bytes in the sender's
+# TCP small queues limit.
+UNTRACKED, TRACKS_LATENCY, TRACKS_LATENCY_AND_TSQ = range(3)
+#: The low bits of `Skb.interleaving` that hold the flow count.
+INTERLEAVE_FLOW_BITS = 7
+#: The low bits of the first value in `TcpTransfer.unread` that hold the size in bytes.
+UNREAD_SIZE_BITS = 32
+
+
+class AttemptKind:
+    """The kinds of traffic that a `RequestAttempt` row can stand for."""
+
+    REQUEST, DATAGRAM, BULK = range(3)
+
 
 class Skb(Row):
-    """An skb on its way: as the kernel handles it, up to 64 KiB in one or several wire packets."""
+    """A socket buffer in transit: up to 64 KiB that travel as one or more wire packets."""
 
-    route: int
-    at: int  # which visit is next
-    payload: int
-    packets: int
+    route_id: int
+    next_hop_index: int
+    payload_bytes: int
+    packet_count: int
     key: int
-    flow: int  # hash
-    last_in: int  # when its last packet is there
-    accounted: int  # up to when its time is split
-    kind: int  # netsim.simulation.dataplane.handlers.opcodes.Carried
-    owner: int  # attempt, transfer, connection or stream
-    size: int  # bytes of a transfer that it carries; of a SYN, its number
-    code: int  # of data: its number * 64 + how often it was lost; of a datagram that is lost, where
-    split: int  # whether its time is taken apart; SPLIT_QUEUED
-    sent: int  # its stamp in the transfer
-    turns: int  # time between two of its packets at the slowest transmitter so far, and in the last bits how many flows' alternate there
-    skbs: int  # in which it came off a card
+    flow_hash: int
+    last_packet_at_ps: int  # When its last packet reaches the next hop.
+    accounted_until_ps: int  # The end of the time in its latency breakdown.
+    kind: int  # A `PacketKind`, which also determines the table of `owner_id`.
+    owner_id: int
+    transfer_bytes: int  # The bytes of a transfer that it carries or acknowledges.
+    segment_id: int  # Distinguishes it from its owner's other skbs of the same kind.
+    accounting: int
+    sent_at_ps: int  # Unique within the connection; see `congestion.steps.on_send`.
+    # The packet spacing at the slowest link so far, and the number of flows interleaved there.
+    interleaving: int
+    gro_skb_count: int  # The number of skbs that GRO merged its packets into.
 
 
-TURN_BITS = 7  # of Skb.turns
-SPLIT_QUEUED = (
-    2  # Skb.split of an skb whose time is split and that counts as in its sender's own queues
-)
-# Of a datagram that is lost, in Skb.code: where no station had room, nobody told, or by the tables
-BY_STATION, BY_NOBODY, BY_TABLES = range(3)
+class RequestAttempt(Row):
+    """One attempt of a request, at both client and server. Also a bulk flow or a datagram."""
 
-
-class Attempt(Row):
-    """One attempt of a request, at the client and at the server; or a bulk flow, a datagram, or a message between daemons."""
-
-    request: int
+    request_id: int
     key: int
-    accounted: int  # up to when its time is
-    slot: int
-    connection: int
-    over: int  # whether the client has stopped waiting
-    outcome: int  # that the client will see
-    worker: int
-    next_call: int
-    served_outcome: int  # of its calls so far
-    route: int  # of its request
-    queued: int  # when it came to its server's workers
-    pending: int  # time in the parts already that a thread has still to spend
-    client: int
-    refs: int  # who names this row
-    left_slot: int  # that it was left with when the client gave up
-    timed: int  # whether it has a time-out
-    due: int
-    due_key: int
-    before: int  # in the row of time-outs
-    after: int
-    kind: int  # REQUEST, DATAGRAM, or of a bulk flow its workload + 1
-    ends: int  # one more than how it ends as soon as its caller's thread is done with what it is at; 0: it does not
-    depth: int  # of its request
-    # So far the three cache lines that a request on an open connection needs.
-    sent: int  # when the first SYN left
-    calls_left: int  # of a row of parallel ones
-    looking_up: int  # one more than the records of the name that is being looked up
-    bytes: int  # of a bulk flow
-    ways: int  # of a datagram
-    held: int  # whether a datagram waits at its task, or that is at work on it: the server's life then, plus one
-    socket: int  # of a datagram,
-    charged: int  # and what a receive buffer is charged with
-    opening: int  # whether it has no connection yet
-    forwarded: int  # whether its engine asks outside for the name
+    accounted_until_ps: int  # The end of the time in its latency breakdown.
+    slot_id: int
+    connection_id: int
+    is_finished: int  # Whether the client has stopped waiting.
+    response_outcome: int  # What the response will tell the client.
+    worker_id: int
+    next_call_index: int
+    server_outcome: int  # The result of its downstream calls so far.
+    app_route_index: int
+    queued_at_ps: int  # When it started to wait for a worker.
+    pending_cpu_ps: int  # Already in its breakdown, but not yet spent by a thread.
+    client_id: int
+    reference_count: int
+    abandoned_slot_id: int  # Freed together with this row.
+    has_deadline: int
+    deadline_ps: int
+    deadline_key: int
+    previous_timeout_id: int  # Its neighbors in the `TimeoutQueue`.
+    next_timeout_id: int
+    kind: int  # An `AttemptKind`.
+    deferred_outcome: int  # Applied once the caller's thread is off the CPU, or `UNSET`.
+    call_depth: int
+    # A request on an open connection reads only the three cache lines above.
+    syn_sent_at_ps: int
+    pending_call_count: int  # Parallel calls that have not finished.
+    is_connecting: int
+    is_resolving: int
+    dns_record_count: int
+    is_query_forwarded: int  # Whether dockerd has passed the query upstream.
+    is_query_refused: int
+    workload_id: int  # For a bulk flow, like the next field.
+    bulk_bytes: int
+    route_set_id: int  # For a datagram, like the next three fields.
+    socket_id: int
+    truesize_bytes: int
+    receiver_epoch: int  # The server's `process_epoch` when it took the datagram, or `UNSET`.
 
 
-REQUEST, DATAGRAM = 0, -1
+class RequestRow(Row):
+    """A request across all its attempts: from a workload, a downstream call or a queue message."""
 
-
-class Request(Row):
-    """A request with all its attempts."""
-
-    client: int
+    client_id: int
     key: int
-    parent: int  # the attempt that it is a call of
-    call: int
-    copy: int
-    workload: int
-    user: (
-        int  # of a call: the client by which it went last, where its caller knows several addresses
-    )
-    index: int
-    accounted: int  # up to when its time is
-    start: int
-    tries: int
-    counted: int  # whether it started in the measured period,
-    serial: int  # and which it was
-    life: int  # of its client then
-    route: int  # that it asks for, by its number among the target's
-    depth: int  # calls that led to it
+    parent_attempt_id: int  # The attempt that waits for this call.
+    call_index: int  # Its position among the parent's calls.
+    repeat_index: int  # For a call that is made several times.
+    workload_id: int
+    user_index: int  # For a closed-loop workload. Otherwise `UNSET`.
+    sequence_number: int  # Within its workload, user or message queue.
+    accounted_until_ps: int  # The end of the time in its latency breakdown.
+    start_ps: int
+    attempt_count: int
+    is_measured: int  # Whether it started in the measured period.
+    measured_index: int
+    client_epoch: int  # The client's `process_epoch` at the start.
+    app_route_index: int
+    call_depth: int
+    backend_client_id: int  # With API discovery: the client row of the last backend tried.
+    published_at_ps: int  # For a queue message, like the next two fields.
+    redelivery_count: int
+    consumer_epoch: int
 
 
-class Connection(Row):
-    """A TCP connection, or the flow of a socket for datagrams."""
+class ConnectionRow(Row):
+    """A TCP connection, or the flow of a UDP socket."""
 
-    ways: int
-    hash: int
-    srtt: int
-    last: int  # when it was used
-    served: int  # requests; of a socket's flow: until when conntrack sends it where nobody was as it began
-    closed: int
-    accepted: int
-    server: int
-    backlog_full: int
-    via: int  # entry
-    client: int  # the row by which it went
-    flow: int  # in the tables of flows
-    refs: int
+    route_set_id: int
+    flow_hash: int
+    handshake_rtt_ps: int
+    last_used_ps: int
+    request_count: int
+    is_closed: int
+    is_accepted: int
+    server_id: int
+    hit_full_backlog: int
+    entry_index: int
+    client_id: int  # The client row of the network that it uses.
+    flow_id: int  # Its record in the conntrack and IPVS tables. Negative: none.
+    reference_count: int
     key: int
-    attempt: int  # that uses it
-    peer: int  # netsim.simulation.dataplane.handlers.opcodes.Peer
-    stage: int  # netsim.simulation.dataplane.handlers.opcodes.Serving
-    met: int  # what its last SYN met in the tables
-    writer: int  # transfer that a worker writes
-    too_large: int  # whether a packet of it was
-    life: int  # of its server then
-    candidate: int
-    there: CongestionState  # from the client
-    back: CongestionState
+    attempt_id: int  # The attempt that is using it.
+    peer_state: int  # A `PeerState`.
+    server_phase: int  # A `ServerPhase`.
+    last_verdict: int  # The verdict of conntrack and IPVS on its last SYN or datagram.
+    blocking_transfer_id: int  # A large response that occupies a worker.
+    exceeded_mtu: int
+    server_epoch: int  # The server's `process_epoch` at the handshake.
+    candidate_index: int
+    untranslated_until_ps: int  # For UDP: how long a conntrack entry without NAT diverts the flow.
+    client_window: CongestionState
+    server_window: CongestionState
 
 
-class Transfer(Row):
-    """One message over a connection."""
+class TcpTransfer(Row):
+    """One message that is being sent over a TCP connection."""
 
-    connection: int
-    back: int  # whether it goes to the client
-    size: int
+    connection_id: int
+    is_to_client: int
+    size_bytes: int
     key: int
-    kind: int  # netsim.simulation.dataplane.handlers.opcodes.Content
-    attempt: int
-    sent: int  # bytes that have left for the first time
-    in_flight: int
-    arrived: int
-    count: int  # skbs
-    refs: int
-    thread: int  # that writes; -1: all is in the kernel
-    sending: int  # whether it is at an skb
-    number: int  # of that
-    writes: int  # whether a worker is held by it
-    reader: int  # thread that reads a bulk flow
-    unread: QueueEnds  # size and skbs, code, stamp
-    unknown: QueueEnds  # lost, but the sender does not know: size, code, stamp
-    lost: QueueEnds  # to be sent again: size, code
-    holes: int  # bytes that are lost and not sent again
-    armed: int  # when its timer fires,
-    timers: int  # and how many it has had
-    waits: int  # whether it waits to go on,
-    waited: int  # and how often it has
-    begun: int  # bytes that are left of the skb that its thread is at
-    write: int  # bytes that its thread writes at a time; 0: an skb at the least
-    heard: int  # the last acknowledgement
-    probed: int  # the last tail loss probe
-    backoff: int  # time-outs since the last acknowledgement
-    small: int  # what may be in its own host's queues; 0: anything
-    queued: int  # what is there
-    leaving: QueueEnds  # when it has left, and its bytes
-    stuck: int  # whether it waits for an skb that has not got to its card
+    kind: int  # A `MessageKind`.
+    attempt_id: int
+    sent_bytes: int  # Not counting retransmissions.
+    in_flight_bytes: int
+    arrived_bytes: int
+    skb_count: int
+    reference_count: int
+    writer_thread_id: int  # `NO_ROW` if the kernel already has the whole message.
+    is_writing: int  # Whether the writer thread is preparing an skb.
+    writing_skb_number: int
+    holds_worker: int
+    reader_thread_id: int  # For a bulk flow.
+    unread_skbs: QueueEnds  # Entries: size and GRO skb count, segment ID, send time.
+    undetected_losses: QueueEnds  # Entries: bytes, segment ID, send time.
+    retransmit_queue: QueueEnds  # Entries: bytes, segment ID.
+    missing_bytes: int  # Lost and not yet retransmitted.
+    timer_at_ps: int
+    timer_number: int  # A timer event with another number is stale.
+    is_paused: int  # Whether a resume event is scheduled.
+    pause_count: int
+    gso_remaining_bytes: int  # The rest of the skb that the writer has already paid for.
+    write_bytes: int  # The size of each write call. 0: at least one full skb.
+    last_ack_at_ps: int
+    last_probe_at_ps: int
+    rto_backoff: int  # Timeouts since the last ACK.
+    tsq_limit_bytes: int  # 0: TCP small queues does not apply.
+    tsq_queued_bytes: int  # In the queues of the sender's own host.
+    tsq_departures: QueueEnds  # Entries: departure time, bytes.
+    is_waiting_for_nic: int  # Throttled until an skb reaches the NIC's queue.

@@ -1,96 +1,96 @@
-"""How messages get from one task to another: stages at stations, in the order in which they are met."""
+"""The rows that describe how packets travel: routes, their hops, and the stages at each hop."""
 
 from __future__ import annotations
 
 from netsim.core.jit.records import Row
 
-
-class Route(Row):
-    """A way of skbs. Which visits it has stands behind its row, in as many rows as they need."""
-
-    visits: int
-    mss: int
-    first_send: int  # stage of the sending thread
-    sends: int
-    first_recv: int  # and of the receiving one
-    recvs: int
-    pieces: int  # wire packets of a bulk flow that go on together; 0: a whole skb
-    queue: int  # what its sender may have in its own host's queues
+# The values of `RoutePattern.nat_space`: no source NAT, a port space for each destination, or
+# `NAT_SPACE_OF_ROLE` plus the role of the node whose address is used.
+NO_NAT_SPACE, NAT_SPACE_PER_DESTINATION, NAT_SPACE_OF_ROLE = range(3)
 
 
-class Visit(Row):
-    """Consecutive stages at one station."""
+class RouteRow(Row):
+    """A one-way route of skbs. The IDs of its hops are stored in the cells after the row."""
 
-    context: int  # LINK, SOFTIRQ, or a delay
-    where: int  # link or node
-    lanes: int  # transmitters side by side
-    overhead: int  # of each wire packet, when it leaves
-    chooses: int  # whether a balancer chooses here
-    max_bytes: int  # an skb of more bytes is too large, or has been cut into fragments
-    crowded: int  # whether some stage takes longer beside others
-    first_stage: int
-    stages: int
-    poll: int  # of an interrupt
-    fragments: int
-    steered: int  # to the backlog of another core: as one skb (1) or as packets (2)
-    again: int  # what each further skb of a unit costs
-    payload: int  # of which the cost was asked last
-    packets: int
-    cost: int
+    hop_count: int
+    mss_bytes: int
+    first_send_stage_id: int  # The stages that run on the sending thread.
+    send_stage_count: int
+    first_receive_stage_id: int  # The stages that run on the receiving thread.
+    receive_stage_count: int
+    batch_packets: int  # Packets of a bulk flow that travel together. 0: a whole skb.
+    tsq_limit_bytes: int
 
 
-class Stage(Row):
-    """What a stage costs."""
+class HopRow(Row):
+    """Consecutive stages of a route that run on the same resource."""
 
-    part: int  # of a request's time
-    fixed: int
-    per_packet: int
+    context: int  # A `StageContext`: a link, softirq or a pure delay.
+    location_id: int  # A link or a node, depending on `context`.
+    lane_count: int  # Parallel links, as in a bond.
+    overhead_bytes: int  # Headers and framing of each packet.
+    selects_backend: int
+    max_payload_bytes: int  # A larger skb is dropped at a NIC, or fragmented on a link.
+    has_contention_cost: int
+    first_stage_id: int
+    stage_count: int
+    interrupt_ps: int
+    fragment_count: int
+    rps_mode: int  # 0 without RPS; 1 to queue whole skbs, 2 to queue single packets.
+    extra_skb_ps: int  # The cost of each further skb if GRO cannot merge all packets.
+    cached_payload_bytes: int  # The last arguments and result of `compute_hop_ps`.
+    cached_packet_count: int
+    cached_cost_ps: int
+
+
+class StageRow(Row):
+    """The cost model of one processing stage, such as VXLAN encapsulation."""
+
+    component: int  # The latency component that its time is attributed to.
+    fixed_ps: int
+    per_packet_ps: int
     per_byte_fs: int
-    per_core: int  # more for each other core that receives (1/10**12)
-    chain: int  # for each entry that is looked at in a full table
-    over: int  # bytes up to which it does nothing
-    quiet: int  # of a thread: once for a message, since it was at something else before
-    held: int  # for the end of a write that is cut in two
+    per_core_ppt: int  # The slowdown for each other core that is in softirq.
+    conntrack_chain_ps: int  # For each entry visited in a hash chain.
+    free_up_to_bytes: int  # Smaller payloads skip the stage.
+    cold_start_ps: int  # Once per message, because the thread's caches are cold.
+    split_write_ps: int  # When the end of a write is split over two skbs.
 
 
-class Routes(Row, line=False):
-    """The route of each thing that goes over a connection."""
+class RouteIds(Row, line=False):
+    """The route of each kind of packet on a connection."""
 
-    syn: int
-    syn_ack: int
-    request: int
-    reply: int
-    request_ack: int
-    reply_ack: int
-
-
-class Ways(Routes):
-    """The routes of connections between one source and one destination, and what their SYNs meet."""
-
-    server: int
-    namespaces: int  # in the tables of flows
-    space: int  # of translated ports
-    towards: int  # whom ports are unique
-    card: int  # whether it is between different nodes
-    hidden: int  # the hash that all its connections have since ESP hides their ports; 0: each has its own
-    pattern: int
+    syn_route_id: int
+    syn_ack_route_id: int
+    request_route_id: int
+    response_route_id: int
+    request_ack_route_id: int
+    response_ack_route_id: int
 
 
-class Pattern(Routes, behind=7):
-    """All ways between nodes that are like these. Visits of its routes are numbers of `netsim.simulation.dataplane.handlers.route_cache.placed`."""
+class RouteSet(RouteIds):
+    """The routes between one source and one destination, and the tables that their SYNs pass."""
 
-    hides: int  # whether ESP hides the ports of connections between two nodes
-    space: int  # of translated ports: NO_SPACE, BY_DESTINATION, or SPACE_OF + at whose address
-    passed: int  # namespaces that a SYN passes: of which kind, and at which node; up to four pairs begin here
+    server_id: int
+    namespace_set_id: int  # A record of the flow tables.
+    nat_space: int  # Identifies the set of ports that source NAT allocates from.
+    destination_key: int  # Ephemeral ports are unique for each destination.
+    crosses_nic: int
+    esp_flow_hash: int  # Shared by all connections if IPsec hides their ports. Otherwise 0.
+    pattern_id: int
 
 
-# Pattern.space
-NO_SPACE, BY_DESTINATION, SPACE_OF = range(3)
+class RoutePattern(RouteIds, behind=7):
+    """A template for the routes between nodes of given classes; see `route_cache.resolve_hop`."""
+
+    hides_ports: int  # Whether IPsec hides the ports of connections between nodes.
+    nat_space: int
+    namespace_pairs: int  # The first cell of up to four pairs of namespace kind and role.
 
 
-class Known(Row, line=False):
-    """What is known under two numbers, in a hash table."""
+class RouteCacheEntry(Row, line=False):
+    """An entry of the open-addressing hash table that caches routes. Its key has two words."""
 
-    first: int  # 0: nothing stands here
-    second: int
+    key_high: int  # 0 if the entry is empty.
+    key_low: int
     value: int

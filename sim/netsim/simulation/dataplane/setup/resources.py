@@ -1,0 +1,134 @@
+"""Lists the resources that requests contend for in a run: cores, rings, links and worker pools."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import NamedTuple
+
+from netsim.network.model.entities import Model, SwarmNode
+from netsim.network.model.fabric import parallel_link_groups, shared_buffers
+from netsim.network.path.routes import link_specs
+
+
+@dataclass(slots=True, eq=False)
+class SimulatedResource:
+    """A resource with a queue.
+
+    Attributes:
+        name: Its unique name, such as `node-1/cpu0`.
+        kind: Its kind, as in `result.json`.
+        node: The node, switch or machine that it belongs to.
+        servers: How many jobs it serves at once.
+        row_id: Its row in `RunState.resources`.
+    """
+
+    name: str
+    kind: str
+    node: str
+    servers: int
+    row_id: int
+
+
+@dataclass(slots=True, eq=False)
+class RingSpec:
+    """A NIC receive ring or an RPS backlog. `moderation_ps` is the minimum interrupt interval."""
+
+    resource: SimulatedResource
+    size_packets: int
+    core_index: int
+    moderation_ps: int = 0
+
+
+class NodeCores(NamedTuple):
+    """The cores that a node runs on, their time slice, and whether other VMs share them."""
+
+    cores: list[SimulatedResource]
+    quantum_ps: int
+    is_shared: bool
+
+
+class SwitchBufferSpec(NamedTuple):
+    """The size, dynamic threshold factor and ports of a switch's shared packet memory."""
+
+    size_bytes: int
+    alpha_permille: int
+    links: list[str]
+
+
+class ResourceInventory:
+    """All resources of a run.
+
+    Attributes:
+        by_name: Every resource, in row order.
+        cores_by_machine: The cores of each physical machine.
+        cpus_by_node: The cores that each node runs on.
+        rings_by_node: Each node's NIC rings, followed by its RPS backlogs.
+        rx_queue_counts: How many of each node's rings belong to the NIC.
+        links: The specification of each link.
+        switch_buffers: The buffers that switch ports share.
+    """
+
+    def __init__(self, model: Model) -> None:
+        self.by_name: dict[str, SimulatedResource] = {}
+        self.cores_by_machine: dict[str, list[SimulatedResource]] = {}
+        self.cpus_by_node: dict[str, NodeCores] = {}
+        self.rings_by_node: dict[str, list[RingSpec]] = {}
+        self.rx_queue_counts: dict[str, int] = {}
+        pinned_core_counts = dict.fromkeys(model.scenario.hypervisors, 0)
+        for node in model.nodes.values():
+            self._add_node(node, pinned_core_counts)
+        self.links = link_specs(model)
+        for name in self.links:
+            is_switch_port = name.startswith(
+                "switch/"
+            )  # A port belongs to the node that it leads to.
+            self.add(
+                name, "switch" if is_switch_port else "nic_tx", name.split("/")[is_switch_port]
+            )
+        self.switch_buffers = [
+            SwitchBufferSpec(*values) for values in shared_buffers(model).values()
+        ]
+        #: For groups of parallel links that use only some of them: the indexes in use.
+        self.active_lanes = {
+            resource: [0] for resource, _, spread in parallel_link_groups(model) if not spread
+        }
+
+    def add(self, name: str, kind: str, node: str, servers: int = 1) -> SimulatedResource:
+        """Create and register a resource."""
+        resource = self.by_name[name] = SimulatedResource(
+            name, kind, node, servers, len(self.by_name)
+        )
+        return resource
+
+    def _add_node(self, node: SwarmNode, pinned_core_counts: dict[str, int]) -> None:
+        """Add a node's cores and rings.
+
+        The VMs of a hypervisor are pinned to consecutive cores in scenario order.
+        `pinned_core_counts` tracks how many cores of each hypervisor are assigned.
+        """
+        name, count, first, cores = node.name, node.cores, 0, node.cores
+        if node.is_guest:
+            name, count = node.machine, node.machine_cores
+            cores, first = min(node.cores, count), pinned_core_counts[name] % count
+            pinned_core_counts[name] += cores
+        if name not in self.cores_by_machine:
+            self.cores_by_machine[name] = [
+                self.add(f"{name}/cpu{k}", "cpu", name) for k in range(count)
+            ]
+        node_cores = [self.cores_by_machine[name][(first + k) % count] for k in range(cores)]
+        self.cpus_by_node[node.name] = NodeCores(node_cores, node.profile.quantum_ps, node.is_guest)
+        backlog = int(node.profile.kernel["netdev_max_backlog"]) if node.uses_rps else 0
+        moderation = node.profile.cost("irq.moderation").fixed_ps
+        self.rings_by_node[node.name] = [
+            RingSpec(
+                self.add(f"{node.name}/{node.nic.name}.rx{q}", "nic_rx", node.name),
+                node.nic.ring,
+                q % cores,
+                moderation,
+            )
+            for q in range(node.rx_queues)
+        ] + [
+            RingSpec(self.add(f"{node.name}/backlog{k}", "nic_rx", node.name), backlog, k)
+            for k in range(cores if backlog else 0)
+        ]
+        self.rx_queue_counts[node.name] = node.rx_queues

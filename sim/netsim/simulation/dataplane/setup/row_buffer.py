@@ -1,0 +1,68 @@
+"""Collects table rows in Python, by field name, before they are copied into memory."""
+
+from __future__ import annotations
+
+from array import array
+from collections.abc import Iterable, Sequence
+from typing import TypeAlias
+
+import numpy as np
+
+from netsim.core.jit.records import Row
+from netsim.simulation.dataplane.tables import UNSET
+
+#: The cells of one row.
+RowCells: TypeAlias = "array[int]"
+
+
+def pack_cells(values: Iterable[int]) -> RowCells:
+    """Pack integers into the cells of a row."""
+    return array("q", values)
+
+
+def encode_optional(row_id: int | None) -> int:
+    """Return a field's value for an optional limit: the number itself, or `UNSET` for None."""
+    return UNSET if row_id is None else row_id
+
+
+class RowBuffer:
+    """The rows of one `Row` class. A queue field is set by giving its head."""
+
+    def __init__(self, row_class: type[Row]) -> None:
+        self.row_class = row_class
+        self.rows: list[RowCells] = []
+        self._empty = pack_cells([0] * row_class.WIDTH)
+        heads = {name.removesuffix(".head"): offset for name, offset in row_class.PLACES.items()}
+        self._offsets = heads | row_class.PLACES
+
+    def add(self, template: RowCells | None = None, /, **values: int) -> int:
+        """Append a row and return its ID. Other fields come from `template`, or are 0."""
+        row, offsets = (self._empty if template is None else template)[:], self._offsets
+        for name, value in values.items():
+            row[offsets[name]] = value
+        self.rows.append(row)
+        return len(self.rows) - 1
+
+    def extend(self, template: Sequence[RowCells], /, **columns: Sequence[int]) -> None:
+        """Append a copy of each template, with the given values in some columns."""
+        block = np.frombuffer(bytearray().join(template), np.int64).reshape(
+            -1, self.row_class.WIDTH
+        )
+        for name, values in columns.items():
+            block[:, self._offsets[name]] = values
+        self.rows.extend(block)
+
+    def make_template(self, /, **values: int) -> RowCells:
+        """Return a row for use as a template, without appending it."""
+        self.add(**values)
+        return self.rows.pop()
+
+    def set(self, row_id: int, /, **values: int) -> None:
+        """Set fields of an existing row."""
+        row, offsets = self.rows[row_id], self._offsets
+        for name, value in values.items():
+            row[offsets[name]] = value
+
+    def get(self, row_id: int, name: str) -> int:
+        """Return one field of a row."""
+        return self.rows[row_id][self.row_class.PLACES[name]]

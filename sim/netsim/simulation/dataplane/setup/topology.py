@@ -1,0 +1,182 @@
+"""Assembles the resources, servers and clients of one run from the network model."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from functools import cache, partial
+
+from netsim.network.linux.tcp import load_tcp_constants
+from netsim.network.model.entities import Model
+from netsim.network.path.reachability import resolve_target
+from netsim.scenario.call_graph import iter_calls, list_workload_routes
+from netsim.scenario.schema.root import Scenario
+from netsim.scenario.schema.work import CallSpec, ConnectionPolicy, RetrySpec
+from netsim.simulation.dataplane.random_streams import make_stream_key
+from netsim.simulation.dataplane.request_stats import RequestAggregator
+from netsim.simulation.dataplane.setup.client import Client, RequestSettings
+from netsim.simulation.dataplane.setup.flow_tables import FlowTableRegistry
+from netsim.simulation.dataplane.setup.resources import ResourceInventory
+from netsim.simulation.dataplane.setup.server import Server
+
+#: The size of a consumer's acknowledgment: an AMQP frame (8 bytes) with basic.ack (13 bytes).
+AMQP_ACK_BYTES = 21
+#: The capacity reported for a message queue without a size limit.
+UNBOUNDED_QUEUE_SIZE = 10**9
+
+
+class Topology:
+    """The resources, servers, clients and flow tables of one run.
+
+    Args:
+        scenario: The validated scenario.
+        model: The network model built from it.
+        seed: The random seed.
+        replication: The number of the run, which selects independent random streams.
+        keep_requests: Also record every individual request.
+    """
+
+    def __init__(
+        self,
+        scenario: Scenario,
+        model: Model,
+        seed: int,
+        replication: int,
+        *,
+        keep_requests: bool = False,
+    ) -> None:
+        self.scenario = scenario
+        self.resources = ResourceInventory(model)
+        # Copy the tasks, because this run may add some.
+        self.model = model = replace(model, tasks=dict(model.tasks))
+        names = sorted(scenario.load)
+        names += [
+            f"{name} {route}" for name in names for route in list_workload_routes(scenario, name)
+        ]
+        self.request_stats = RequestAggregator(names, scenario.duration, keep=keep_requests)
+        self.slice_ps = self.request_stats.slice_ps
+        self.tcp = load_tcp_constants()
+        self.seed, self.replication = seed, replication
+        #: A cached `resolve_target(source, target, network)`.
+        self.resolve_target = cache(partial(resolve_target, model))
+        #: All clients, in order of creation.
+        self.clients: list[Client] = []
+        self.flow_tables = FlowTableRegistry(model)
+        self._calls_by_spec: dict[int, list[CallSpec]] = {}  # By the `id` of a service's spec.
+        self.servers = {
+            name: Server(self.resources, model.tasks[name]) for name in sorted(model.tasks)
+        }
+        for server in self.servers.values():
+            self._add_call_clients(server)
+        for name, queue in scenario.queues.items():
+            node_name = next(
+                (task.node.name for task in model.tasks.values() if task.endpoint == queue.at),
+                queue.at,
+            )
+            self.resources.add(name, "queue", node_name, queue.size or UNBOUNDED_QUEUE_SIZE)
+        #: By queue and broker task: one delivering client for each consumer task.
+        self.deliveries: dict[tuple[str, str], list[Client]] = {}
+        for server in self.servers.values():
+            self.add_delivery_clients(server)
+
+    def make_stream_key(self, name: str, purpose: str) -> int:
+        """Return the key of a random stream in this run, as a signed 64-bit integer."""
+        key = make_stream_key(self.seed, self.replication, name, purpose)
+        return key - (1 << 64) if key >= 1 << 63 else key
+
+    def _add_call_clients(self, server: Server) -> None:
+        spec = server.task.spec
+        if id(spec) not in self._calls_by_spec:
+            self._calls_by_spec[id(spec)] = [call for _, call in iter_calls(spec)]
+        for number, call in enumerate(self._calls_by_spec[id(spec)]):
+            server.call_clients.append(self._create_call_client(server, number, call))
+        for number, client in enumerate(server.call_clients):
+            if client.settings.discovery_interval_ps is not None:
+                tasks = client.get_reachability(client.networks[0]).candidates
+                server.backend_clients[client] = [
+                    self._create_backend_client(client, number, task) for task in tasks
+                ]
+                server.other_clients += server.backend_clients[client]
+
+    def _create_backend_client(self, client: Client, number: int, task: str) -> Client:
+        """Create the client, with its own pool, for one backend of a call with API discovery."""
+        settings = replace(client.settings, target=task, discovery_interval_ps=None)
+        backend_client = Client(
+            self,
+            f"{client.source}/{number}>{task}",
+            client.source,
+            settings,
+            pool=client.max_connections,
+        )
+        backend_client.dns_lookup, backend_client.is_discovered_backend = None, True
+        return backend_client
+
+    def _create_call_client(self, server: Server, number: int, call: CallSpec) -> Client:
+        settings = RequestSettings(
+            call.to,
+            call.request_size,
+            call.response_size,
+            call.connection,
+            call.timeout,
+            call.retries,
+            call.dns,
+            route=call.route,
+            discovery_interval_ps=call.discovery,
+            publish_queue=call.publish,
+            passive_check=call.passive_check,
+            connect_timeout_ps=call.connect_timeout,
+        )
+        return Client(
+            self,
+            f"{server.name}/{number}",
+            server.name,
+            settings,
+            pool=call.connection.pool,
+            count=call.count,
+            parallel=call.parallel,
+            share=call.share,
+            waits=call.wait,
+        )
+
+    def add_delivery_clients(self, server: Server) -> None:
+        """Create the clients that connect a broker or consumer task to the other side."""
+        for name, queue in self.scenario.queues.items():
+            if server.task.endpoint == queue.at:
+                self.deliveries[name, server.name] = []
+                for consumer in self.servers.values():
+                    if self._is_consumer(consumer, name):
+                        self._add_delivery_client(name, server, consumer)
+            elif self._is_consumer(server, name):
+                for (other, broker), clients in self.deliveries.items():
+                    if other == name and all(
+                        client.settings.target != server.name for client in clients
+                    ):
+                        self._add_delivery_client(name, self.servers[broker], server)
+
+    def _is_consumer(self, server: Server, queue: str) -> bool:
+        service = self.scenario.services.get(server.task.endpoint)
+        return service is not None and service.consume == queue
+
+    def _add_delivery_client(self, queue: str, broker: Server, consumer: Server) -> None:
+        """Create the client that delivers a queue's messages to one consumer, without DNS."""
+        calls = [
+            call for service in self.scenario.services.values() for _, call in iter_calls(service)
+        ]
+        size = max((call.request_size for call in calls if call.publish == queue), default=0)
+        settings = RequestSettings(
+            consumer.name,
+            size,
+            AMQP_ACK_BYTES,
+            ConnectionPolicy("pool", consumer.work.workers, None),
+            None,
+            RetrySpec(),
+        )
+        client = Client(
+            self,
+            f"{queue}@{broker.name}/{consumer.name}",
+            broker.name,
+            settings,
+            pool=consumer.work.workers,
+        )
+        client.delivered_queue, client.dns_lookup = queue, None
+        broker.other_clients.append(client)
+        self.deliveries[queue, broker.name].append(client)
