@@ -20,7 +20,7 @@ from benchmarks.generated_scenarios import generate_two_tier
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.simulation.dataplane.engine import DataPlane
-from netsim.simulation.dataplane.setup.topology import World
+from netsim.simulation.dataplane.setup.topology import Topology
 from netsim.simulation.dataplane.tables import NEVER
 
 SMALL_CONTAINER_COUNT = 200
@@ -34,7 +34,7 @@ def create_warm_data_plane(container_count: int) -> DataPlane:
     """Return a data plane that has run long enough to fill its connection pools."""
     container_seconds = WARMUP_CONTAINER_SECONDS + 3 * ROUND_COUNT * ROUND_CONTAINER_SECONDS
     scenario = loads(generate_two_tier(container_count, container_seconds / container_count))
-    plane = DataPlane(World(scenario, build_model(scenario), 1, 0))
+    plane = DataPlane(Topology(scenario, build_model(scenario), 1, 0))
     plane.advance(WARMUP_CONTAINER_SECONDS * 10**12 // container_count)
     return plane
 
@@ -42,10 +42,12 @@ def create_warm_data_plane(container_count: int) -> DataPlane:
 def measure_event_ns(plane: DataPlane, *, prefetch: bool = True) -> float:
     """Simulate one round and return the CPU time per event."""
     run = plane.memory.run
-    run.looked_until = -NEVER if prefetch and run.lookahead_code else NEVER
-    start_events, start_s = run.visits, time.process_time()
-    plane.advance(plane.now_ps + ROUND_CONTAINER_SECONDS * 10**12 // len(plane.world.model.tasks))
-    return 1e9 * (time.process_time() - start_s) / (plane.memory.run.visits - start_events)
+    run.prefetched_until_ps = -NEVER if prefetch and run.prefetch_code_address else NEVER
+    start_events, start_s = run.event_count, time.process_time()
+    plane.advance(
+        plane.now_ps + ROUND_CONTAINER_SECONDS * 10**12 // len(plane.topology.model.tasks)
+    )
+    return 1e9 * (time.process_time() - start_s) / (plane.memory.run.event_count - start_events)
 
 
 def main() -> None:

@@ -105,11 +105,11 @@ def test_damaged_cache_file_is_recompiled(
 
 SHUTDOWN_PROGRAM = """
 import gc
-from netsim.simulation.dataplane.keys import fold
+from netsim.simulation.dataplane.keys import derive_key
 from netsim.core.jit import python_binding as builtin
 
-fold(1, 2, 3)
-function = fold._latest
+derive_key(1, 2, 3)
+function = derive_key._latest
 vars(builtin).clear()  # At shutdown, Python clears modules before it collects cycles.
 gc.collect()
 print(function.__name__)

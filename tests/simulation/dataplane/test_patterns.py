@@ -13,8 +13,8 @@ from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.memory import DataPlaneMemory
 from netsim.simulation.dataplane.setup.connection_routes import ConnectionRoutes
 from netsim.simulation.dataplane.setup.flow_tables import SANDBOX_NETNS, TASK_NETNS
-from netsim.simulation.dataplane.setup.route_patterns import ROUTES
 from netsim.simulation.dataplane.setup.topology import Topology
+from netsim.simulation.dataplane.tables import RouteIds
 
 ROOT = Path(__file__).parents[3]
 FIELDS = tables.HopRow.PLACES["payload"]  # what follows is remembered of the last unit
@@ -49,7 +49,7 @@ FILES = {
 def expected(memory: DataPlaneMemory, ways: ConnectionRoutes) -> list[tuple[int, ...]]:
     """What stands in the rows of all routes, and of their visits."""
     routes, found = memory.builder.route_tables, []
-    for name in ROUTES:
+    for name in RouteIds.PLACES:
         route = getattr(ways, name)
         found += [
             (len(route.hop_count), *routes.build_route_fields(route)),
@@ -61,7 +61,7 @@ def expected(memory: DataPlaneMemory, ways: ConnectionRoutes) -> list[tuple[int,
 def made(memory: DataPlaneMemory, way: int) -> list[tuple[int, ...]]:
     """The same of ways in memory."""
     run, found = memory.run, []
-    for name in ROUTES:
+    for name in RouteIds.PLACES:
         route = run.routes.first + getattr(memory.run.route_sets[way], name) * tables.RouteRow.WIDTH
         visits = int(memory.cells[route])
         found.append(tuple(memory.cells[route : route + tables.RouteRow.WIDTH].tolist()))

@@ -5,13 +5,11 @@ from __future__ import annotations
 from netsim.core.jit.records import QueueEnds, Row
 
 # The bits of `Transmitter.feature_flags`.
-(
-    HAS_PACKET_RATE_LIMIT,
-    HAS_BURST_CREDIT,
-    HAS_SHARED_BUFFER,
-    TRACKS_INTERLEAVING,
-    HAS_FAIR_QUEUEING,
-) = 1, 2, 4, 8, 16
+HAS_PACKET_RATE_LIMIT = 1
+HAS_BURST_CREDIT = 2
+HAS_SHARED_BUFFER = 4
+TRACKS_INTERLEAVING = 8
+HAS_FAIR_QUEUEING = 16
 
 
 class ResourceCounters(Row):
