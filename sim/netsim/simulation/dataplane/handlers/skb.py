@@ -176,7 +176,7 @@ def compute_hop_ps(run: RunState, hop: HopRow, payload_bytes: int, packets: int)
 def compute_contended_stage_ps(
     run: RunState, node_id: int, stage_id: int, cost_ps: int, other_cores: int
 ) -> int:
-    """Return a stage's time with the contention from other cores and from a full conntrack table."""
+    """Return a stage's time, slowed by other cores and by a full conntrack table."""
     node, stage = run.nodes[node_id], run.stages[stage_id]
     entries = tracked_at(tables_at(run.flow_tables_address), node.conntrack_node_id).count
     return add_contention_ps(

@@ -289,8 +289,9 @@ def start_skb_write(
 ) -> None:
     """Start the writer thread's CPU work for the next skb of a large message.
 
-    `gso_bytes` is the size of the GSO skb that would start here. Further batches of the same GSO skb
-    skip the fixed costs. `is_split_tail` marks the first of two skbs that hold the end of a write.
+    `gso_bytes` is the size of the GSO skb that would start here. Further batches of the same GSO
+    skb skip the fixed costs. `is_split_tail` marks the first of two skbs that hold the end of a
+    write.
     """
     transfer = run.transfers[transfer_id]
     transfer.is_writing = 1

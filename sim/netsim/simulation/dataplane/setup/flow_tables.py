@@ -77,8 +77,7 @@ def find_conntrack_path(path: PacketPath) -> ConntrackPath:
 
 @dataclass(slots=True)
 class BackendListGroup:
-    """The copies of one target's backend list. They differ only in when each node learns of a
-    change.
+    """The copies of a target's backend list, which differ only in when changes reach them.
 
     Attributes:
         reach: How the target is reached.
