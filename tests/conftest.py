@@ -1,4 +1,4 @@
-"""Settings of all tests: no deadlines, since compiling and busy machines take their time; fixed examples; one compile."""
+"""Settings for all tests: deterministic Hypothesis examples, no advice, one compilation."""
 
 from __future__ import annotations
 
@@ -8,22 +8,23 @@ import os
 import pytest
 from hypothesis import settings
 
-#: Tests ask one thing each; those of advice ask for it.
+# The advice search is slow, so tests that need it request it explicitly.
 os.environ.setdefault("NETSIM_ADVICE", "none")
 
+# Deadlines are off, because compilation and busy machines make timings unpredictable.
 settings.register_profile("netsim", deadline=None, derandomize=True)
 settings.load_profile("netsim")
 
 
 @pytest.hookimpl(optionalhook=True)
 def pytest_xdist_setupnodes() -> None:
-    """All processes of tests need compiled code: it is made on all cores before they begin, and not by each of them."""
+    """Compile the engine once, in parallel, before the test workers start."""
     from netsim.simulation.runner.precompile import precompile_engine
 
     precompile_engine(everything=True)
 
 
 def pytest_collection_finish() -> None:
-    """What was imported and collected stays: Python need not look through it for cycles again and again."""
+    """Exclude the imported modules and collected tests from garbage collection."""
     gc.collect()
     gc.freeze()

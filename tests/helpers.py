@@ -1,4 +1,4 @@
-"""What several tests need: scenarios from text, runs without files."""
+"""Helpers that many tests share: repository paths, and loading and simulating scenario text."""
 
 from __future__ import annotations
 
@@ -13,45 +13,64 @@ from netsim.scenario import Scenario
 from netsim.simulation.dataplane.engine import simulate
 
 ROOT = Path(__file__).parents[1]
-#: Where netsim is imported from, for processes that get a PYTHONPATH: an installed package has byte code, its sources may have none.
+#: The directory from which netsim is imported, for the PYTHONPATH of subprocesses. An installed
+#: package has cached bytecode, which the source tree may lack.
 INSTALLED = str(Path(netsim.__file__).parents[1])
 S = 10**12
+
+#: Profiles that the text passed to `scenario_from` can refer to, by file name.
+PROFILE_YAML_BY_FILE = {
+    # No stage uses CPU time.
+    "zero.yaml": "name: free\nbase: zero\n",
+    # A small conntrack table and only five ephemeral ports.
+    "tight.yaml": (
+        "name: tight\nbase: stock\nkernel: {version: 6.8, nf_conntrack_max: 20, "
+        "ip_local_port_first: 40000, ip_local_port_last: 40004}\n"
+    ),
+    # An old kernel that drops IPVS entries at random.
+    "old.yaml": (
+        "name: old\nbase: stock\n"
+        "kernel: {version: 5.4, conn_reuse_mode: 1, drop_entry: 3, nf_conntrack_max: 60}\n"
+    ),
+    # IPVS entries outlive their backends.
+    "lasting.yaml": "name: lasting\nbase: stock\nkernel: {expire_nodest_conn: 0}\n",
+    # A quarter of DNS queries are lost to the conntrack insertion race.
+    "race.yaml": "name: race\nbase: stock\nkernel: {insert_race: 0.25}\n",
+    # Interrupts and cache misses between cores are expensive.
+    "cores.yaml": (
+        "name: cores\nbase: tuned\nstages:\n"
+        "  nic.rx: {per_packet: 230, poll: 900, cross: 0.9}\n"
+        "  ip.recv: {fixed: 450, cross: 1.3}\n"
+        "  tcp.recv: {fixed: 350, per_byte: 0.11, cross: 0.45}\n"
+        "  tcp.send: {fixed: 850, per_byte: 0.06, held: 9000}\n"
+    ),
+    # A short receive backlog on each core.
+    "short.yaml": (
+        "name: short\nbase: tuned\nkernel: {netdev_max_backlog: 9}\nstages:\n"
+        "  nic.rx: {per_packet: 230, poll: 900}\n"
+    ),
+    # A low limit for TCP small queues.
+    "narrow.yaml": "name: narrow\nbase: stock\nkernel: {tcp_limit_output_bytes: 20000}\n",
+}
 
 
 def scenario_from(
     text: str, folder: Path, settings: Mapping[str, object] | None = None
 ) -> Scenario:
-    """A scenario whose text may name the profiles zero.yaml, on which no stage costs anything, and tight.yaml, whose
-    tables are small and ports few, old.yaml, a kernel that drops entries at random, race.yaml, whose queries for names are
-    lost in a quarter of all tries, lasting.yaml, whose IPVS entries outlive their back ends, cores.yaml, where other cores' caches and
-    interrupts cost more, short.yaml, whose cores have short backlogs, and narrow.yaml, whose flows have little in their own host's queues."""
-    (folder / "zero.yaml").write_text("name: free\nbase: zero\n")
-    (folder / "tight.yaml").write_text(
-        "name: tight\nbase: stock\nkernel: {version: 6.8, nf_conntrack_max: 20, ip_local_port_first: 40000, ip_local_port_last: 40004}\n"
-    )
-    (folder / "old.yaml").write_text(
-        "name: old\nbase: stock\nkernel: {version: 5.4, conn_reuse_mode: 1, drop_entry: 3, nf_conntrack_max: 60}\n"
-    )
-    (folder / "lasting.yaml").write_text(
-        "name: lasting\nbase: stock\nkernel: {expire_nodest_conn: 0}\n"
-    )
-    (folder / "race.yaml").write_text("name: race\nbase: stock\nkernel: {insert_race: 0.25}\n")
-    (folder / "cores.yaml").write_text(
-        "name: cores\nbase: tuned\nstages:\n  nic.rx: {per_packet: 230, poll: 900, cross: 0.9}\n"
-        "  ip.recv: {fixed: 450, cross: 1.3}\n  tcp.recv: {fixed: 350, per_byte: 0.11, cross: 0.45}\n"
-        "  tcp.send: {fixed: 850, per_byte: 0.06, held: 9000}\n"
-    )
-    (folder / "short.yaml").write_text(
-        "name: short\nbase: tuned\nkernel: {netdev_max_backlog: 9}\nstages:\n  nic.rx: {per_packet: 230, poll: 900}\n"
-    )
-    (folder / "narrow.yaml").write_text(
-        "name: narrow\nbase: stock\nkernel: {tcp_limit_output_bytes: 20000}\n"
-    )
+    """Write a scenario and the test profiles to a directory, and load the scenario.
+
+    Args:
+        text: The scenario's YAML. It can refer to the profiles in `PROFILE_YAML_BY_FILE`.
+        folder: The directory that receives scenario.yaml and the profiles.
+        settings: Overrides by dotted key, as for `--set`.
+    """
+    for file_name, profile_yaml in PROFILE_YAML_BY_FILE.items():
+        (folder / file_name).write_text(profile_yaml)
     path = folder / "scenario.yaml"
     path.write_text(text)
     return load(path, settings)
 
 
 def run(scenario: Scenario, replication: int = 0, seed: int = 1) -> RunRecord:
-    """One replication, with every single request."""
+    """Simulate one run of the data plane and keep the log of every request."""
     return simulate(scenario, build_model(scenario), seed, replication, keep_requests=True)

@@ -1,6 +1,7 @@
-# Ratios that others have published, with the set-ups as scenarios. Each ratio: the scenario that is divided, the one that it is divided
-# by (none: the value itself), what is compared, the published number. fitted: stock's and tuned's costs were chosen with it in view.
-# benchmarks/published.py runs them and prints the table of docs/validation.md.
+# Published network measurements, with each setup written as a scenario. A ratio divides `metric` of
+# the scenario `of` by that of the scenario `to`; without `to`, it is an absolute value. `fitted`
+# marks values that were used to calibrate the stock and tuned profiles.
+# benchmarks/published.py simulates them and prints the table in docs/validation.md.
 ratios:
   "GRAFT, throughput (40G, kernel 4.4)":
   - {fitted: true, what: "1 flows, send: nat / host", of: graft-nat-send-1, to: graft-host-send-1, metric: goodput_bps, published: 0.5004}

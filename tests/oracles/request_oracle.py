@@ -1,10 +1,12 @@
-"""A small simulator of requests, written from the documentation (docs/design.md, model.md, scenario.md) and from what Linux and
-TCP do, and not from the product's data plane: an independent reading of the same rules.
+"""An independent request simulator that serves as a test oracle for the data plane.
 
-Where tasks run, and what the stages of a path cost, is taken from the product, as `netsim trace` prints it; who waits for whom,
-and how long, is found here. Covered are requests between the outside and containers on plain machines: open and closed loads,
-connections that are kept or new, IPVS, messages of up to TCP's initial window, links, softirq, threads, workers, calls, time-outs
-and retries. Times are picoseconds.
+It is written from the documentation and from the behavior of Linux and TCP, not from the data
+plane's code. It takes task placement and the cost of each path stage from netsim, as `netsim trace`
+prints them, and computes all queueing itself.
+
+It covers requests from external clients and containers on plain machines: open and closed
+workloads, new and keep-alive connections, IPVS, messages up to TCP's initial window, links,
+softirq, threads, workers, downstream calls, timeouts and retries. All times are in picoseconds.
 """
 
 from __future__ import annotations
@@ -27,97 +29,127 @@ from netsim.network.path.stage import PacketPath, StageContext
 from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.work import CallSpec, Distribution
-from tests.oracles.request_stations import Clock, Core, Link, Pool, S, Steps, Thread
+from tests.oracles.request_resources import (
+    SECOND_PS,
+    BoundedPool,
+    EevdfCore,
+    EevdfThread,
+    EventLoop,
+    FifoLink,
+    ProcessGenerator,
+)
 
-SYN, REQUEST, ANSWER = "SYN", "request", "answer"
-LEAST_FRAME_BYTES = 84  # 64 on the wire, preamble and gap (IEEE 802.3)
-MANY = 10**9
+SYN, REQUEST, RESPONSE = "SYN", "request", "response"
+MIN_FRAME_BYTES = 84  # 64 bytes plus preamble and interframe gap (IEEE 802.3).
+UNLIMITED = 10**9
 
 
 @dataclass(frozen=True)
-class Way:
-    """One message's way: what it takes of the sender's thread, and ``alone`` more since that was at something else before; then times,
-    links with the unit's sizes, and softirq on nodes; how long the receiver takes to wake up, and what reading takes of its thread."""
+class MessagePath:
+    """The costs of one message between two sockets.
 
-    sends: int
-    alone: int
-    visits: tuple[Any, ...]
-    wakes: int
-    reads: int
+    Attributes:
+        send_ps: CPU time of the sending thread.
+        cold_start_ps: Additional CPU time of the sender when its caches are cold.
+        hops: In order, a delay in ps, (link, frame sizes), or (node, (softirq CPU time, cold
+            start time)).
+        wake_ps: Time until the receiving thread wakes up.
+        read_ps: CPU time of the receiving thread.
+    """
+
+    send_ps: int
+    cold_start_ps: int
+    hops: tuple[Any, ...]
+    wake_ps: int
+    read_ps: int
 
 
 @dataclass(eq=False)
-class Connection:
-    """``peer``: the task at its other end, None while it is closed; ``via``: the node by which the mesh is entered; ``flow``: by
-    which cards choose a receive queue; ``served``: requests so far."""
+class OracleConnection:
+    """A TCP connection in a client's pool.
+
+    Attributes:
+        peer: The server's task, or None while the connection is closed.
+        ingress_node: The node through which the connection enters the routing mesh.
+        flow_hash: The hash from which NICs select a receive queue.
+        served: The number of completed requests.
+    """
 
     peer: Task | None = None
-    via: str | None = None
-    flow: int = 0
+    ingress_node: str | None = None
+    flow_hash: int = 0
     served: int = 0
 
 
 @dataclass(eq=False)
-class Client:
-    """Who asks, by which thread and connections. ``work``: processor time that its request takes at the server, if it is known
-    beforehand."""
+class RequestSender:
+    """The sender of a request; `work_ps` is its CPU time on the server, or None to sample it."""
 
     name: str
     spec: WorkloadSpec | CallSpec
-    pool: Pool
-    thread: Thread
-    work: int | None = None
+    pool: BoundedPool
+    thread: EevdfThread
+    work_ps: int | None = None
 
 
 @dataclass(eq=False)
-class Attempt:
-    """One try of a request. ``tell`` hears once whether there was an answer."""
+class RequestAttempt:
+    """One attempt of a request; `on_end` is called once, with True if a response arrived."""
 
-    tell: Callable[[bool], None]
+    on_end: Callable[[bool], None]
     connected: bool = False
-    over: bool = False
+    is_finished: bool = False
 
-    def end(self, answered: bool) -> None:
-        if not self.over:
-            self.over = True
-            self.tell(answered)
+    def end(self, *, succeeded: bool) -> None:
+        if not self.is_finished:
+            self.is_finished = True
+            self.on_end(succeeded)
 
 
 @dataclass
-class Requests:
-    """Of those that began in the measured time, in the order of their ends: begin and latency of the answered, and begin of the failed."""
+class RequestOutcomes:
+    """The requests that started after the warm-up, in order of completion.
 
-    answered: list[tuple[int, int]] = field(default_factory=list)
+    Attributes:
+        succeeded: (start time, latency) of each successful request.
+        failed: The start time of each failed request.
+    """
+
+    succeeded: list[tuple[int, int]] = field(default_factory=list)
     failed: list[int] = field(default_factory=list)
 
 
-class Simulation:
-    """One run of a scenario. ``asked``: for loads whose requests are known, their begins and their work at the server (None: drawn)."""
+class OracleSimulation:
+    """One run of a scenario in the oracle.
+
+    `replayed` maps a workload name to the (start time, server CPU time) of each of its requests. A
+    CPU time of None is sampled. Workloads that are not listed generate their own arrivals.
+    """
 
     def __init__(
         self,
         scenario: Scenario,
         model: Model,
         seed: int,
-        asked: Mapping[str, Sequence[tuple[int, int | None]]],
+        replayed: Mapping[str, Sequence[tuple[int, int | None]]],
     ) -> None:
-        self.scenario, self.model, self.chance = scenario, model, random.Random(seed)
-        self.clock = Clock(-(scenario.warmup or 0))
-        self.links = {name: Link(spec) for name, spec in link_specs(model).items()}
+        self.scenario, self.model, self.rng = scenario, model, random.Random(seed)
+        self.clock = EventLoop(-(scenario.warmup or 0))
+        self.links = {name: FifoLink(spec) for name, spec in link_specs(model).items()}
         self.cores = {
-            n.name: [Core(self.clock, n.profile.quantum_ps) for _ in range(n.cores)]
+            n.name: [EevdfCore(self.clock, n.profile.quantum_ps) for _ in range(n.cores)]
             for n in model.nodes.values()
         }
         self.workers = {
-            name: Pool(Thread, task.spec.work.workers, False) for name, task in model.tasks.items()
+            name: BoundedPool(EevdfThread, task.spec.work.workers, round_robin=False)
+            for name, task in model.tasks.items()
         }
-        self.pools: dict[tuple[str, int], Pool] = {}  # of calls, by task
-        self.turns: dict[tuple[str, str], count[int]] = defaultdict(
-            count
-        )  # of balancers and of the entry
-        self.ways: dict[tuple[Any, ...], Way] = {}
-        self.use: dict[str, float] = {}  # of nodes' cores in the measured time
-        self.found = {name: Requests() for name in scenario.load}
+        self.pools: dict[tuple[str, int], BoundedPool] = {}  # By (calling task, call index).
+        # Round-robin counters of the IPVS services and the external load balancer.
+        self.round_robin_counters: dict[tuple[str, str], count[int]] = defaultdict(count)
+        self.paths: dict[tuple[Any, ...], MessagePath] = {}
+        self.cpu_utilization: dict[str, float] = {}  # By node, after the warm-up.
+        self.requests = {name: RequestOutcomes() for name in scenario.load}
         for name, load in scenario.load.items():
             clients = (
                 [OUTSIDE]
@@ -125,315 +157,357 @@ class Simulation:
                 else [task.name for task in model.tasks_of(load.from_)]
             )
             for client in clients:
-                pool = connections(load, len(clients))
-                if name in asked:
-                    self.clock.go(self.again(name, client, pool, asked[name]))
+                pool = make_connection_pool(load, len(clients))
+                if name in replayed:
+                    self.clock.resume(self.replay_arrivals(name, client, pool, replayed[name]))
                 elif load.rate is not None:
-                    self.clock.go(
-                        self.arrivals(name, client, pool, load.rate.points[0][1] / len(clients))
+                    self.clock.resume(
+                        self.generate_arrivals(
+                            name, client, pool, load.rate.points[0][1] / len(clients)
+                        )
                     )
                 for _ in range((load.users or 0) // len(clients)):
-                    self.clock.go(self.user(name, client, pool))
+                    self.clock.resume(self.run_user(name, client, pool))
 
-    def run(self) -> dict[str, Requests]:
-        """What became of the requests. Nobody asks after the end; who has asked before is served."""
+    def run(self) -> dict[str, RequestOutcomes]:
+        """Simulate until every request that started before the end has finished."""
         self.clock.run(0)
-        before = self.worked()
+        before = self.get_busy_ps()
         self.clock.run(self.scenario.duration)
-        self.use = {
+        self.cpu_utilization = {
             name: (work - before[name]) / self.scenario.duration
-            for name, work in self.worked().items()
+            for name, work in self.get_busy_ps().items()
         }
         self.clock.run(math.inf)
-        return self.found
+        return self.requests
 
-    def worked(self) -> dict[str, float]:
-        """Processor time by node, a core's part."""
+    def get_busy_ps(self) -> dict[str, float]:
+        """Return each node's CPU time so far, averaged over its cores."""
         return {
-            name: sum(core.worked() for core in cores) / len(cores)
+            name: sum(core.get_busy_ps() for core in cores) / len(cores)
             for name, cores in self.cores.items()
         }
 
-    def arrivals(self, name: str, client: str, pool: Pool, rate: float) -> Steps:
-        begin, gaps, poisson = (
-            self.clock.now,
-            0.0,
-            self.scenario.load[name].rate.kind == "poisson",
-        )
+    def generate_arrivals(
+        self, name: str, client: str, pool: BoundedPool, rate: float
+    ) -> ProcessGenerator:
+        start_ps, gaps = self.clock.now_ps, 0.0
+        poisson = self.scenario.load[name].rate.kind == "poisson"
         while True:
-            gaps += self.chance.expovariate(1) if poisson else 1
-            yield begin + round(gaps / rate * S) - self.clock.now
-            if self.clock.now >= self.scenario.duration:
+            gaps += self.rng.expovariate(1) if poisson else 1
+            yield start_ps + round(gaps / rate * SECOND_PS) - self.clock.now_ps
+            if self.clock.now_ps >= self.scenario.duration:
                 return
-            self.clock.go(self.request(name, client, pool))
+            self.clock.resume(self.run_request(name, client, pool))
 
-    def again(
-        self, name: str, client: str, pool: Pool, asked: Sequence[tuple[int, int | None]]
-    ) -> Steps:
-        for begin, work in asked:
-            yield begin - self.clock.now
-            self.clock.go(self.request(name, client, pool, work))
+    def replay_arrivals(
+        self, name: str, client: str, pool: BoundedPool, replayed: Sequence[tuple[int, int | None]]
+    ) -> ProcessGenerator:
+        for start_ps, work in replayed:
+            yield start_ps - self.clock.now_ps
+            self.clock.resume(self.run_request(name, client, pool, work))
 
-    def user(self, name: str, client: str, pool: Pool) -> Steps:
-        """A pause comes first, so not all users begin at one time."""
+    def run_user(self, name: str, client: str, pool: BoundedPool) -> ProcessGenerator:
+        """Run one closed-loop user, starting with think time so that users are staggered."""
         while True:
-            yield self.draw(self.scenario.load[name].think_time)
-            if self.clock.now >= self.scenario.duration:
+            yield self.sample_ps(self.scenario.load[name].think_time)
+            if self.clock.now_ps >= self.scenario.duration:
                 return
-            yield from self.request(name, client, pool)
+            yield from self.run_request(name, client, pool)
 
-    def request(self, name: str, client: str, pool: Pool, work: int | None = None) -> Steps:
-        begin, found = self.clock.now, self.found[name]
-        answered = yield from self.attempts(
-            Client(client, self.scenario.load[name], pool, Thread(), work)
+    def run_request(
+        self, name: str, client: str, pool: BoundedPool, work_ps: int | None = None
+    ) -> ProcessGenerator:
+        start_ps, outcomes = self.clock.now_ps, self.requests[name]
+        succeeded = yield from self.send_with_retries(
+            RequestSender(client, self.scenario.load[name], pool, EevdfThread(), work_ps)
         )
-        if begin >= 0 and answered:
-            found.answered.append((begin, self.clock.now - begin))
-        elif begin >= 0:
-            found.failed.append(begin)
+        if start_ps >= 0 and succeeded:
+            outcomes.succeeded.append((start_ps, self.clock.now_ps - start_ps))
+        elif start_ps >= 0:
+            outcomes.failed.append(start_ps)
 
-    def attempts(self, client: Client) -> Steps:
-        """Ask until there is an answer or no try is left; whether there is one."""
+    def send_with_retries(self, client: RequestSender) -> ProcessGenerator:
+        """Retry until a response arrives or no retry is left; return True on success."""
         retries = client.spec.retries
         for tries in range(retries.max + 1):
             if tries:
                 yield retries.backoff << (tries - 1)
-            if (yield partial(self.attempt, client)):
+            if (yield partial(self.start_attempt, client)):
                 return True
         return False
 
-    def attempt(self, client: Client, tell: Callable[[bool], None]) -> None:
-        attempt = Attempt(tell)
+    def start_attempt(self, client: RequestSender, on_end: Callable[[bool], None]) -> None:
+        attempt = RequestAttempt(on_end)
         if client.spec.timeout is not None:
-            self.clock.at(self.clock.now + client.spec.timeout, self.give_up, client, attempt)
-        self.clock.go(self.ask(client, attempt))
+            self.clock.schedule(
+                self.clock.now_ps + client.spec.timeout, self.on_timeout, client, attempt
+            )
+        self.clock.resume(self.run_attempt(client, attempt))
 
-    def give_up(self, client: Client, attempt: Attempt) -> None:
-        """A time-out closes the connection; who works on the request is not told."""
-        if attempt.connected and not attempt.over:
-            client.pool.put(Connection())
-        attempt.end(False)
+    def on_timeout(self, client: RequestSender, attempt: RequestAttempt) -> None:
+        """Close the connection after a timeout. The server keeps working on the request."""
+        if attempt.connected and not attempt.is_finished:
+            client.pool.put(OracleConnection())
+        attempt.end(succeeded=False)
 
-    def ask(self, client: Client, attempt: Attempt) -> Steps:
-        """A connection, the request, the work, the answer."""
+    def run_attempt(self, client: RequestSender, attempt: RequestAttempt) -> ProcessGenerator:
+        """Acquire a connection, send the request and read the response."""
         connection = yield client.pool.get
-        if attempt.over:
+        if attempt.is_finished:
             client.pool.put(connection)
             return
         attempt.connected = True
         if connection.peer is None:
             yield from self.connect(client, connection)
-        if attempt.over:
+        if attempt.is_finished:
             return
-        request = self.way(client, connection, REQUEST, client.spec.request_size)
-        answer = self.way(client, connection, ANSWER, client.spec.response_size)
-        yield from self.compute(self.node(client), client.thread, request.sends + request.alone)
-        yield from self.travel(request, connection)
-        yield from self.serve(connection, client, attempt, request, answer)
-        if attempt.over:
+        request = self.get_path(client, connection, REQUEST, client.spec.request_size)
+        response = self.get_path(client, connection, RESPONSE, client.spec.response_size)
+        yield from self.use_cpu(
+            self.get_client_node(client), client.thread, request.send_ps + request.cold_start_ps
+        )
+        yield from self.transmit(request, connection)
+        yield from self.serve(connection, client, attempt, request, response)
+        if attempt.is_finished:
             return
-        yield from self.travel(answer, connection)
-        yield answer.wakes
-        yield from self.compute(self.node(client), client.thread, answer.reads)
-        if not attempt.over:
+        yield from self.transmit(response, connection)
+        yield response.wake_ps
+        yield from self.use_cpu(self.get_client_node(client), client.thread, response.read_ps)
+        if not attempt.is_finished:
             connection.served += 1
             spec = client.spec.connection
             closes = connection.served == spec.requests
-            client.pool.put(Connection() if closes else connection)
-            attempt.end(True)
+            client.pool.put(OracleConnection() if closes else connection)
+            attempt.end(succeeded=True)
             if closes or spec.kind != "pool":
                 yield from self.close(client, connection)
 
-    def connect(self, client: Client, connection: Connection) -> Steps:
-        """The name is looked up, the balancers choose who answers, and the kernels shake hands, without any thread of the server."""
-        found, node = self.reach(client), self.node(client)
-        asked = plan_lookup(self.model, found, client.name, client.spec.to)
-        if asked is not None:
-            cost = lookup_cost(self.model, asked)
-            yield from self.compute(node, client.thread, cost.query_ps)
-            yield from self.compute(node, Thread(), cost.answer_ps)
+    def connect(self, client: RequestSender, connection: OracleConnection) -> ProcessGenerator:
+        """Resolve the name, select a backend and complete the TCP handshake in softirq."""
+        target, node = self.resolve(client), self.get_client_node(client)
+        lookup = plan_lookup(self.model, target, client.name, client.spec.to)
+        if lookup is not None:
+            cost = lookup_cost(self.model, lookup)
+            yield from self.use_cpu(node, client.thread, cost.query_ps)
+            yield from self.use_cpu(node, EevdfThread(), cost.answer_ps)
             yield cost.wake_ps
-        if found.entry_nodes:
-            connection.via = found.entry_nodes[
-                next(self.turns[OUTSIDE, ""]) % len(found.entry_nodes)
+        if target.entry_nodes:
+            connection.ingress_node = target.entry_nodes[
+                next(self.round_robin_counters[OUTSIDE, ""]) % len(target.entry_nodes)
             ]
-        balancer = connection.via or (node.name if node else OUTSIDE)
+        balancer = connection.ingress_node or (node.name if node else OUTSIDE)
         peer = self.model.tasks[
-            found.candidates[next(self.turns[balancer, client.spec.to]) % len(found.candidates)]
+            target.candidates[
+                next(self.round_robin_counters[balancer, client.spec.to]) % len(target.candidates)
+            ]
         ]
-        connection.peer, connection.flow = peer, self.chance.getrandbits(32)
-        syn, back = (self.way(client, connection, message, 0) for message in (SYN, ANSWER))
-        yield from self.compute(node, client.thread, syn.sends + syn.alone)
-        yield from self.travel(syn, connection)
-        yield self.by_kernel(back, connection, peer.node)
-        yield from self.travel(back, connection)
-        yield back.wakes
+        connection.peer, connection.flow_hash = peer, self.rng.getrandbits(32)
+        syn, syn_ack = (
+            self.get_path(client, connection, message, 0) for message in (SYN, RESPONSE)
+        )
+        yield from self.use_cpu(node, client.thread, syn.send_ps + syn.cold_start_ps)
+        yield from self.transmit(syn, connection)
+        yield self.send_from_softirq(syn_ack, connection, peer.node)
+        yield from self.transmit(syn_ack, connection)
+        yield syn_ack.wake_ps
 
-    def by_kernel(self, way: Way, connection: Connection, node: SwarmNode, packets: int = 1) -> int:
-        """Packets that no thread sends leave in softirq; how long until they have."""
-        core = self.core_of(connection, node)
-        anew = core.woken(way.alone, node.profile.cost("irq.moderation").fixed_ps)
-        return core.softirq(packets * way.sends + anew)
+    def send_from_softirq(
+        self, path: MessagePath, connection: OracleConnection, node: SwarmNode, packets: int = 1
+    ) -> int:
+        """Send control packets from softirq and return the time until they have left."""
+        core = self.get_receive_core(connection, node)
+        interrupt_ps = core.try_interrupt(
+            path.cold_start_ps, node.profile.cost("irq.moderation").fixed_ps
+        )
+        return core.run_softirq(packets * path.send_ps + interrupt_ps)
 
-    def close(self, client: Client, connection: Connection) -> Steps:
-        """The acknowledgement of the handshake, the client's FIN, and the acknowledgement of the server's FIN; then that one."""
-        there, back = (self.way(client, connection, message, 0) for message in (REQUEST, ANSWER))
-        node = self.node(client)
+    def close(self, client: RequestSender, connection: OracleConnection) -> ProcessGenerator:
+        """Send the client's handshake ACK, FIN and last ACK, and then the server's FIN."""
+        forward, back = (
+            self.get_path(client, connection, message, 0) for message in (REQUEST, RESPONSE)
+        )
+        node = self.get_client_node(client)
         if node is not None:
-            yield self.by_kernel(there, connection, node, 3)
-        yield from self.travel(thrice(there), connection)
-        yield self.by_kernel(back, connection, connection.peer.node)
-        yield from self.travel(back, connection)
+            yield self.send_from_softirq(forward, connection, node, 3)
+        yield from self.transmit(triple_packets(forward), connection)
+        yield self.send_from_softirq(back, connection, connection.peer.node)
+        yield from self.transmit(back, connection)
 
     def serve(
-        self, connection: Connection, client: Client, attempt: Attempt, request: Way, answer: Way
-    ) -> Steps:
-        """A worker reads, works, waits, calls others and writes, if the connection is still open."""
+        self,
+        connection: OracleConnection,
+        client: RequestSender,
+        attempt: RequestAttempt,
+        request: MessagePath,
+        response: MessagePath,
+    ) -> ProcessGenerator:
+        """Handle a request on a worker, and respond unless the client has timed out."""
         task = connection.peer
         work, node = task.spec.work, task.node
         accepts = 0 if connection.served else node.profile.cost("tcp.socket").fixed_ps
-        yield request.wakes  # busy or not
+        yield request.wake_ps  # Applies even if all workers are busy.
         worker = yield self.workers[task.name].get
-        yield from self.compute(node, worker, accepts + request.reads)
-        yield from self.compute(
-            node, worker, self.draw(work.cpu) if client.work is None else client.work
+        yield from self.use_cpu(node, worker, accepts + request.read_ps)
+        yield from self.use_cpu(
+            node, worker, self.sample_ps(work.cpu) if client.work_ps is None else client.work_ps
         )
-        yield self.draw(work.io_wait)
+        yield self.sample_ps(work.io_wait)
         for index, call in enumerate(task.spec.calls):
-            pool = self.pools.setdefault((task.name, index), connections(call))
+            pool = self.pools.setdefault((task.name, index), make_connection_pool(call))
             for _ in range(call.count):
-                yield from self.attempts(Client(task.name, call, pool, worker))
-        if not attempt.over:
-            yield from self.compute(node, worker, answer.sends + answer.alone)
+                yield from self.send_with_retries(RequestSender(task.name, call, pool, worker))
+        if not attempt.is_finished:
+            yield from self.use_cpu(node, worker, response.send_ps + response.cold_start_ps)
         self.workers[task.name].put(worker)
 
-    def draw(self, law: Distribution) -> int:
-        if law.kind == "exponential":
-            return round(self.chance.expovariate(1 / law.mean))
-        if law.kind == "lognormal":
-            spread = math.log(1 + law.cv**2)
+    def sample_ps(self, distribution: Distribution) -> int:
+        if distribution.kind == "exponential":
+            return round(self.rng.expovariate(1 / distribution.mean))
+        if distribution.kind == "lognormal":
+            spread = math.log(1 + distribution.cv**2)
             return round(
-                self.chance.lognormvariate(math.log(law.mean) - spread / 2, math.sqrt(spread))
+                self.rng.lognormvariate(math.log(distribution.mean) - spread / 2, math.sqrt(spread))
             )
-        return self.chance.randint(law.low, law.high) if law.kind == "uniform" else law.mean
+        return (
+            self.rng.randint(distribution.low, distribution.high)
+            if distribution.kind == "uniform"
+            else distribution.mean
+        )
 
-    def compute(self, node: SwarmNode | None, thread: Thread, work: int) -> Steps:
-        """On the core on which the thread is; one that slept takes that with the fewest threads, its last one if it can."""
-        if node is not None and work:
+    def use_cpu(
+        self, node: SwarmNode | None, thread: EevdfThread, work_ps: int
+    ) -> ProcessGenerator:
+        """Run a thread; on wake-up it takes the least loaded core, preferring its last."""
+        if node is not None and work_ps:
             if thread.core is None or thread not in thread.core.threads:
                 thread.core = min(
                     self.cores[node.name],
                     key=lambda core: (len(core.threads), core is not thread.core),
                 )
-            yield partial(thread.core.run, thread, work)
+            yield partial(thread.core.run, thread, work_ps)
 
-    def travel(self, way: Way, connection: Connection) -> Steps:
-        """Links, softirq and what only takes time, until the message is at the socket."""
-        pause = late = (
-            0  # until its first packet is at the next place, and from then on until its last one is
-        )
-        for visit in way.visits:
-            if isinstance(visit, int):
-                pause += visit
+    def transmit(self, path: MessagePath, connection: OracleConnection) -> ProcessGenerator:
+        """Move a message through links, softirq and delays to the receiver's socket."""
+        # `pause` is the time until the first packet reaches the next hop, and `late` is how far the
+        # last packet lags behind it.
+        pause = late = 0
+        for hop in path.hops:
+            if isinstance(hop, int):
+                pause += hop
                 continue
-            where, what = visit
-            yield pause if isinstance(where, Link) else pause + late
-            if isinstance(where, Link):
-                sent = where.send(self.clock.now, late, what)
+            resource, demand = hop
+            yield pause if isinstance(resource, FifoLink) else pause + late
+            if isinstance(resource, FifoLink):
+                sent = resource.send(self.clock.now_ps, late, demand)
                 if sent is None:
-                    yield self.lose
+                    yield self.drop_message
                 pause, late = sent
             else:
-                core, (work, anew) = self.core_of(connection, where), what
+                core, (work, interrupt_ps) = self.get_receive_core(connection, resource), demand
                 work += (
-                    core.woken(anew, where.profile.cost("irq.moderation").fixed_ps) if anew else 0
+                    core.try_interrupt(
+                        interrupt_ps, resource.profile.cost("irq.moderation").fixed_ps
+                    )
+                    if interrupt_ps
+                    else 0
                 )
-                pause, late = core.softirq(work), 0
+                pause, late = core.run_softirq(work), 0
         yield pause + late
 
-    def lose(self, _: Callable[[], None]) -> None:
-        """TCP would send it again after 200 ms or more; who waits for it has to have given up by then."""
-        patience = [load.timeout or S for load in self.scenario.load.values()]
-        if max(patience) >= load_tcp_constants().rto_min_ps:
-            raise ValueError("a message is lost, and somebody would wait until TCP sends it again")
+    def drop_message(self, _: Callable[[], None]) -> None:
+        """Drop a message, checking that every client times out before TCP retransmits."""
+        timeouts_s = [load.timeout or SECOND_PS for load in self.scenario.load.values()]
+        if max(timeouts_s) >= load_tcp_constants().rto_min_ps:
+            raise ValueError("a message was lost, but the oracle does not model retransmissions")
 
-    def core_of(self, connection: Connection, node: SwarmNode) -> Core:
-        """The core of the receive queue that a card chooses by the flow."""
+    def get_receive_core(self, connection: OracleConnection, node: SwarmNode) -> EevdfCore:
+        """Return the core that serves the connection's receive queue on a node."""
         return self.cores[node.name][
-            hash((connection.flow, node.index)) % node.rx_queues % node.cores
+            hash((connection.flow_hash, node.index)) % node.rx_queues % node.cores
         ]
 
-    def node(self, client: Client) -> SwarmNode | None:
+    def get_client_node(self, client: RequestSender) -> SwarmNode | None:
         return None if client.name == OUTSIDE else self.model.tasks[client.name].node
 
-    def reach(self, client: Client) -> Reachability:
+    def resolve(self, client: RequestSender) -> Reachability:
         return resolve_target(self.model, client.name, client.spec.to)
 
-    def way(self, client: Client, connection: Connection, message: str, size: int) -> Way:
-        """From the stages that `netsim trace` prints."""
-        ends = client.name, connection.peer.name, connection.via
-        key = (client.spec.to, ends, message, size)
-        if key not in self.ways:
-            found = self.reach(client)
+    def get_path(
+        self, client: RequestSender, connection: OracleConnection, message: str, size_bytes: int
+    ) -> MessagePath:
+        """Return the costs of a message, built from the stages that `netsim trace` prints."""
+        ends = client.name, connection.peer.name, connection.ingress_node
+        key = (client.spec.to, ends, message, size_bytes)
+        if key not in self.paths:
+            target = self.resolve(client)
             path = (
-                reply_path(self.model, found, *ends)
-                if message == ANSWER
-                else request_path(self.model, found, *ends, is_new=message == SYN)
+                reply_path(self.model, target, *ends)
+                if message == RESPONSE
+                else request_path(self.model, target, *ends, is_new=message == SYN)
             )
-            self.ways[key] = self.walk(path, size)
-        return self.ways[key]
+            self.paths[key] = self.summarize_path(path, size_bytes)
+        return self.paths[key]
 
-    def walk(self, path: PacketPath, size: int) -> Way:
-        packets = max(1, -(-size // path.mss_bytes))
+    def summarize_path(self, path: PacketPath, size_bytes: int) -> MessagePath:
+        packets = max(1, -(-size_bytes // path.mss_bytes))
         if packets > load_tcp_constants().initial_window_packets:
-            raise ValueError(f"{size} bytes are more than TCP's initial window")
-        last = size - (packets - 1) * path.mss_bytes
-        headers = sends = alone = wakes = reads = 0
-        visits: list[Any] = []
+            raise ValueError(f"{size_bytes} bytes are more than TCP's initial window")
+        last = size_bytes - (packets - 1) * path.mss_bytes
+        headers = send_ps = cold_start_ps = wake_ps = read_ps = 0
+        hops: list[Any] = []
         for stage in path.stages:
             headers += stage.bytes_added
-            cost = stage.fixed_ps + stage.per_packet_ps * packets + stage.per_byte_fs * size // 1000
-            cost = 0 if size <= stage.free_up_to_bytes else cost
+            cost = (
+                stage.fixed_ps
+                + stage.per_packet_ps * packets
+                + stage.per_byte_fs * size_bytes // 1000
+            )
+            cost = 0 if size_bytes <= stage.free_up_to_bytes else cost
             if stage.context == StageContext.LINK:
                 first, end = (
-                    max(LEAST_FRAME_BYTES, part + headers)
-                    for part in (min(size, path.mss_bytes), last)
+                    max(MIN_FRAME_BYTES, part + headers)
+                    for part in (min(size_bytes, path.mss_bytes), last)
                 )
-                visits.append(
+                hops.append(
                     (self.links[stage.resource], ((packets - 1) * first + end, first, end, packets))
                 )
             elif stage.context == StageContext.SOFTIRQ:
                 node = self.model.nodes[stage.node]
-                anew = stage.cold_start_ps
-                if visits and isinstance(visits[-1], tuple) and visits[-1][0] is node:
-                    before = visits.pop()[1]
-                    cost, anew = cost + before[0], anew + before[1]
-                visits.append((node, (cost, anew)))
+                interrupt_ps = stage.cold_start_ps
+                if hops and isinstance(hops[-1], tuple) and hops[-1][0] is node:
+                    before = hops.pop()[1]
+                    cost, interrupt_ps = cost + before[0], interrupt_ps + before[1]
+                hops.append((node, (cost, interrupt_ps)))
             elif stage.stage == "core.wake":
-                wakes = cost
+                wake_ps = cost
             elif stage.context == StageContext.DELAY:
-                visits.append(cost)
-            elif visits or wakes:
-                reads += cost
+                hops.append(cost)
+            elif hops or wake_ps:
+                read_ps += cost
             else:
-                sends, alone = sends + cost, alone + stage.cold_start_ps
-        return Way(sends, alone, tuple(visits), wakes, reads)
+                send_ps, cold_start_ps = send_ps + cost, cold_start_ps + stage.cold_start_ps
+        return MessagePath(send_ps, cold_start_ps, tuple(hops), wake_ps, read_ps)
 
 
-def thrice(way: Way) -> Way:
-    """Three packets without data, one behind the other."""
-    visits = [
-        visit
-        if isinstance(visit, int)
-        else (visit[0], (3 * visit[1][0], *visit[1][1:3], 3))
-        if isinstance(visit[0], Link)
-        else (visit[0], (3 * visit[1][0], visit[1][1]))
-        for visit in way.visits
+def triple_packets(path: MessagePath) -> MessagePath:
+    """Return the path for three back-to-back packets without payload."""
+    hops = [
+        hop
+        if isinstance(hop, int)
+        else (hop[0], (3 * hop[1][0], *hop[1][1:3], 3))
+        if isinstance(hop[0], FifoLink)
+        else (hop[0], (3 * hop[1][0], hop[1][1]))
+        for hop in path.hops
     ]
-    return replace(way, visits=tuple(visits))
+    return replace(path, hops=tuple(hops))
 
 
-def connections(spec: WorkloadSpec | CallSpec, clients: int = 1) -> Pool:
-    """Those of one of so many clients that share a load; new ones are never short."""
-    kept = spec.connection.kind == "pool"
-    return Pool(Connection, spec.connection.pool // clients if kept else MANY, True)
+def make_connection_pool(spec: WorkloadSpec | CallSpec, clients: int = 1) -> BoundedPool:
+    """Return one client's part of a connection pool; new connections are unlimited."""
+    is_keep_alive = spec.connection.kind == "pool"
+    return BoundedPool(
+        OracleConnection,
+        spec.connection.pool // clients if is_keep_alive else UNLIMITED,
+        round_robin=True,
+    )

@@ -1,6 +1,6 @@
-"""Bulk transfers against the laws of TCP: throughput under loss, by buffer and round trip, shares, incast, slow start.
+"""Bulk transfers, compared with TCP theory: loss, buffer size, fairness, incast and slow start.
 
-On hosts on which nothing costs anything, from a fast card over a switch port as fast as the receiver's.
+The hosts use no CPU time. The bottleneck is the switch port in front of the receiver.
 """
 
 from __future__ import annotations
@@ -18,10 +18,10 @@ from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
 from netsim.simulation.dataplane.setup.topology import Topology
 from tests.helpers import scenario_from
 
-MSS = 1398  # over VXLAN: 1450 less 52 of IP and TCP
-WIRE = 1538  # a full frame with preamble and gap
+MSS = 1398  # The overlay MTU of 1450 minus 52 bytes of IP and TCP headers.
+FRAME_BYTES = 1538  # A full frame with preamble and interframe gap.
 
-TEXT = """netsim: 1
+SCENARIO_TEMPLATE = """netsim: 1
 duration: {duration}
 warmup: 0s
 seed: {seed}
@@ -31,32 +31,33 @@ nodes:
 fabric: {{latency: {one_way_us}us, buffer: {buffer}B}}
 networks: {{net: {{driver: overlay}}}}
 services:
-  src: {{replicas: {senders}, networks: [net], placement: {{constraints: [node.role == manager]}}, work: {{cpu: 0s}}}}
+  src: {{replicas: {senders}, networks: [net], placement: {{constraints: [node.role == manager]}},
+    work: {{cpu: 0s}}}}
   dst: {{networks: [net], placement: {{constraints: [node.role == worker]}}, work: {{cpu: 0s}}}}
 load:
 {load}
 """
 
 
-def run(
+def simulate_transfers(
     folder: Path,
     load: str,
     *,
     rate_bps: float = 1e10,
     rtt_s: float = 0.02,
-    buffer: float = 1 << 30,
-    seconds: float = 60,
+    buffer_bytes: float = 1 << 30,
+    duration_s: float = 60,
     loss: float = 0,
     senders: int = 1,
     seed: int = 1,
 ) -> RunRecord:
-    """``loss``: of each packet on the sender's card."""
-    text = TEXT.format(
-        duration=f"{seconds:g}s",
+    """Simulate the workloads; `loss` is the packet loss probability at the sender's NIC."""
+    text = SCENARIO_TEMPLATE.format(
+        duration=f"{duration_s:g}s",
         seed=seed,
         rate_bps=round(rate_bps),
         one_way_us=round(rtt_s / 2 * 1e6),
-        buffer=round(buffer),
+        buffer=round(buffer_bytes),
         senders=senders,
         load=load,
     )
@@ -75,41 +76,49 @@ def run(
     return run_to_completion(plane)
 
 
-def endless(control: str, flows: int = 1) -> str:
-    return f"  copy: {{from: src, to: dst, bulk: 4TiB, flows: {flows}, connection: {{congestion: {control}}}}}"
+def make_endless_transfer(control: str, flows: int = 1) -> str:
+    return (
+        f"  copy: {{from: src, to: dst, bulk: 4TiB, flows: {flows}, "
+        f"connection: {{congestion: {control}}}}}"
+    )
 
 
-def goodput(record: RunRecord, seconds: float, name: str = "copy") -> float:
-    """Bytes per second."""
-    return record.workloads[name].goodput_bytes_in_period / seconds
+def compute_goodput_bytes_per_s(record: RunRecord, duration_s: float, name: str = "copy") -> float:
+    return record.workloads[name].goodput_bytes_in_period / duration_s
 
 
 @pytest.mark.parametrize(("rtt_s", "loss"), [(0.01, 1e-3), (0.02, 3e-4), (0.04, 1e-3), (0.1, 3e-3)])
-def test_reno_keeps_to_the_square_root_law(rtt_s: float, loss: float, tmp_path: Path) -> None:
-    """MSS / RTT * sqrt(3 / 2p) (Mathis and others, 1997) within 15 %: 300 losses each, whose number alone moves the
-    mean by 3 % (one standard deviation)."""
-    law = MSS / rtt_s * math.sqrt(1.5 / loss)
-    seconds = 300 / loss * MSS / law
-    record = run(tmp_path, endless("reno"), rtt_s=rtt_s, loss=loss, seconds=seconds)
-    assert goodput(record, seconds) == pytest.approx(law, rel=0.15)
+def test_reno_throughput_follows_square_root_law(rtt_s: float, loss: float, tmp_path: Path) -> None:
+    """Throughput is MSS / RTT * sqrt(3 / 2p) (Mathis et al., 1997).
+
+    Each run has about 300 losses; their random count alone gives a standard deviation of 3%.
+    """
+    expected = MSS / rtt_s * math.sqrt(1.5 / loss)
+    duration_s = 300 / loss * MSS / expected
+    record = simulate_transfers(
+        tmp_path, make_endless_transfer("reno"), rtt_s=rtt_s, loss=loss, duration_s=duration_s
+    )
+    assert compute_goodput_bytes_per_s(record, duration_s) == pytest.approx(expected, rel=0.15)
 
 
-def cubic_per_s(rtt_s: float, loss: float) -> float:
-    """Packets a second of a window that grows by RFC 9438 (4.2, 4.6 with fast convergence 4.7), a round trip ahead as in the kernel, between losses
-    at random: 10,000 of them, which leave 1 %."""
+def predict_cubic_packets_per_s(rtt_s: float, loss: float) -> float:
+    """Return CUBIC's mean packet rate under random loss (RFC 9438, 4.2, 4.6 and 4.7).
+
+    The window aims one RTT ahead, as in the kernel. Sampling 10,000 losses leaves an error of 1%.
+    """
     c, beta, packets, time = 0.4, 0.7, 0.0, 0.0
     window = before = (rtt_s / loss) ** 0.75
     for count in np.random.default_rng(1).geometric(loss, 10_000).tolist():
-        least = beta * window
-        top = max(least, window * (1 + beta) / 2 if window < before else window)
-        back = math.cbrt((top - least) / c) - rtt_s
-        at, step = max(back, rtt_s), 1.0
-        while abs(step) > 1e-6:  # until so many packets were sent
-            sent = (top * at + c / 4 * ((at - back) ** 4 - back**4)) / rtt_s
-            step = (sent - count) * rtt_s / (top + c * (at - back) ** 3)
-            at = max(1e-6, at - step)
-        before, window = window, top + c * (at - back) ** 3
-        packets, time = packets + count, time + at
+        reduced = beta * window
+        w_max = max(reduced, window * (1 + beta) / 2 if window < before else window)
+        k_s = math.cbrt((w_max - reduced) / c) - rtt_s
+        t_s, step = max(k_s, rtt_s), 1.0
+        while abs(step) > 1e-6:  # Newton's method for the time at which `count` packets are sent.
+            sent = (w_max * t_s + c / 4 * ((t_s - k_s) ** 4 - k_s**4)) / rtt_s
+            step = (sent - count) * rtt_s / (w_max + c * (t_s - k_s) ** 3)
+            t_s = max(1e-6, t_s - step)
+        before, window = window, w_max + c * (t_s - k_s) ** 3
+        packets, time = packets + count, time + t_s
     return packets / time
 
 
@@ -117,81 +126,107 @@ def cubic_per_s(rtt_s: float, loss: float) -> float:
     ("rtt_s", "loss"),
     [
         (0.4, 1e-4),
-        (0.1, 3e-5),
+        pytest.param(0.1, 3e-5, marks=pytest.mark.slow),
         pytest.param(0.1, 1e-5, marks=pytest.mark.slow),
         pytest.param(0.2, 3e-5, marks=pytest.mark.slow),
     ],
 )
-def test_cubic_keeps_to_its_own_law(rtt_s: float, loss: float, tmp_path: Path) -> None:
-    """`cubic_per_s`, where Reno's window would be smaller. 250 losses have a standard deviation of 6.3 %: one seed in 700 is farther off
-    than 20 %. (Over eight seeds the means are 1 % off; with losses at even distances, as RFC 9438, 5.1 has them, it would be 13 % less.)"""
-    law = MSS * cubic_per_s(rtt_s, loss)
-    seconds = 250 / loss * MSS / law
-    record = run(tmp_path, endless("cubic"), rtt_s=rtt_s, loss=loss, seconds=seconds)
-    assert goodput(record, seconds) == pytest.approx(law, rel=0.20)
-    assert goodput(record, seconds) > 1.2 * MSS / rtt_s * math.sqrt(1.5 / loss)
+def test_cubic_throughput_follows_rfc_9438_under_random_loss(
+    rtt_s: float, loss: float, tmp_path: Path
+) -> None:
+    """The parameters are outside the Reno-friendly region.
+
+    With 250 losses the standard deviation is 6.3%, so one seed in 700 exceeds the tolerance. The
+    mean of eight seeds is within 1%. Periodic losses (RFC 9438, 5.1) would give 13% less.
+    """
+    expected = MSS * predict_cubic_packets_per_s(rtt_s, loss)
+    duration_s = 250 / loss * MSS / expected
+    record = simulate_transfers(
+        tmp_path, make_endless_transfer("cubic"), rtt_s=rtt_s, loss=loss, duration_s=duration_s
+    )
+    assert compute_goodput_bytes_per_s(record, duration_s) == pytest.approx(expected, rel=0.20)
+    assert compute_goodput_bytes_per_s(record, duration_s) > 1.2 * MSS / rtt_s * math.sqrt(
+        1.5 / loss
+    )
 
 
-#: Small requests beside, which break up the phase effects of identical hosts over a queue with tail drop (Floyd and Jacobson, On
-#: traffic phase effects in packet-switched gateways, 1991).
-MICE = "\n  mice: {from: src, to: dst, rate: 100/s, request_size: 10KB, response_size: 100B}"
+#: Small background requests that break up the phase effects of identical hosts at a tail-drop queue
+#: (Floyd and Jacobson, "On traffic phase effects in packet-switched gateways", 1991).
+BACKGROUND_REQUESTS = (
+    "\n  mice: {from: src, to: dst, rate: 100/s, request_size: 10KB, response_size: 100B}"
+)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("control", ["cubic", "reno", "bbr"])
 @pytest.mark.parametrize("flows", [2, 5, 16])
-def test_flows_share_fairly(control: str, flows: int, tmp_path: Path) -> None:
-    """Jain's index of flows of one round trip over a port with a buffer of one bandwidth-delay product is above 0.95."""
-    rate, rtt, seconds = 2e8, 0.02, 120
+def test_flows_with_equal_rtt_share_link_fairly(control: str, flows: int, tmp_path: Path) -> None:
+    """Jain's fairness index exceeds 0.95 with a buffer of one bandwidth-delay product (BDP)."""
+    rate, rtt, duration_s = 2e8, 0.02, 120
     load = "\n".join(
-        f"  f{k}: {{from: src, to: dst, bulk: 4TiB, start: {k}ms, connection: {{congestion: {control}}}}}"
+        (
+            f"  f{k}: {{from: src, to: dst, bulk: 4TiB, start: {k}ms, "
+            f"connection: {{congestion: {control}}}}}"
+        )
         for k in range(flows)
     )
-    record = run(
-        tmp_path, load + MICE, rate_bps=rate, rtt_s=rtt, buffer=rate / 8 * rtt, seconds=seconds
+    record = simulate_transfers(
+        tmp_path,
+        load + BACKGROUND_REQUESTS,
+        rate_bps=rate,
+        rtt_s=rtt,
+        buffer_bytes=rate / 8 * rtt,
+        duration_s=duration_s,
     )
-    shares = [goodput(record, seconds, f"f{k}") for k in range(flows)]
+    shares = [compute_goodput_bytes_per_s(record, duration_s, f"f{k}") for k in range(flows)]
     assert sum(shares) ** 2 / (flows * sum(x * x for x in shares)) > 0.95
-    assert sum(shares) * 8 > 0.92 * rate * MSS / WIRE
+    assert sum(shares) * 8 > 0.92 * rate * MSS / FRAME_BYTES
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("rtt_s", "seconds"), [(0.02, 120), (0.1, 1000)])
+@pytest.mark.parametrize(("rtt_s", "duration_s"), [(0.02, 120), (0.1, 1000)])
 @pytest.mark.parametrize("share", [0.25, 0.5, 1, 2])
-def test_reno_fills_a_link_as_far_as_the_buffer_lets_it(
-    rtt_s: float, seconds: float, share: float, tmp_path: Path
+def test_reno_link_utilization_depends_on_buffer_size(
+    rtt_s: float, duration_s: float, share: float, tmp_path: Path
 ) -> None:
-    """With a buffer of b bandwidth-delay products the window saws between (1 + b) / 2 and 1 + b products, which is
-    3/4 (1 + b)^2 / (1 + b + b^2) of the rate, and all of it from one product on (Villamizar and Song, 1994). Within 10 %:
-    windows come in units that need room at once, which the formula does not know."""
+    """With a buffer of b BDPs, the window oscillates between (1 + b) / 2 and 1 + b BDPs.
+
+    Utilization is 3/4 (1 + b)^2 / (1 + b + b^2) for b < 1, and 1 above (Villamizar and Song,
+    1994). The formula ignores that a GSO skb needs its buffer space all at once.
+    """
     rate = 1e8
-    record = run(
+    record = simulate_transfers(
         tmp_path,
-        endless("reno"),
+        make_endless_transfer("reno"),
         rate_bps=rate,
         rtt_s=rtt_s,
-        buffer=share * rate / 8 * rtt_s,
-        seconds=seconds,
+        buffer_bytes=share * rate / 8 * rtt_s,
+        duration_s=duration_s,
     )
-    part = 0.75 * (1 + share) ** 2 / (1 + share + share**2) if share < 1 else 1.0
-    found = goodput(record, seconds) * 8 / (rate * MSS / WIRE)
-    assert found == pytest.approx(part, rel=0.10)
-    assert found <= 1
+    expected_utilization = 0.75 * (1 + share) ** 2 / (1 + share + share**2) if share < 1 else 1.0
+    goodput = compute_goodput_bytes_per_s(record, duration_s) * 8 / (rate * MSS / FRAME_BYTES)
+    assert goodput == pytest.approx(expected_utilization, rel=0.10)
+    assert goodput <= 1
 
 
 @pytest.mark.parametrize("rtt_s", [0.002, 0.02, 0.1])
 @pytest.mark.parametrize("control", ["cubic", "bbr"])
-def test_one_flow_fills_a_link_at_every_round_trip(
-    control: str, rtt_s: float, tmp_path: Path
-) -> None:
-    """CUBIC's window falls to 0.7 of (1 + b) products: half of one in the buffer is enough. BBR lives with less, but for its
-    looks at the smallest round trip, 200 ms in ten seconds."""
-    rate, seconds = 1e8, 20 + 2000 * rtt_s
-    buffer = max(0.5 * rate / 8 * rtt_s, 45 * WIRE)  # one unit
-    record = run(
-        tmp_path, endless(control), rate_bps=rate, rtt_s=rtt_s, buffer=buffer, seconds=seconds
+def test_single_flow_saturates_link_at_any_rtt(control: str, rtt_s: float, tmp_path: Path) -> None:
+    """CUBIC backs off to 0.7 (1 + b) BDPs, so a buffer of b = 0.5 is enough.
+
+    BBR needs even less, but spends 200 ms of every 10 s probing the minimum RTT.
+    """
+    rate, duration_s = 1e8, 20 + 2000 * rtt_s
+    buffer_bytes = max(0.5 * rate / 8 * rtt_s, 45 * FRAME_BYTES)  # At least one GSO skb.
+    record = simulate_transfers(
+        tmp_path,
+        make_endless_transfer(control),
+        rate_bps=rate,
+        rtt_s=rtt_s,
+        buffer_bytes=buffer_bytes,
+        duration_s=duration_s,
     )
-    assert goodput(record, seconds) * 8 > 0.95 * rate * MSS / WIRE
+    assert compute_goodput_bytes_per_s(record, duration_s) * 8 > 0.95 * rate * MSS / FRAME_BYTES
 
 
 @pytest.mark.parametrize("control", ["cubic", "reno"])
@@ -199,76 +234,88 @@ def test_one_flow_fills_a_link_at_every_round_trip(
 def test_slow_start_doubles_the_window_each_round_trip(
     control: str, rounds: int, tmp_path: Path
 ) -> None:
-    """From ten packets: 10 (2^n - 1) packets take a round trip for the handshake, n - 1 for acknowledgements and half of one for
-    the last window; one byte more takes another round trip. Sending the windows takes as long besides as it does at 10 Gbit/s."""
+    """Sending 10 (2^n - 1) packets takes n + 0.5 RTTs, and one more byte takes another RTT.
+
+    That is one RTT for the handshake, n - 1 for ACKs and half an RTT for the last window, plus
+    the serialization time at 10 Gbit/s.
+    """
     rtt = 0.08
     for extra in (0, 1):
         size = 10 * (2**rounds - 1) * MSS + extra
         load = (
             f"  copy: {{from: src, to: dst, bulk: {size}B, connection: {{congestion: {control}}}}}"
         )
-        log = run(tmp_path, load, rtt_s=rtt, seconds=2).workloads["copy"].log
-        took = (log.finish_ps[0] - log.start_ps[0]) / 1e12
+        log = simulate_transfers(tmp_path, load, rtt_s=rtt, duration_s=2).workloads["copy"].log
+        duration_s = (log.finish_ps[0] - log.start_ps[0]) / 1e12
         expected = rtt * (1 + (rounds - 1 + extra) + 0.5)
-        assert expected <= took <= expected + 2.5 * size * WIRE / MSS * 8 / 1e10 + 1e-4
+        assert expected <= duration_s <= expected + 2.5 * size * FRAME_BYTES / MSS * 8 / 1e10 + 1e-4
 
 
-def test_incast_collapses_and_a_larger_buffer_cures_it(tmp_path: Path) -> None:
-    """Forty senders at once over one port: with room for less than their first windows whole windows are lost, and their
-    senders stand still for the least retransmission time-out of 200 ms (Phanishayee and others, 2008). With room for all it takes
-    as long as the port needs."""
+def test_incast_collapses_with_small_buffer_but_not_with_large_one(tmp_path: Path) -> None:
+    """Forty senders start at once, and a small buffer loses entire initial windows.
+
+    Those senders stall for the minimum RTO of 200 ms (Phanishayee et al., 2008). With a buffer
+    for all data, the transfer runs at the port's rate.
+    """
     flows, size, rate = 40, 256 * 1024, 1e9
     load = f"  copy: {{from: src, to: dst, bulk: {flows * size}B, flows: {flows}}}"
-    ideal = flows * size * WIRE / MSS * 8 / rate
-    took = {}
-    for buffer in (32 * 1024, flows * size * 2):
+    ideal = flows * size * FRAME_BYTES / MSS * 8 / rate
+    duration_s = {}
+    for buffer_bytes in (32 * 1024, flows * size * 2):
         log = (
-            run(tmp_path, load, rate_bps=rate, rtt_s=1e-4, buffer=buffer, seconds=30)
+            simulate_transfers(
+                tmp_path, load, rate_bps=rate, rtt_s=1e-4, buffer_bytes=buffer_bytes, duration_s=30
+            )
             .workloads["copy"]
             .log
         )
         assert (log.outcome == 0).all()
-        took[buffer] = (log.finish_ps.max() - log.start_ps.min()) / 1e12
-    small, large = took.values()
+        duration_s[buffer_bytes] = (log.finish_ps.max() - log.start_ps.min()) / 1e12
+    small, large = duration_s.values()
     assert ideal < large < 1.05 * ideal + 0.001
     assert small > 0.2 > 2 * ideal
 
 
-def test_bbr_does_not_mind_losses(tmp_path: Path) -> None:
-    """Of a hundredth of all packets lost BBR loses little more than those, and of a fifth about as much as its gain of 5/4 can
-    not make up any more (Cardwell and others, 2016, figure 8); loss-based controls have long stopped."""
-    rate, rtt, seconds = 2e8, 0.04, 40
-    full = rate / 8 * MSS / WIRE
-    found = {
-        (control, loss): goodput(
-            run(tmp_path, endless(control), rate_bps=rate, rtt_s=rtt, loss=loss, seconds=seconds),
-            seconds,
+def test_bbr_sustains_throughput_under_loss_while_cubic_collapses(tmp_path: Path) -> None:
+    """BBR loses little more than the dropped packets (Cardwell et al., 2016, figure 8)."""
+    rate, rtt, duration_s = 2e8, 0.04, 40
+    max_goodput = rate / 8 * MSS / FRAME_BYTES
+    goodput = {
+        (control, loss): compute_goodput_bytes_per_s(
+            simulate_transfers(
+                tmp_path,
+                make_endless_transfer(control),
+                rate_bps=rate,
+                rtt_s=rtt,
+                loss=loss,
+                duration_s=duration_s,
+            ),
+            duration_s,
         )
         for control in ("bbr", "cubic")
         for loss in (0.001, 0.01, 0.05)
     }
-    assert found["bbr", 0.001] > 0.95 * full
-    assert found["bbr", 0.01] > 0.92 * full
-    assert found["bbr", 0.05] > 0.85 * full
-    assert found["cubic", 0.01] < 0.1 * full
+    assert goodput["bbr", 0.001] > 0.95 * max_goodput
+    assert goodput["bbr", 0.01] > 0.92 * max_goodput
+    assert goodput["bbr", 0.05] > 0.85 * max_goodput
+    assert goodput["cubic", 0.01] < 0.1 * max_goodput
 
 
-def test_bbr_fills_a_link_and_not_its_buffer(tmp_path: Path) -> None:
-    """Between the bandwidth-delay product and twice that is on its way, so less than one product stands in the queue; CUBIC
-    fills the buffer of ten."""
-    rate, rtt, seconds = 1e8, 0.02, 30
+def test_bbr_saturates_link_without_filling_buffer(tmp_path: Path) -> None:
+    """BBR has one to two BDPs in flight and queues less than one; CUBIC fills the buffer."""
+    rate, rtt, duration_s = 1e8, 0.02, 30
     product_ps = rtt * 1e12
     waits = {}
     for control in ("bbr", "cubic"):
-        record = run(
+        record = simulate_transfers(
             tmp_path,
-            endless(control),
+            make_endless_transfer(control),
             rate_bps=rate,
             rtt_s=rtt,
-            buffer=10 * rate / 8 * rtt,
-            seconds=seconds,
+            buffer_bytes=10 * rate / 8 * rtt,
+            duration_s=duration_s,
         )
-        assert goodput(record, seconds) * 8 > 0.95 * rate * MSS / WIRE
+        assert compute_goodput_bytes_per_s(record, duration_s) * 8 > 0.95 * rate * MSS / FRAME_BYTES
         port = record.resources["switch/b-1"]
         waits[control] = port.wait_sum_ps / port.waits
     assert waits["bbr"] < product_ps < 3 * product_ps < waits["cubic"]

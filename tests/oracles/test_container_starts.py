@@ -1,4 +1,4 @@
-"""What requests wait for while containers start on their node, against a real kernel (tests/data/lab/starts.json)."""
+"""Request latency while containers start on the same node, compared with a real swarm."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
 from netsim.simulation.dataplane.engine import DataPlane
 from tests.helpers import ROOT
 
-TEXT = """
+SCENARIO_TEMPLATE = """
 netsim: 1
 name: starts
 duration: 8s
@@ -29,17 +29,20 @@ networks: {{net: {{}}}}
 services:
   web: {{networks: [net], ports: ["8080:80"], work: {{cpu: 2ms, workers: 64}}}}
   more: {{replicas: 0, networks: [net]}}
-load: {{users: {{from: outside, to: "web:8080", rate: {{poisson: 100/s}}, connection: {{pool: 60}}}}}}
+load: {{users: {{from: outside, to: "web:8080", rate: {{poisson: 100/s}},
+  connection: {{pool: 60}}}}}}
 operations: [{{at: 1s, scale: {{more: {count}}}}}]
 """
 
 
-def late_ms(count: int) -> tuple[float, float]:
-    """How long it takes from the scaling to the last start (s), and how much later than before a request is answered meanwhile, in the mean (ms):
-    medians of ten replications on a machine with nothing else to do."""
-    scenario = loads(TEXT.format(count=count))
+def simulate_container_starts(count: int) -> tuple[float, float]:
+    """Return the time to start `count` containers (s) and the added mean latency (ms).
+
+    Both are medians of ten runs on an otherwise idle machine.
+    """
+    scenario = loads(SCENARIO_TEMPLATE.format(count=count))
     model, table = build_model(scenario), replace(swarm_table(), background_threads=0.0)
-    found = []
+    samples = []
     with patch("netsim.simulation.controlplane.swarm.swarm_table", lambda: table):
         for number in range(10):
             record = simulate_with_control_plane(
@@ -51,26 +54,30 @@ def late_ms(count: int) -> tuple[float, float]:
             log = record.workloads["users"].log
             start_s, took_ms = log.start_ps / 1e12, (log.finish_ps - log.start_ps) / 1e9
             meanwhile = took_ms[(start_s >= 1.1) & (start_s < last)]
-            found.append((last - 1, meanwhile.mean() - took_ms[start_s < 1].mean()))
-    seconds, late = np.median(found, axis=0)
-    return float(seconds), float(late)
+            samples.append((last - 1, meanwhile.mean() - took_ms[start_s < 1].mean()))
+    seconds, added_ms = np.median(samples, axis=0)
+    return float(seconds), float(added_ms)
 
 
 @pytest.mark.parametrize("count", [5, 20])
-def test_requests_wait_for_containers_that_start_beside_them(count: int) -> None:
-    """Within a factor of two of the median of five trials, which themselves differ by three and by ten; nothing was fitted to them. A real
-    swarm needs 0.1 s more until it has assigned the tasks."""
+def test_latency_added_by_container_starts_matches_measurement(count: int) -> None:
+    """The tolerance is a factor of 2, because the five trials differ by factors of 3 and 10.
+
+    Nothing was fitted to them. A real swarm also needs 0.1 s to assign the tasks.
+    """
     rows = json.loads((ROOT / "tests/data/lab/starts.json").read_text(encoding="utf-8"))["rows"]
     real = [row for row in rows if row["containers"] == count]
     assert len(real) == 5
-    seconds, late = late_ms(count)
-    more = np.median([row["meanwhile"]["mean_ms"] - row["before"]["mean_ms"] for row in real])
-    assert 0.5 < late / more < 2
+    seconds, added_ms = simulate_container_starts(count)
+    measured_added_ms = np.median(
+        [row["meanwhile"]["mean_ms"] - row["before"]["mean_ms"] for row in real]
+    )
+    assert 0.5 < added_ms / measured_added_ms < 2
     assert seconds - 0.1 == pytest.approx(np.median([row["started_s"] for row in real]), rel=0.3)
 
 
-def test_the_processor_time_of_a_start_is_the_one_measured_here() -> None:
-    """That of the table was fitted to tasks that were killed on another machine."""
+def test_cpu_time_of_container_start_matches_independent_measurement() -> None:
+    """The table's value was fitted to restarts of killed tasks on another machine."""
     rows = json.loads((ROOT / "tests/data/lab/starts.json").read_text(encoding="utf-8"))["rows"]
     assert get_engine_value("start_work_s", "20.10") == pytest.approx(
         np.mean([row["start_core_s"] for row in rows]), rel=0.15

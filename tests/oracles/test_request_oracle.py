@@ -1,8 +1,9 @@
-"""The compiled engine against a small simulator that was written from the documentation (request_oracle.py).
+"""The compiled engine, compared with the independent simulator in request_oracle.py.
 
-Single requests, and all of those that share single cores, take the same time to a nanosecond. On nodes of several cores the two
-choose receive queues by other hashes, so there means are compared: each pair of runs has the same arrivals, and the same work where a
-request's own is known, and the mean of the pairs' differences is held against its spread.
+Isolated requests, and requests on single-core nodes, must have the same latency to within
+nanoseconds. On multi-core nodes the two simulators hash flows to receive queues differently, so a
+paired t-test compares their metrics. Each pair of runs has the same arrivals and, where they are
+known, the same CPU times.
 """
 
 from __future__ import annotations
@@ -20,10 +21,10 @@ from netsim.results.records.run_record import RequestLog, RunRecord
 from netsim.scenario import Scenario
 from netsim.simulation.dataplane.engine import simulate
 from tests.helpers import S, scenario_from
-from tests.oracles.request_oracle import Requests, Simulation
+from tests.oracles.request_oracle import OracleSimulation, RequestOutcomes
 
-NS = 1000
-TEXT = """
+PS_PER_NS = 1000
+SCENARIO_TEMPLATE = """
 netsim: 1
 duration: {duration}
 warmup: 0s
@@ -40,12 +41,13 @@ services:
     placement: {{constraints: [node.hostname != host-1]}}
     work: {{{work}}}
     calls: [{calls}]
-  db: {{networks: [net], placement: {{constraints: [node.hostname == host-4]}}, work: {{cpu: 500us, io_wait: 1ms}}}}
+  db: {{networks: [net], placement: {{constraints: [node.hostname == host-4]}},
+    work: {{cpu: 500us, io_wait: 1ms}}}}
 load:
   asks: {{{load}, request_size: {request}, response_size: {response}}}
 """
-#: Short requests that call db three times, on the core of long ones. Names cost nothing.
-CALLERS = """
+#: Short requests that call db three times and share a core with long requests. DNS is free.
+CALLERS_SCENARIO_YAML = """
 netsim: 1
 duration: 1s
 warmup: 0s
@@ -69,7 +71,7 @@ load:
   asks: {from: outside, to: "web:80", rate: 100/s, response_size: 2796B, connection: {pool: 50}}
   others: {from: outside, to: "long:81", rate: 150/s, response_size: 2796B, connection: {pool: 50}}
 """
-USUAL: dict[str, object] = {
+TEMPLATE_DEFAULTS: dict[str, object] = {
     "duration": "1s",
     "cores": 1,
     "rate": "10Gbit",
@@ -81,137 +83,165 @@ USUAL: dict[str, object] = {
     "response": "2796B",
 }
 FROM_OUTSIDE, FROM_INSIDE = 'from: outside, to: "web:80"', "from: src, to: web"
-SELDOM = "rate: {constant: 9/s}"
-#: False alarms over all comparisons of generated scenarios, if seeds were not fixed.
-FALSE_ALARMS = 0.01
-PAIRS, SCENARIOS, NUMBERS = 10, 20, 6
+LOW_RATE = "rate: {constant: 9/s}"
+#: The probability that any comparison of the generated scenarios fails with random seeds.
+FALSE_ALARM_RATE = 0.01
+RUN_PAIRS, SCENARIO_COUNT, METRIC_COUNT = 10, 20, 6
 
 
-def text(load: str, **words: object) -> str:
-    return TEXT.format(load=load, **USUAL | words)
+def make_scenario_yaml(load: str, **overrides: object) -> str:
+    return SCENARIO_TEMPLATE.format(load=load, **TEMPLATE_DEFAULTS | overrides)
 
 
-def both(scenario: Scenario, model: Model, replication: int) -> tuple[RunRecord, Simulation]:
-    """A run of each, with the same arrivals where users do not wait for answers."""
+def run_engine_and_oracle(
+    scenario: Scenario, model: Model, replication: int
+) -> tuple[RunRecord, OracleSimulation]:
+    """Run the engine and then the oracle, which replays the engine's open-loop arrivals."""
     record = simulate(scenario, model, 1, replication, keep_requests=True)
-    asked = {}
+    replayed = {}
     for name, load in scenario.load.items():
         log = record.workloads[name].log
         known = (log.outcome == 0).all() and not any(
             task.spec.calls for task in model.tasks.values()
         )
-        works = (
+        cpu_times_ps = (
             [split.get("app.work", 0) for split in log.split]
             if known
             else [None] * len(log.start_ps)
         )
         if load.rate is not None:
-            asked[name] = list(zip(log.start_ps.tolist(), works, strict=True))
-    oracle = Simulation(scenario, model, replication, asked)
+            replayed[name] = list(zip(log.start_ps.tolist(), cpu_times_ps, strict=True))
+    oracle = OracleSimulation(scenario, model, replication, replayed)
     oracle.run()
     return record, oracle
 
 
-def differences_ps(log: RequestLog, found: Requests) -> np.ndarray:
-    """By how much each request took longer than the oracle says; 1 s for those that only one of the two gave up."""
+def compute_latency_differences_ps(log: RequestLog, outcomes: RequestOutcomes) -> np.ndarray:
+    """Return engine minus oracle latency per request; 1 s if only one of them succeeded."""
     done = log.outcome == 0
     times = dict(
         zip(log.start_ps[done].tolist(), (log.finish_ps - log.start_ps)[done].tolist(), strict=True)
     )
-    expected = dict(found.answered)
-    assert len(log.start_ps) == len(expected) + len(found.failed)
+    expected = dict(outcomes.succeeded)
+    assert len(log.start_ps) == len(expected) + len(outcomes.failed)
     return np.array(
         [
-            times[at] - expected[at] if at in times and at in expected else S
-            for at in times | expected
+            times[start_ps] - expected[start_ps]
+            if start_ps in times and start_ps in expected
+            else S
+            for start_ps in times | expected
         ]
     )
 
 
-SINGLE = {
-    "kept connections by the mesh": text(f"{FROM_OUTSIDE}, {SELDOM}, connection: {{pool: 3}}"),
-    "new connections by the mesh": text(f"{FROM_OUTSIDE}, {SELDOM}"),
-    "kept connections by the virtual address": text(
-        f"{FROM_INSIDE}, {SELDOM}, connection: {{pool: 2}}", cores=4, replicas=3
+ISOLATED_REQUEST_SCENARIOS = {
+    "keep-alive through the routing mesh": make_scenario_yaml(
+        f"{FROM_OUTSIDE}, {LOW_RATE}, connection: {{pool: 3}}"
     ),
-    "new connections by the virtual address": text(f"{FROM_INSIDE}, {SELDOM}", cores=2, replicas=2),
-    "ten segments over a slow card": text(
-        f"{FROM_INSIDE}, {SELDOM}", rate="100Mbit", response="13980B"
+    "new connections through the routing mesh": make_scenario_yaml(f"{FROM_OUTSIDE}, {LOW_RATE}"),
+    "keep-alive to the VIP": make_scenario_yaml(
+        f"{FROM_INSIDE}, {LOW_RATE}, connection: {{pool: 2}}", cores=4, replicas=3
     ),
-    "calls": text(f"{FROM_OUTSIDE}, {SELDOM}", calls="{to: db, count: 3, response_size: 1398B}"),
-    "calls over new connections, some on one node": text(
-        f"{FROM_OUTSIDE}, {SELDOM}",
+    "new connections to the VIP": make_scenario_yaml(
+        f"{FROM_INSIDE}, {LOW_RATE}", cores=2, replicas=2
+    ),
+    "ten segments over a slow NIC": make_scenario_yaml(
+        f"{FROM_INSIDE}, {LOW_RATE}", rate="100Mbit", response="13980B"
+    ),
+    "calls": make_scenario_yaml(
+        f"{FROM_OUTSIDE}, {LOW_RATE}", calls="{to: db, count: 3, response_size: 1398B}"
+    ),
+    "calls over new connections, some on one node": make_scenario_yaml(
+        f"{FROM_OUTSIDE}, {LOW_RATE}",
         replicas=3,
         calls="{to: db, connection: new, response_size: 1398B}",
     ),
-    "a short last segment": text(f"{FROM_INSIDE}, {SELDOM}", rate="100Mbit", request="1500B"),
+    "a short last segment": make_scenario_yaml(
+        f"{FROM_INSIDE}, {LOW_RATE}", rate="100Mbit", request="1500B"
+    ),
 }
 
 
-@pytest.mark.parametrize("written", SINGLE.values(), ids=SINGLE)
-def test_single_requests(written: str, tmp_path: Path) -> None:
-    """Nobody else is there. In the engine each of a few dozen steps takes a picosecond at least."""
-    scenario = scenario_from(written, tmp_path)
-    record, oracle = both(scenario, build_model(scenario), 0)
-    found = differences_ps(record.workloads["asks"].log, oracle.found["asks"])
-    assert len(found) == 8
-    assert np.abs(found).max() < NS
+@pytest.mark.parametrize(
+    "scenario_yaml", ISOLATED_REQUEST_SCENARIOS.values(), ids=ISOLATED_REQUEST_SCENARIOS
+)
+def test_isolated_requests_match_oracle_within_1_ns(scenario_yaml: str, tmp_path: Path) -> None:
+    """The tolerance covers the engine's minimum of 1 ps for each of a few dozen steps."""
+    scenario = scenario_from(scenario_yaml, tmp_path)
+    record, oracle = run_engine_and_oracle(scenario, build_model(scenario), 0)
+    differences_ps = compute_latency_differences_ps(
+        record.workloads["asks"].log, oracle.requests["asks"]
+    )
+    assert len(differences_ps) == 8
+    assert np.abs(differences_ps).max() < PS_PER_NS
 
 
-def crowd(number: int) -> str:
-    """Requests that meet on single cores, some of them more than these can do."""
-    chance = Random(number)
+def make_single_core_scenario(number: int) -> str:
+    """Return a random scenario in which requests queue on single cores, up to overload."""
+    rng = Random(number)
     busy = (0.5, 0.8, 0.95, 1.3)[number % 4]
-    mean_us = chance.randint(500, 9000)
-    law = f"{{exponential: {{mean: {mean_us}us}}}}" if busy < 1 else f"{mean_us}us"
-    workers, pool = chance.choice([1, 3, 20]), chance.choice([3, 10, 40])
-    patience = (
-        f", timeout: {chance.randint(20, 150)}ms, retries: {{max: 1, backoff: 5ms}}"
+    mean_us = rng.randint(500, 9000)
+    distribution = f"{{exponential: {{mean: {mean_us}us}}}}" if busy < 1 else f"{mean_us}us"
+    workers, pool = rng.choice([1, 3, 20]), rng.choice([3, 10, 40])
+    timeout_keys = (
+        f", timeout: {rng.randint(20, 150)}ms, retries: {{max: 1, backoff: 5ms}}"
         if busy > 1
         else ""
     )
     rate = 1e6 * busy / mean_us
-    load = f"{chance.choice([FROM_INSIDE, FROM_OUTSIDE])}, rate: {rate:.3f}/s, connection: {{pool: {pool}}}{patience}"
-    return text(load, duration=f"{300 / rate:.3f}s", work=f"cpu: {law}, workers: {workers}")
+    load = (
+        f"{rng.choice([FROM_INSIDE, FROM_OUTSIDE])}, rate: {rate:.3f}/s, "
+        f"connection: {{pool: {pool}}}{timeout_keys}"
+    )
+    return make_scenario_yaml(
+        load, duration=f"{300 / rate:.3f}s", work=f"cpu: {distribution}, workers: {workers}"
+    )
 
 
 @pytest.mark.parametrize("number", range(8))
-def test_requests_that_share_a_core(number: int, tmp_path: Path) -> None:
-    """Each of them. One that waits has the rounding of all before it: less than 10 ns for 300 requests."""
-    scenario = scenario_from(crowd(number), tmp_path)
-    record, oracle = both(scenario, build_model(scenario), number)
-    found = differences_ps(record.workloads["asks"].log, oracle.found["asks"])
-    assert np.abs(found).max() < 10 * NS
+def test_requests_sharing_a_core_match_oracle_within_10_ns(number: int, tmp_path: Path) -> None:
+    """A queued request accumulates the rounding errors of up to 300 earlier ones."""
+    scenario = scenario_from(make_single_core_scenario(number), tmp_path)
+    record, oracle = run_engine_and_oracle(scenario, build_model(scenario), number)
+    differences_ps = compute_latency_differences_ps(
+        record.workloads["asks"].log, oracle.requests["asks"]
+    )
+    assert np.abs(differences_ps).max() < 10 * PS_PER_NS
 
 
-def swarm(number: int) -> str:
-    """Nodes of several cores, below, near and above what they or a slow card can do."""
-    chance, busy = Random(number), (0.5, 0.9, 1.2)[number % 3]
+def make_multi_core_scenario(number: int) -> str:
+    """Return a random multi-core scenario below, near or above its CPU or link capacity."""
+    rng, busy = Random(number), (0.5, 0.9, 1.2)[number % 3]
     if number in (4, 9, 14):
-        return slow_port(busy)
+        return make_slow_port_scenario(busy)
     cores, replicas, mean_us = (
-        chance.choice([2, 4]),
-        chance.randint(1, 3),
-        chance.randint(1000, 8000),
+        rng.choice([2, 4]),
+        rng.randint(1, 3),
+        rng.randint(1000, 8000),
     )
     rate = 1e6 * busy * cores * replicas / mean_us
-    law = chance.choice(["exponential: {mean: %dus}", "lognormal: {mean: %dus, cv: 1}"])
-    asks = f"rate: {rate:.1f}/s"
+    distribution = rng.choice(["exponential: {mean: %dus}", "lognormal: {mean: %dus, cv: 1}"])
+    arrivals = f"rate: {rate:.1f}/s"
     if number % 5 == 3:
-        asks = f"users: {round(20 * busy)}, think_time: {{exponential: {{mean: 5ms}}}}"
+        arrivals = f"users: {round(20 * busy)}, think_time: {{exponential: {{mean: 5ms}}}}"
     elif busy > 1:
-        asks += f", timeout: {chance.randint(15, 50)}ms, retries: {chance.randint(0, 1)}"
-    if number % 5 == 3 or busy > 1:  # the oracle is not told the work of these
-        law = "constant: %dus"
-    work = f"cpu: {{{law % mean_us}}}, workers: {chance.choice([4, 20])}"
-    load = f"{chance.choice([FROM_INSIDE, FROM_OUTSIDE])}, {asks}, connection: {chance.choice(['new', '{pool: 30}'])}"
-    return text(load, duration=f"{200 / rate:.3f}s", cores=cores, replicas=replicas, work=work)
+        arrivals += f", timeout: {rng.randint(15, 50)}ms, retries: {rng.randint(0, 1)}"
+    if number % 5 == 3 or busy > 1:  # The oracle cannot replay the CPU times of these.
+        distribution = "constant: %dus"
+    work = f"cpu: {{{distribution % mean_us}}}, workers: {rng.choice([4, 20])}"
+    load = (
+        f"{rng.choice([FROM_INSIDE, FROM_OUTSIDE])}, {arrivals}, "
+        f"connection: {rng.choice(['new', '{pool: 30}'])}"
+    )
+    return make_scenario_yaml(
+        load, duration=f"{200 / rate:.3f}s", cores=cores, replicas=replicas, work=work
+    )
 
 
-def slow_port(busy: float) -> str:
-    """A port of 10 Mbit/s passes requests and their answers, of 1.15 ms each, and drops what would wait longer than 33 ms."""
+def make_slow_port_scenario(busy: float) -> str:
+    """Return a scenario whose 10 Mbit/s port takes 1.15 ms per message and buffers 33 ms."""
     rate = busy * 1000 / 2.3
-    return text(
+    return make_scenario_yaml(
         f"{FROM_OUTSIDE}, rate: {rate:.1f}/s, timeout: 150ms, connection: {{pool: 300}}",
         duration=f"{200 / rate:.3f}s",
         rate="10Mbit",
@@ -222,26 +252,26 @@ def slow_port(busy: float) -> str:
     )
 
 
-def numbers(
-    begins: np.ndarray, times_ps: np.ndarray, failed: int, end_ps: int, use: list[float]
+def compute_metrics(
+    starts_ps: np.ndarray, times_ps: np.ndarray, failed: int, end_ps: int, utilizations: list[float]
 ) -> list[float]:
-    """Requests answered in time, share of failures, mean, median and ninth decile of the latency (ms), use of the busiest node."""
+    """Return completions, error rate, mean, p50 and p90 latency (ms), and peak CPU utilization."""
     latency = [times_ps.mean(), *np.quantile(times_ps, [0.5, 0.9])]
-    answered = float((begins + times_ps < end_ps).sum())
+    completed = float((starts_ps + times_ps < end_ps).sum())
     return [
-        answered,
+        completed,
         failed / (failed + len(times_ps)),
         *(value / 1e9 for value in latency),
-        max(use),
+        max(utilizations),
     ]
 
 
-def pairs(scenario: Scenario) -> tuple[np.ndarray, np.ndarray]:
-    """The numbers of each run of the engine, and those of the oracle's."""
+def collect_paired_metrics(scenario: Scenario) -> tuple[np.ndarray, np.ndarray]:
+    """Return the metrics of the engine and of the oracle, with one row per run."""
     model, rows = build_model(scenario), []
-    for replication in range(PAIRS):
-        record, oracle = both(scenario, model, replication)
-        log, found = record.workloads["asks"].log, oracle.found["asks"]
+    for replication in range(RUN_PAIRS):
+        record, oracle = run_engine_and_oracle(scenario, model, replication)
+        log, outcomes = record.workloads["asks"].log, oracle.requests["asks"]
         done = log.outcome == 0
         busy = [
             sum(
@@ -254,16 +284,18 @@ def pairs(scenario: Scenario) -> tuple[np.ndarray, np.ndarray]:
             for node in model.nodes.values()
         ]
         times = (log.finish_ps - log.start_ps)[done]
-        begins, latencies = np.array(found.answered).T
+        starts_ps, latencies = np.array(outcomes.succeeded).T
         rows.append(
             [
-                numbers(log.start_ps[done], times, int((~done).sum()), scenario.duration, busy),
-                numbers(
-                    begins,
+                compute_metrics(
+                    log.start_ps[done], times, int((~done).sum()), scenario.duration, busy
+                ),
+                compute_metrics(
+                    starts_ps,
                     latencies,
-                    len(found.failed),
+                    len(outcomes.failed),
                     scenario.duration,
-                    list(oracle.use.values()),
+                    list(oracle.cpu_utilization.values()),
                 ),
             ]
         )
@@ -271,29 +303,33 @@ def pairs(scenario: Scenario) -> tuple[np.ndarray, np.ndarray]:
     return engine, expected
 
 
-def agree(engine: np.ndarray, oracle: np.ndarray) -> bool:
-    """Whether the mean of the pairs' differences is within its t interval. A ten-thousandth is left for rounding, where runs are equal."""
-    apart = engine - oracle
-    t = float(stdtrit(PAIRS - 1, 1 - FALSE_ALARMS / 2 / SCENARIOS / NUMBERS))
-    bound = t * apart.std(axis=0, ddof=1) / PAIRS**0.5 + 1e-4 * oracle.mean(axis=0)
-    return bool((np.abs(apart.mean(axis=0)) <= bound).all())
+def is_statistically_equal(engine: np.ndarray, oracle: np.ndarray) -> bool:
+    """Return whether every metric passes a paired t-test, allowing 0.01% for rounding."""
+    differences = engine - oracle
+    t = float(stdtrit(RUN_PAIRS - 1, 1 - FALSE_ALARM_RATE / 2 / SCENARIO_COUNT / METRIC_COUNT))
+    bound = t * differences.std(axis=0, ddof=1) / RUN_PAIRS**0.5 + 1e-4 * oracle.mean(axis=0)
+    return bool((np.abs(differences.mean(axis=0)) <= bound).all())
 
 
 @pytest.mark.parametrize(
     "number",
     [
-        pytest.param(number, marks=[pytest.mark.slow] * (number >= 10))
-        for number in range(SCENARIOS)
+        pytest.param(number, marks=[pytest.mark.slow] * (number not in (2, 4)))
+        for number in range(SCENARIO_COUNT)
     ],
 )
-def test_loads_of_a_swarm(number: int, tmp_path: Path) -> None:
-    """The first ten are of all kinds: below, near and above what cores or a slow card can do, open and closed."""
-    assert agree(*pairs(scenario_from(swarm(number), tmp_path)))
+def test_multi_core_metrics_agree_with_oracle(number: int, tmp_path: Path) -> None:
+    """The default suite runs one scenario that is limited by CPU and one limited by a link."""
+    assert is_statistically_equal(
+        *collect_paired_metrics(scenario_from(make_multi_core_scenario(number), tmp_path))
+    )
 
 
-def test_callers_that_share_a_core(tmp_path: Path) -> None:
-    """A worker that is held during its calls makes them itself, in its turn: it has not slept."""
+def test_callers_sharing_a_core_agree_with_oracle(tmp_path: Path) -> None:
+    """A worker makes its downstream calls within its own time slice, without sleeping first."""
     (tmp_path / "names.yaml").write_text(
         "name: names\nbase: stock\nstages: {dns.query: {}, dns.answer: {}}\n"
     )
-    assert agree(*pairs(scenario_from(CALLERS, tmp_path)))
+    assert is_statistically_equal(
+        *collect_paired_metrics(scenario_from(CALLERS_SCENARIO_YAML, tmp_path))
+    )

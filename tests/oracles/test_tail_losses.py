@@ -1,4 +1,4 @@
-"""The end of a message is lost at a port: how long until it comes after all, against the kernel's rules (RFC 8985, 7)."""
+"""Recovery time when the last packets of a message are lost (tail loss probe, RFC 8985, 7)."""
 
 from __future__ import annotations
 
@@ -8,14 +8,14 @@ import pytest
 
 from netsim.network.linux.congestion.window import NEVER_PS, OPEN, RECOVERY
 from tests.helpers import run, scenario_from
-from tests.network.linux.congestion_window import Window, number
+from tests.network.linux.congestion_harness import CongestionHarness
 
-MS = 10**9
+MILLISECOND_PS = 10**9
 RTT_MS = 20.0
 JIFFIES_MS = 8.0
-MSS = 1398  # behind an overlay's MTU of 1450
-FRAME = MSS + 52 + 38  # on the wire to the ingress node
-TEXT = """netsim: 1
+MSS = 1398  # For an overlay MTU of 1450.
+FRAME_BYTES = MSS + 52 + 38  # On the wire to the ingress node.
+SCENARIO_TEMPLATE = """netsim: 1
 duration: 2s
 warmup: 0s
 nodes: {{m: {{role: manager, cores: 1, profile: zero.yaml, nic: {{rate: 1Gbit}}}}}}
@@ -24,81 +24,114 @@ outside: {{rtt: 20ms, clients: 1, load_balancer: {{nodes: [m-1]}}}}
 networks: {{net: {{driver: overlay}}}}
 services: {{web: {{networks: [net], ports: [{{published: 80, target: 80}}]}}}}
 load:
-  one: {{from: outside, to: 'web:80', rate: {{constant: 1/s}}, request_size: {size}B, response_size: 1B, connection: {connection}}}
+  one: {{from: outside, to: 'web:80', rate: {{constant: 1/s}}, request_size: {size}B,
+    response_size: 1B, connection: {connection}}}
 """
 
 
-def latency_ms(folder: Path, packets: int, room: float, connection: str = "new") -> float:
-    """Of a request that fills so many packets, over a port with room for ``room`` of them besides the one that it sends."""
-    text = TEXT.format(buffer=round(room * FRAME), size=packets * MSS, connection=connection)
+def simulate_latency_ms(
+    folder: Path, packets: int, buffer_packets: float, connection: str = "new"
+) -> float:
+    """Return the latency of a request of `packets` segments through a port with a small buffer."""
+    text = SCENARIO_TEMPLATE.format(
+        buffer=round(buffer_packets * FRAME_BYTES), size=packets * MSS, connection=connection
+    )
     log = run(scenario_from(text, folder)).workloads["one"].log
     assert (log.outcome == 0).all()
-    return float((log.finish_ps[0] - log.start_ps[0]) / MS)
+    return float((log.finish_ps[0] - log.start_ps[0]) / MILLISECOND_PS)
 
 
 @pytest.mark.parametrize("lost", [2, 4])
-def test_lost_last_packets_cost_two_round_trips_and_not_a_time_out(
-    lost: int, tmp_path: Path
-) -> None:
-    """The others are acknowledged a round trip after they left; two round trips and two jiffies later one packet is sent again, and
-    what is left when that is acknowledged."""
-    more = latency_ms(tmp_path, 10, 10 - lost + 0.5) - latency_ms(tmp_path, 10, 1000)
-    assert more == pytest.approx(RTT_MS + 2 * RTT_MS + JIFFIES_MS + RTT_MS, abs=0.2)
+def test_tail_loss_is_repaired_by_probe_instead_of_timeout(lost: int, tmp_path: Path) -> None:
+    """The probe is sent two RTTs and two jiffies after the last ACK; its ACK triggers the rest."""
+    extra_ms = simulate_latency_ms(tmp_path, 10, 10 - lost + 0.5) - simulate_latency_ms(
+        tmp_path, 10, 1000
+    )
+    assert extra_ms == pytest.approx(RTT_MS + 2 * RTT_MS + JIFFIES_MS + RTT_MS, abs=0.2)
 
 
-def test_a_last_packet_alone_waits_for_an_acknowledgement_that_may_be_delayed(
+def test_loss_of_only_last_packet_is_repaired_by_timeout(
     tmp_path: Path,
 ) -> None:
-    """tcp_schedule_loss_probe: with one packet on its way 200 ms more, so the retransmission time-out comes first."""
-    more = latency_ms(tmp_path, 10, 9.5) - latency_ms(tmp_path, 10, 1000)
-    assert more == pytest.approx(200 + RTT_MS, abs=0.2)
+    """With one packet in flight, the probe waits 200 ms for a delayed ACK, so the RTO wins."""
+    extra_ms = simulate_latency_ms(tmp_path, 10, 9.5) - simulate_latency_ms(tmp_path, 10, 1000)
+    assert extra_ms == pytest.approx(200 + RTT_MS, abs=0.2)
 
 
-def test_what_is_sent_behind_a_loss_tells_of_it_within_a_round_trip(tmp_path: Path) -> None:
-    """Eleven packets and a first window of ten: the last one goes out when the first are acknowledged."""
-    more = latency_ms(tmp_path, 11, 6.5) - latency_ms(tmp_path, 11, 1000)
-    assert more == pytest.approx(RTT_MS, abs=0.2)
+def test_loss_followed_by_later_packet_is_repaired_in_one_rtt(tmp_path: Path) -> None:
+    """The initial window is ten packets, so the eleventh is sent after the first ACK."""
+    extra_ms = simulate_latency_ms(tmp_path, 11, 6.5) - simulate_latency_ms(tmp_path, 11, 1000)
+    assert extra_ms == pytest.approx(RTT_MS, abs=0.2)
 
 
-def window(rtt: int = 20 * MS) -> Window:
-    found = Window(number("reno"), 10)
-    found.measured(rtt)
-    return found
+def make_reno_sender(rtt_ps: int = 20 * MILLISECOND_PS) -> CongestionHarness:
+    sender = CongestionHarness("reno", 10)
+    sender.set_handshake_rtt(rtt_ps)
+    return sender
 
 
-def test_a_probe_is_due_by_the_last_that_was_sent_or_heard() -> None:
-    flow = window()
-    stamp = flow.sent(100 * MS)
-    assert flow.probe_due(-NEVER_PS, 2, -NEVER_PS, 8 * MS, 200 * MS) == stamp + 48 * MS
-    assert flow.probe_due(-NEVER_PS, 1, -NEVER_PS, 8 * MS, 200 * MS) == stamp + 240 * MS
-    assert flow.probe_due(150 * MS, 2, -NEVER_PS, 8 * MS, 200 * MS) == 198 * MS
+def test_probe_time_counts_from_latest_send_or_ack() -> None:
+    flow = make_reno_sender()
+    sent_ps = flow.on_send(100 * MILLISECOND_PS)
     assert (
-        flow.probe_due(150 * MS, 2, stamp, 8 * MS, 200 * MS) == NEVER_PS
-    )  # one is not answered yet
-    flow.acked(160 * MS, 1, 2, stamp, 20 * MS)
-    assert flow.probe_due(160 * MS, 2, stamp, 8 * MS, 200 * MS) < NEVER_PS
-    flow.lost(1, 1, stamp)
-    assert flow.row.ca_state == RECOVERY
-    assert flow.probe_due(160 * MS, 2, stamp, 8 * MS, 200 * MS) == NEVER_PS
+        flow.compute_loss_probe_time(
+            -NEVER_PS, 2, -NEVER_PS, 8 * MILLISECOND_PS, 200 * MILLISECOND_PS
+        )
+        == sent_ps + 48 * MILLISECOND_PS
+    )
+    assert (
+        flow.compute_loss_probe_time(
+            -NEVER_PS, 1, -NEVER_PS, 8 * MILLISECOND_PS, 200 * MILLISECOND_PS
+        )
+        == sent_ps + 240 * MILLISECOND_PS
+    )
+    assert (
+        flow.compute_loss_probe_time(
+            150 * MILLISECOND_PS, 2, -NEVER_PS, 8 * MILLISECOND_PS, 200 * MILLISECOND_PS
+        )
+        == 198 * MILLISECOND_PS
+    )
+    # No second probe is sent while the first is unacknowledged.
+    assert (
+        flow.compute_loss_probe_time(
+            150 * MILLISECOND_PS, 2, sent_ps, 8 * MILLISECOND_PS, 200 * MILLISECOND_PS
+        )
+        == NEVER_PS
+    )
+    flow.on_ack(160 * MILLISECOND_PS, 1, 2, sent_ps, 20 * MILLISECOND_PS)
+    assert (
+        flow.compute_loss_probe_time(
+            160 * MILLISECOND_PS, 2, sent_ps, 8 * MILLISECOND_PS, 200 * MILLISECOND_PS
+        )
+        < NEVER_PS
+    )
+    flow.on_loss(1, 1, sent_ps)
+    assert flow.state.ca_state == RECOVERY
+    assert (
+        flow.compute_loss_probe_time(
+            160 * MILLISECOND_PS, 2, sent_ps, 8 * MILLISECOND_PS, 200 * MILLISECOND_PS
+        )
+        == NEVER_PS
+    )
 
 
-def test_the_last_packets_of_a_unit_belong_to_its_event_and_are_known_by_what_follows() -> None:
-    """A unit is known by a time, and its lost end by a picosecond more."""
-    flow = window()
-    first, last = flow.sent(0), flow.sent(0)
+def test_lost_tails_of_two_skbs_cause_one_window_reduction() -> None:
+    """An skb is identified by its send time, and its lost tail by that time plus 1 ps."""
+    flow = make_reno_sender()
+    first, last = flow.on_send(0), flow.on_send(0)
     assert first < first + 1 < last
-    flow.lost(3, 17, first + 1)
-    before = flow.packets
-    flow.lost(2, 15, last + 1)  # sent before the cut: no second one
-    assert flow.packets == before == 5
-    assert flow.row.ca_state == RECOVERY
+    flow.on_loss(3, 17, first + 1)
+    before = flow.cwnd
+    flow.on_loss(2, 15, last + 1)  # Sent before the first reduction.
+    assert flow.cwnd == before == 5
+    assert flow.state.ca_state == RECOVERY
 
 
-def test_a_probe_that_repairs_the_only_loss_cuts_the_window() -> None:
-    flow = window()
-    flow.sent(0)
-    flow.probe_told(0)
-    assert flow.packets == 5
-    assert flow.row.ca_state == RECOVERY
-    flow.acked(50 * MS, 1, 1, flow.sent(30 * MS), 20 * MS)
-    assert flow.row.ca_state == OPEN
+def test_probe_that_repairs_only_loss_halves_window() -> None:
+    flow = make_reno_sender()
+    flow.on_send(0)
+    flow.on_loss_probe_ack(0)
+    assert flow.cwnd == 5
+    assert flow.state.ca_state == RECOVERY
+    flow.on_ack(50 * MILLISECOND_PS, 1, 1, flow.on_send(30 * MILLISECOND_PS), 20 * MILLISECOND_PS)
+    assert flow.state.ca_state == OPEN

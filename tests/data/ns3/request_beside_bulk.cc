@@ -1,7 +1,8 @@
-// How long a small datagram waits behind bulk TCP flows in the drop-tail queue of one bottleneck, packet by packet, in ns-3.
-// Arguments: control (cubic or reno), flows, rate of the bottleneck (bit/s), round trip (s), buffer (bytes), seconds.
-// Prints one line of JSON. A full packet has 1538 bytes here as on an Ethernet: what ns-3's point-to-point link leaves out of a
-// frame is taken off rates and buffers instead.
+// ns-3 simulation of the delay of small datagrams behind bulk TCP flows in one drop-tail queue.
+// Arguments: congestion control (cubic or reno), flows, bottleneck rate (bit/s), RTT (s),
+// buffer (bytes), duration (s). Prints one line of JSON.
+// A point-to-point frame is shorter than an Ethernet frame of 1538 bytes, so rates and buffers are
+// scaled down to compensate.
 #include <algorithm>
 #include <cmath>
 #include <cstdio>
@@ -19,10 +20,10 @@
 using namespace ns3;
 
 namespace {
-constexpr double kFrame = 1502.0 / 1538.0;  // PPP, IP, TCP with timestamps and 1448 bytes, to the same on Ethernet
-constexpr uint32_t kAsk = 156;              // with UDP, IP and PPP as long as 100 bytes over TCP on Ethernet, times kFrame
+constexpr double kFrame = 1502.0 / 1538.0;  // Size of a full PPP frame relative to Ethernet.
+constexpr uint32_t kRequestBytes = 156;              // Matches 100 bytes over TCP on Ethernet, times kFrame.
 constexpr double kWarm = 20;
-constexpr uint16_t kPort = 4000, kAskPort = 5000;
+constexpr uint16_t kPort = 4000, kRequestPort = 5000;
 
 std::vector<double> waits;
 uint64_t sent = 0;
@@ -32,9 +33,9 @@ Ptr<ExponentialRandomVariable> gap;
 
 void Ask() {
   const double now = Simulator::Now().GetSeconds();
-  uint8_t bytes[kAsk] = {0};
+  uint8_t bytes[kRequestBytes] = {0};
   std::copy_n(reinterpret_cast<const uint8_t*>(&now), sizeof now, bytes);
-  asking->Send(Create<Packet>(bytes, kAsk));
+  asking->Send(Create<Packet>(bytes, kRequestBytes));
   if (now > kWarm) ++sent;
   const double next = gap->GetValue();
   if (now + next < until - 1) Simulator::Schedule(Seconds(next), &Ask);
@@ -42,8 +43,8 @@ void Ask() {
 
 void Heard(Ptr<Socket> socket) {
   while (Ptr<Packet> packet = socket->Recv()) {
-    uint8_t bytes[kAsk];
-    packet->CopyData(bytes, kAsk);
+    uint8_t bytes[kRequestBytes];
+    packet->CopyData(bytes, kRequestBytes);
     double then;
     std::copy_n(bytes, sizeof then, reinterpret_cast<uint8_t*>(&then));
     if (then > kWarm) waits.push_back(Simulator::Now().GetSeconds() - then - idle);
@@ -81,7 +82,7 @@ int main(int argc, char** argv) {
   const auto join = [&](PointToPointHelper& link, Ptr<Node> a, Ptr<Node> b) {
     NetDeviceContainer made = link.Install(a, b);
     Ipv4InterfaceContainer addresses = plan.Assign(made);
-    discs.Uninstall(made);  // the queue of the device is the only one
+    discs.Uninstall(made);  // Leave only the device's queue.
     plan.NewNetwork();
     return addresses.GetAddress(1);
   };
@@ -99,13 +100,13 @@ int main(int argc, char** argv) {
     bulk.Install(left.Get(i)).Start(Seconds(0.1 + 0.1 * i));
   }
   Ptr<Socket> hearing = Socket::CreateSocket(right.Get(0), UdpSocketFactory::GetTypeId());
-  hearing->Bind(InetSocketAddress(Ipv4Address::GetAny(), kAskPort));
+  hearing->Bind(InetSocketAddress(Ipv4Address::GetAny(), kRequestPort));
   hearing->SetRecvCallback(MakeCallback(&Heard));
   asking = Socket::CreateSocket(left.Get(flows), UdpSocketFactory::GetTypeId());
-  asking->Connect(InetSocketAddress(target, kAskPort));
+  asking->Connect(InetSocketAddress(target, kRequestPort));
   gap = CreateObject<ExponentialRandomVariable>();
   gap->SetAttribute("Mean", DoubleValue(0.02));
-  const double bits = 8.0 * (kAsk + 30);
+  const double bits = 8.0 * (kRequestBytes + 30);
   idle = rtt / 2 + bits / (rate * kFrame) * (1 + 0.1 + 0.1);
   Simulator::Schedule(Seconds(1), &Ask);
   uint64_t before = 0;

@@ -1,4 +1,4 @@
-"""Congestion controls one step at a time, against the kernel's arithmetic and RFC 9438."""
+"""Congestion control steps, compared with the kernel's arithmetic and RFC 9438."""
 
 from __future__ import annotations
 
@@ -9,171 +9,194 @@ import pytest
 from netsim.network.linux.congestion import dispatch
 from netsim.network.linux.congestion.window import INFINITE_SSTHRESH
 from netsim.scenario.schema.work import CONGESTION_CONTROLS
-from tests.network.linux.congestion_window import Window, number
+from tests.network.linux.congestion_harness import CongestionHarness
 
-MS = 10**9
-S = 10**12
+MILLISECOND_PS = 10**9
+SECOND_PS = 10**12
 
 
-def test_the_language_names_all_controls_and_no_others() -> None:
+def test_scenario_schema_lists_exactly_the_implemented_algorithms() -> None:
     assert sorted(CONGESTION_CONTROLS) == sorted(dispatch.ALGORITHM_NAMES)
     assert CONGESTION_CONTROLS[0] == dispatch.ALGORITHM_NAMES[0] == "cubic"
     assert [module.__name__.rpartition(".")[2] for module in dispatch.ALGORITHMS] == list(
         dispatch.ALGORITHM_NAMES
     )
-    with pytest.raises(ValueError):
-        number("vegas")
 
 
-def rounds(window: Window, count: int, rtt: int, begin: int = 0, together: int = 1) -> list[int]:
-    """The window after each of so many round trips in which all of it is sent at once and acknowledged packet by packet, or so many
-    together, as GRO has it."""
-    found, now = [], begin
+def run_round_trips(
+    sender: CongestionHarness, count: int, rtt_ps: int, start_ps: int = 0, packets_per_ack: int = 1
+) -> list[int]:
+    """Send a full window in each of `count` round trips and return cwnd after each of them."""
+    cwnds, now_ps = [], start_ps
     for _ in range(count):
-        whole = window.packets
-        sent = [(window.sent(now), min(together, whole - k)) for k in range(0, whole, together)]
-        window.full(now + 2 * whole)
-        now += rtt
-        for at, packets in sent:
-            window.acked(now, packets, whole, at, now - at)
-        found.append(window.packets)
-    return found
+        cwnd = sender.cwnd
+        skbs = [
+            (sender.on_send(now_ps), min(packets_per_ack, cwnd - first))
+            for first in range(0, cwnd, packets_per_ack)
+        ]
+        sender.mark_cwnd_limited(now_ps + 2 * cwnd)
+        now_ps += rtt_ps
+        for sent_ps, packets in skbs:
+            sender.on_ack(now_ps, packets, cwnd, sent_ps, now_ps - sent_ps)
+        cwnds.append(sender.cwnd)
+    return cwnds
 
 
-def after_a_loss(control: str, packets: int, rtt: int) -> Window:
-    window = Window(number(control), packets)
-    sent = window.sent(0)
-    window.acked(rtt, 1, 0, sent, rtt)  # the window was not used: it says the round trip alone
-    lose(window, rtt, rtt)
-    return window
+def make_sender_after_loss(algorithm: str, cwnd: int, rtt_ps: int) -> CongestionHarness:
+    """Return a sender that has just recovered from one loss at the given window."""
+    sender = CongestionHarness(algorithm, cwnd)
+    # The window is unused, so this ACK only provides an RTT sample.
+    sender.on_ack(rtt_ps, 1, 0, sender.on_send(0), rtt_ps)
+    lose_and_retransmit(sender, rtt_ps, rtt_ps)
+    return sender
 
 
-def lose(window: Window, now: int, rtt: int) -> None:
-    """One packet is lost, and comes a round trip later."""
-    window.lost(1, window.packets - 1, window.sent(now))
-    window.acked(now + rtt, 1, window.packets, window.sent(now), rtt, again=True)
+def lose_and_retransmit(sender: CongestionHarness, now_ps: int, rtt_ps: int) -> None:
+    """Lose one packet and acknowledge its retransmission one round trip later."""
+    sender.on_loss(1, sender.cwnd - 1, sender.on_send(now_ps))
+    sender.on_ack(now_ps + rtt_ps, 1, sender.cwnd, sender.on_send(now_ps), rtt_ps, was_lost=True)
 
 
-def test_reno_doubles_then_halves_then_adds_one() -> None:
-    window = Window(number("reno"), 10)
-    assert rounds(window, 4, 20 * MS) == [20, 40, 80, 160]
-    lose(window, S, 20 * MS)
-    assert window.packets == 80 == window.row.ssthresh
-    assert rounds(window, 5, 20 * MS, 2 * S) == [81, 82, 83, 84, 85]
+def test_reno_doubles_in_slow_start_halves_on_loss_then_adds_one_per_rtt() -> None:
+    sender = CongestionHarness("reno", 10)
+    assert run_round_trips(sender, 4, 20 * MILLISECOND_PS) == [20, 40, 80, 160]
+    lose_and_retransmit(sender, SECOND_PS, 20 * MILLISECOND_PS)
+    assert sender.cwnd == 80 == sender.state.ssthresh
+    assert run_round_trips(sender, 5, 20 * MILLISECOND_PS, 2 * SECOND_PS) == [81, 82, 83, 84, 85]
 
 
-def test_one_cut_for_all_that_was_on_its_way() -> None:
-    window = Window(number("reno"), 100)
-    first, second = window.sent(0), window.sent(0)
-    window.lost(1, 99, first)
-    window.lost(1, 98, second)
-    assert window.packets == 50
-    new, again = window.sent(MS), window.sent(MS)
-    window.lost(1, 49, new)  # not before the first two have come
-    window.acked(2 * MS, 1, 50, again, MS, again=True)
-    assert window.packets == 50
-    window.acked(2 * MS, 1, 49, window.sent(MS), MS, again=True)
-    assert window.packets == 25
+def test_window_is_reduced_once_per_window_of_data() -> None:
+    sender = CongestionHarness("reno", 100)
+    first, second = sender.on_send(0), sender.on_send(0)
+    sender.on_loss(1, 99, first)
+    sender.on_loss(1, 98, second)
+    assert sender.cwnd == 50
+    new, retransmission = sender.on_send(MILLISECOND_PS), sender.on_send(MILLISECOND_PS)
+    sender.on_loss(1, 49, new)  # The next reduction waits for the first two retransmissions.
+    sender.on_ack(2 * MILLISECOND_PS, 1, 50, retransmission, MILLISECOND_PS, was_lost=True)
+    assert sender.cwnd == 50
+    sender.on_ack(
+        2 * MILLISECOND_PS, 1, 49, sender.on_send(MILLISECOND_PS), MILLISECOND_PS, was_lost=True
+    )
+    assert sender.cwnd == 25
 
 
-def test_nothing_grows_while_it_is_not_used() -> None:
-    for control in ("cubic", "reno"):
-        window = Window(number(control), 10)
-        window.acked(MS, 1, 4, window.sent(0), MS)
-        assert window.packets == 10  # slow start: less than half was on its way
-        window.lost(1, 9, window.sent(MS))
-        least = window.packets
+def test_unused_window_does_not_grow() -> None:
+    for algorithm in ("cubic", "reno"):
+        sender = CongestionHarness(algorithm, 10)
+        sender.on_ack(MILLISECOND_PS, 1, 4, sender.on_send(0), MILLISECOND_PS)
+        assert sender.cwnd == 10  # Slow start, but less than half of cwnd was in flight.
+        sender.on_loss(1, 9, sender.on_send(MILLISECOND_PS))
+        reduced_cwnd = sender.cwnd
         for k in range(100):
-            window.acked((k + 3) * MS, 1, 2, window.sent((k + 2) * MS), MS)
-        assert window.packets == least
+            sender.on_ack(
+                (k + 3) * MILLISECOND_PS,
+                1,
+                2,
+                sender.on_send((k + 2) * MILLISECOND_PS),
+                MILLISECOND_PS,
+            )
+        assert sender.cwnd == reduced_cwnd
 
 
-def test_a_time_out_begins_again_with_one_packet() -> None:
-    for control in ("cubic", "reno"):
-        window = Window(number(control), 100)
-        window.sent(0)
-        window.timed_out()
-        assert window.packets == 1
-        assert window.row.ssthresh == (70 if control == "cubic" else 50)
+def test_timeout_restarts_slow_start_from_one_packet() -> None:
+    for algorithm in ("cubic", "reno"):
+        sender = CongestionHarness(algorithm, 100)
+        sender.on_send(0)
+        sender.on_timeout()
+        assert sender.cwnd == 1
+        assert sender.state.ssthresh == (70 if algorithm == "cubic" else 50)
 
 
-@pytest.mark.parametrize(("idle", "left"), [(0.2, 64), (0.3, 32), (0.6, 16), (0.95, 10), (9.0, 10)])
-def test_a_rest_halves_the_window_for_each_time_out(idle: float, left: int) -> None:
-    """tcp_cwnd_restart, with a time-out of 220 ms."""
-    window = Window(number("cubic"), 64)
-    window.sent(0)
-    window.rested(round(idle * S), round(idle * S), 220 * MS, 10)
-    assert window.packets == left
+@pytest.mark.parametrize(
+    ("idle_s", "expected_cwnd"), [(0.2, 64), (0.3, 32), (0.6, 16), (0.95, 10), (9.0, 10)]
+)
+def test_idle_period_halves_window_once_per_rto(idle_s: float, expected_cwnd: int) -> None:
+    """Check tcp_cwnd_restart with an RTO of 220 ms."""
+    sender = CongestionHarness("cubic", 64)
+    sender.on_send(0)
+    sender.on_idle_restart(
+        round(idle_s * SECOND_PS), round(idle_s * SECOND_PS), 220 * MILLISECOND_PS, 10
+    )
+    assert sender.cwnd == expected_cwnd
 
 
 @pytest.mark.parametrize("packets", [100, 1000, 20_000])
-def test_cubic_follows_its_function(packets: int) -> None:
-    """W(t) = C (t - K)^3 + W_max with K = cbrt(W_max (1 - beta) / C) (RFC 9438, 4.2), at a round trip at which Reno is slower."""
-    rtt = 200 * MS
-    window = after_a_loss("cubic", packets, rtt)
-    cut = window.packets
-    assert cut == packets * 717 // 1024
-    k = math.cbrt((packets - cut) / 0.4)
-    found = rounds(window, round(1.6 * k / 0.2), rtt, 2 * rtt, max(1, packets // 500))
-    for i, after in enumerate(found):
+def test_cubic_window_follows_rfc_9438_curve(packets: int) -> None:
+    """Check W(t) = C (t - K)^3 + W_max, where K = cbrt(W_max (1 - beta) / C) (RFC 9438, 4.2).
+
+    The RTT is long enough that the Reno-friendly region does not apply.
+    """
+    rtt_ps = 200 * MILLISECOND_PS
+    sender = make_sender_after_loss("cubic", packets, rtt_ps)
+    reduced_cwnd = sender.cwnd
+    assert reduced_cwnd == packets * 717 // 1024
+    k = math.cbrt((packets - reduced_cwnd) / 0.4)
+    cwnds = run_round_trips(
+        sender, round(1.6 * k / 0.2), rtt_ps, 2 * rtt_ps, max(1, packets // 500)
+    )
+    for i, cwnd in enumerate(cwnds):
         t = 0.2 * (i + 1)
-        # The kernel aims one round trip ahead and counts packets to be acknowledged in whole numbers, rounded down.
+        # The kernel aims one RTT ahead and rounds the number of ACKs per increment down.
         low, high = (0.4 * (t + shift - k) ** 3 + packets for shift in (-0.3, 0.3))
-        assert low * 0.99 - 1 <= after <= high * 1.02 + 2, (i, after, low, high)
+        assert low * 0.99 - 1 <= cwnd <= high * 1.02 + 2, (i, cwnd, low, high)
 
 
 def test_cubic_is_not_slower_than_reno_over_short_paths() -> None:
-    """RFC 9438, 4.3: in a data centre the window grows as that of AIMD(0.53, 0.7), which has Reno's throughput."""
-    window = after_a_loss("cubic", 100, MS)
-    found = rounds(window, 400, MS, 2 * MS)
-    per_round = (found[-1] - found[0]) / (len(found) - 1)
+    """At short RTTs, CUBIC grows like AIMD(0.53, 0.7), which matches Reno (RFC 9438, 4.3)."""
+    sender = make_sender_after_loss("cubic", 100, MILLISECOND_PS)
+    cwnds = run_round_trips(sender, 400, MILLISECOND_PS, 2 * MILLISECOND_PS)
+    per_round = (cwnds[-1] - cwnds[0]) / (len(cwnds) - 1)
     assert per_round == pytest.approx(3 * (1 - 0.7) / (1 + 0.7), rel=0.12)
 
 
-def test_cubic_converges_fast() -> None:
-    """Who loses below the last peak leaves room: the next peak is aimed (1 + beta) / 2 as high (RFC 9438, 4.7)."""
-    window = after_a_loss("cubic", 1000, 100 * MS)
-    lose(window, S, 100 * MS)
-    assert window.packets == 1000 * 717 // 1024 * 717 // 1024
-    assert window.row.cubic.last_max_cwnd == 700 * (1024 + 717) // 2048
+def test_cubic_fast_convergence_lowers_target_after_loss_below_last_peak() -> None:
+    """The new target is (1 + beta) / 2 times the window at the loss (RFC 9438, 4.7)."""
+    sender = make_sender_after_loss("cubic", 1000, 100 * MILLISECOND_PS)
+    lose_and_retransmit(sender, SECOND_PS, 100 * MILLISECOND_PS)
+    assert sender.cwnd == 1000 * 717 // 1024 * 717 // 1024
+    assert sender.state.cubic.last_max_cwnd == 700 * (1024 + 717) // 2048
 
 
 def test_hystart_leaves_slow_start_when_the_round_trip_grows() -> None:
-    """More than an eighth above the least, 4 ms at the least and 16 ms at the most, in nine samples of a round."""
-    for more, leaves in ((15, False), (17, True)):
-        window = Window(number("cubic"), 40)
-        now, base = 0, 200 * MS
-        for rtt in (base, base + more * MS):
-            sent = [window.sent(now + k * 3 * MS) for k in range(12)]
-            for at in sent:
-                window.acked(at + rtt, 1, window.packets, at, rtt)
-            now = sent[-1] + rtt + MS
-        assert (window.row.ssthresh < INFINITE_SSTHRESH) == leaves
-        assert window.row.cwnd > 40
+    """Nine samples of a round must exceed the minimum RTT by an eighth, clamped to 4 to 16 ms."""
+    for extra_ms, should_exit in ((15, False), (17, True)):
+        sender = CongestionHarness("cubic", 40)
+        now_ps, base_rtt_ps = 0, 200 * MILLISECOND_PS
+        for rtt_ps in (base_rtt_ps, base_rtt_ps + extra_ms * MILLISECOND_PS):
+            sent = [sender.on_send(now_ps + k * 3 * MILLISECOND_PS) for k in range(12)]
+            for sent_ps in sent:
+                sender.on_ack(sent_ps + rtt_ps, 1, sender.cwnd, sent_ps, rtt_ps)
+            now_ps = sent[-1] + rtt_ps + MILLISECOND_PS
+        assert (sender.state.ssthresh < INFINITE_SSTHRESH) == should_exit
+        assert sender.state.cwnd > 40
 
 
-def test_hystart_leaves_slow_start_when_a_train_lasts_half_a_round_trip() -> None:
-    window = Window(number("cubic"), 400)
-    sent = [window.sent(0) for _ in range(200)]
-    left_at = None
-    for k, at in enumerate(sent):
-        now = 40 * MS + k * MS // 4
-        window.acked(now, 1, window.packets, at, 40 * MS)
-        if left_at is None and window.row.ssthresh < INFINITE_SSTHRESH:
-            left_at = now - 40 * MS
-    assert left_at is not None
-    assert 20 * MS < left_at < 21 * MS
+def test_hystart_leaves_slow_start_when_ack_train_lasts_half_an_rtt() -> None:
+    sender = CongestionHarness("cubic", 400)
+    sent = [sender.on_send(0) for _ in range(200)]
+    exit_after_ps = None
+    for k, sent_ps in enumerate(sent):
+        now_ps = 40 * MILLISECOND_PS + k * MILLISECOND_PS // 4
+        sender.on_ack(now_ps, 1, sender.cwnd, sent_ps, 40 * MILLISECOND_PS)
+        if exit_after_ps is None and sender.state.ssthresh < INFINITE_SSTHRESH:
+            exit_after_ps = now_ps - 40 * MILLISECOND_PS
+    assert exit_after_ps is not None
+    assert 20 * MILLISECOND_PS < exit_after_ps < 21 * MILLISECOND_PS
 
 
-def test_hystart_counts_what_answers_an_acknowledgement_to_the_next_round() -> None:
-    """A round ends with the first acknowledgement of data that were sent after its begin (end_seq in hystart_update). Over a short path
-    one acknowledgement answers a whole window, and a round never has a second one: no train is seen, however long it took."""
-    window = Window(number("cubic"), 20)
-    now, rtt = 0, 30_000_000
+def test_hystart_sees_no_ack_train_when_one_ack_covers_the_window() -> None:
+    """A round ends with the first ACK of data sent after its start (end_seq in hystart_update).
+
+    On a short path, one ACK covers the whole window. No round has a second ACK, so HyStart never
+    detects a train, however long the round takes.
+    """
+    sender = CongestionHarness("cubic", 20)
+    now_ps, rtt_ps = 0, 30_000_000
     for _ in range(5):
-        packets, sent = window.packets, window.sent(now)
-        now = sent + rtt
-        window.acked(now, packets, packets, sent, rtt)
-        rtt += 15_000_000
-        assert window.row.ssthresh == INFINITE_SSTHRESH
-        assert window.packets == 2 * packets
+        packets, sent = sender.cwnd, sender.on_send(now_ps)
+        now_ps = sent + rtt_ps
+        sender.on_ack(now_ps, packets, packets, sent, rtt_ps)
+        rtt_ps += 15_000_000
+        assert sender.state.ssthresh == INFINITE_SSTHRESH
+        assert sender.cwnd == 2 * packets

@@ -10,7 +10,7 @@ import pytest
 from netsim.network.linux import nat
 
 ORIGINAL_PORT = 40_000
-#: The random start of each round is replaced by a multiple of this, so that rounds can be told apart.
+#: The random start of each round is replaced by a multiple of this, to distinguish the rounds.
 ROUND_SPACING = 1000
 FIRST_PORT = 1024
 #: The kernel tries 128 ports, then half as many in each round until a round of 8 has failed.

@@ -1,4 +1,8 @@
-"""IPVS against a real kernel, choice by choice: recorded traces, and fresh ones where user-mode Linux is installed."""
+"""IPVS scheduling decisions, compared with traces from a real kernel.
+
+The recorded traces are always replayed. If user-mode Linux is installed, a slow test also records
+new ones.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +19,7 @@ from netsim.testing.ipvs_tables import TimedReplay
 from tests.network.linux.conformance import uml
 
 HERE = Path(__file__).parent
-DATA = HERE.parents[2] / "data" / "ipvs"
+TRACE_DIR = HERE.parents[2] / "data" / "ipvs"
 
 
 @pytest.mark.parametrize(
@@ -30,33 +34,33 @@ DATA = HERE.parents[2] / "data" / "ipvs"
 def test_recorded_traces_are_reproduced(
     name: str, choices: int, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    assert main([str(DATA / name)]) == 0
+    assert main([str(TRACE_DIR / name)]) == 0
     assert capsys.readouterr().out == f"matched {choices} of {choices} choices\n"
 
 
-def test_entries_are_dropped_at_random_as_fast_as_the_kernel_does() -> None:
-    """Counts every 10 s within four standard deviations of forty runs (a count of the same law is farther off once in 3,000: Student's t of
-    39 degrees of freedom), and what one look takes (a 64th), since nobody knows when the kernel's seconds begin. The recording is one, so
-    the answer is always the same."""
-    trace = json.loads((DATA / "linux-6.1-drop-entry.json").read_text())[0]
-    asked = [i for i, op in enumerate(trace["ops"]) if op[0] == "entries"]
+def test_drop_entry_removes_entries_at_same_rate_as_kernel() -> None:
+    """Each recorded count must be within four standard deviations of 40 simulated runs.
+
+    A correct model fails that bound once in 3,000 counts (Student's t, 39 degrees of freedom).
+    The tolerance also includes one scan (1/64 of the entries), because the phase of the kernel's
+    timer is unknown. The recording and the seeds are fixed, so the test is deterministic.
+    """
+    trace = json.loads((TRACE_DIR / "linux-6.1-drop-entry.json").read_text())[0]
+    count_steps = [i for i, op in enumerate(trace["ops"]) if op[0] == "entries"]
     runs = []
     for seed in range(40):
-        found = list(TimedReplay(trace, seed=seed).run())
-        runs.append([found[i] for i in asked])
-    for i, counts in zip(asked, np.transpose(runs), strict=True):
-        assert abs(trace["results"][i] - counts.mean()) <= 4 * counts.std(ddof=1) + 400 / 64, (
-            i,
-            counts.mean(),
-        )
-    assert trace["results"][asked[-1]] < 130
+        results = list(TimedReplay(trace, seed=seed).run())
+        runs.append([results[i] for i in count_steps])
+    for i, counts in zip(count_steps, np.transpose(runs), strict=True):
+        assert abs(trace["results"][i] - counts.mean()) <= 4 * counts.std(ddof=1) + 400 / 64, i
+    assert trace["results"][count_steps[-1]] < 130
 
 
-def test_every_scheduler_that_does_not_draw_was_recorded() -> None:
+def test_traces_cover_every_deterministic_scheduler() -> None:
     traces = [
         t
         for name in ("linux-6.1.json", "linux-6.1-flags.json")
-        for t in json.loads((DATA / name).read_text())
+        for t in json.loads((TRACE_DIR / name).read_text())
     ]
     seen = Counter(trace["scheduler"] for trace in traces)
     assert set(seen) >= set(uml.SCHEDULERS)
@@ -69,39 +73,43 @@ def test_every_scheduler_that_does_not_draw_was_recorded() -> None:
     }
 
 
-def test_a_changed_choice_is_told(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    trace = json.loads((DATA / "linux-6.1.json").read_text())[0]
+def test_replay_reports_first_mismatch(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    trace = json.loads((TRACE_DIR / "linux-6.1.json").read_text())[0]
     step = next(i for i, op in enumerate(trace["ops"]) if op[0] == "open" and i > 10)
-    right, trace["results"][step] = trace["results"][step], 99
+    original_choice, trace["results"][step] = trace["results"][step], 99
     path = tmp_path / "changed.json"
     path.write_text(json.dumps([trace]))
     assert main([str(path)]) == 1
     lines = capsys.readouterr().out.splitlines()
-    assert (
-        lines[1]
-        == f"trace 0 (rr): operation {step} {trace['ops'][step]}: the kernel chose 99, netsim {right}"
+    assert lines[1] == (
+        f"trace 0 (rr): operation {step} {trace['ops'][step]}: "
+        f"the kernel chose 99, netsim {original_choice}"
     )
 
 
 @pytest.mark.slow
 @pytest.mark.skipif(
-    bool(uml.missing()), reason=f"no kernel to ask: {uml.missing()} is not installed"
+    bool(uml.describe_missing_tools()),
+    reason=f"user-mode Linux needs: {uml.describe_missing_tools()}",
 )
 def test_fresh_traces_are_reproduced(tmp_path: Path) -> None:
-    """Cases that no recording has; NETSIM_SEED draws others. Of seed 48530 one connection of trace 34 finds no host (OSError or
-    TimeoutError, by the machine's load) where netsim chooses destination 3, which is not explained yet."""
+    """Record and replay new random cases; set NETSIM_SEED to vary them.
+
+    Known unexplained mismatch: with seed 48530, one connection of trace 34 fails with OSError or
+    TimeoutError, depending on the machine's load, where netsim chooses destination 3.
+    """
     seed = int(os.environ.get("NETSIM_SEED", 20_001))
     cases, traces = tmp_path / "cases.json", tmp_path / "traces.json"
-    settings = uml.persistent_cases(seed, 2) + uml.reuse_cases(seed, 4)
-    cases.write_text(json.dumps(uml.cases(seed, 2) + uml.udp_cases(seed, 1) + settings))
-    told = uml.run(HERE / "kernel_ipvs.py", str(cases), str(traces))
-    if "put_fp_registers" in told and "Attempted to kill init" in told:
-        pytest.skip(
-            "user-mode Linux cannot take up this processor's registers, and ends before its first process"
-        )
-    assert traces.exists(), told
-    found = json.loads(traces.read_text())
-    wrong = [
-        (i, r.first_difference) for i, r in enumerate(map(replay, found)) if not r.is_identical
+    settings = uml.generate_persistence_cases(seed, 2) + uml.generate_port_reuse_cases(seed, 4)
+    cases.write_text(
+        json.dumps(uml.generate_tcp_cases(seed, 2) + uml.generate_udp_cases(seed, 1) + settings)
+    )
+    console_output = uml.run_script(HERE / "record_ipvs_traces.py", str(cases), str(traces))
+    if "put_fp_registers" in console_output and "Attempted to kill init" in console_output:
+        pytest.skip("user-mode Linux cannot restore this CPU's floating-point registers")
+    assert traces.exists(), console_output
+    results = json.loads(traces.read_text())
+    mismatches = [
+        (i, r.first_difference) for i, r in enumerate(map(replay, results)) if not r.is_identical
     ]
-    assert not wrong, f"NETSIM_SEED={seed}: {wrong}"
+    assert not mismatches, f"NETSIM_SEED={seed}: {mismatches}"

@@ -1,4 +1,8 @@
-"""A real kernel as a process: user-mode Linux over the host's files (Debian's user-mode-linux, ipvsadm, kmod)."""
+"""Run scripts in user-mode Linux (UML), and generate the IPVS test cases that run there.
+
+Requires the Debian packages user-mode-linux, ipvsadm and kmod. The guest uses the host's files.
+`record_ipvs_traces.py` describes the format of a case.
+"""
 
 from __future__ import annotations
 
@@ -9,26 +13,26 @@ import sys
 import tempfile
 from pathlib import Path
 
-MODULES = Path("/usr/lib/uml/modules")
-NEEDED = ("linux.uml", "ipvsadm", "depmod", "ip", "busybox")
+KERNEL_MODULE_DIR = Path("/usr/lib/uml/modules")
+REQUIRED_PROGRAMS = ("linux.uml", "ipvsadm", "depmod", "ip", "busybox")
 SCHEDULERS = ("rr", "wrr", "lc", "wlc", "lblc", "lblcr", "dh", "sh", "sed", "nq", "fo", "ovf", "mh")
-#: What Docker sets in its sandboxes.
-DOCKER = {"conn_reuse_mode": 0, "expire_nodest_conn": 1, "expire_quiescent_template": 1}
-FLAGS = {"sh": ("", "sh-port", "sh-fallback"), "mh": ("", "mh-port", "mh-fallback")}
+#: The sysctls that Docker sets in its load balancer namespaces.
+DOCKER_SYSCTLS = {"conn_reuse_mode": 0, "expire_nodest_conn": 1, "expire_quiescent_template": 1}
+FLAGS_BY_SCHEDULER = {"sh": ("", "sh-port", "sh-fallback"), "mh": ("", "mh-port", "mh-fallback")}
 
 
-def missing() -> str:
-    """What is not installed; empty if all is there."""
-    lacking = [name for name in NEEDED if shutil.which(name) is None]
-    if not MODULES.is_dir():
-        lacking.append(str(MODULES))
-    return ", ".join(lacking)
+def describe_missing_tools() -> str:
+    """Return the missing programs and directories, separated by commas; empty if none."""
+    missing = [name for name in REQUIRED_PROGRAMS if shutil.which(name) is None]
+    if not KERNEL_MODULE_DIR.is_dir():
+        missing.append(str(KERNEL_MODULE_DIR))
+    return ", ".join(missing)
 
 
-def run(script: Path, *words: str, seconds: int = 240) -> str:
-    """Run a Python script as the kernel's first process; what it printed."""
+def run_script(script: Path, *args: str, timeout_s: int = 240) -> str:
+    """Run a Python script as the init process of a UML kernel and return the console output."""
     with tempfile.TemporaryDirectory() as folder:
-        version = next(MODULES.iterdir())
+        version = next(KERNEL_MODULE_DIR.iterdir())
         tree = Path(folder) / "lib" / "modules"
         shutil.copytree(version, tree / version.name)
         subprocess.run(["depmod", "-b", folder, version.name], check=True)
@@ -37,9 +41,10 @@ def run(script: Path, *words: str, seconds: int = 240) -> str:
         init.write_text(
             "#!/bin/sh\n"
             "export PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin HOME=/root\n"
-            "mount -t proc none /proc\nmount -t sysfs none /sys\nmount -t tmpfs none /run\nip link set lo up\n"
+            "mount -t proc none /proc\nmount -t sysfs none /sys\n"
+            "mount -t tmpfs none /run\nip link set lo up\n"
             f"for m in ip_vs {modules}; do modprobe -d {folder} $m; done\n"
-            f"{sys.executable} {script} {' '.join(words)}\nbusybox poweroff -f\n"
+            f"{sys.executable} {script} {' '.join(args)}\nbusybox poweroff -f\n"
         )
         init.chmod(0o755)
         done = subprocess.run(
@@ -58,82 +63,95 @@ def run(script: Path, *words: str, seconds: int = 240) -> str:
             stdin=subprocess.DEVNULL,
             capture_output=True,
             text=True,
-            timeout=seconds,
+            timeout=timeout_s,
             check=False,
         )
         return done.stdout
 
 
-def cases(seed: int, each: int, schedulers: tuple[str, ...] = SCHEDULERS) -> list[dict]:
-    """Random cases for the schedulers that do not draw, flags and thresholds among them."""
-    rng, found, port = random.Random(seed), [], 20000
+def generate_tcp_cases(
+    seed: int, cases_per_scheduler: int, schedulers: tuple[str, ...] = SCHEDULERS
+) -> list[dict]:
+    """Generate random TCP cases that open and close connections and change destinations."""
+    rng, cases, port = random.Random(seed), [], 20000
     for scheduler in schedulers:
-        for k in range(each):
+        for k in range(cases_per_scheduler):
             numbers = rng.sample(range(1, 9), rng.randint(2, 6))
             even = scheduler in ("rr", "lc")
             case: dict = {
                 "scheduler": scheduler,
                 "dests": [[n, 1 if even else rng.choice([1, 1, 2, 3, 5, 40])] for n in numbers],
             }
-            choices = FLAGS.get(scheduler, ("",))
+            choices = FLAGS_BY_SCHEDULER.get(scheduler, ("",))
             if choices[k % len(choices)]:
                 case["flags"] = choices[k % len(choices)]
             elif rng.random() < 0.3:
                 case["u"] = rng.randint(2, 6)
-            there, ops, opened, open_ = set(numbers), [], 0, []
+            present, ops, opened, open_connections = set(numbers), [], 0, []
             for _ in range(70):
-                x = rng.random()
-                if x < 0.64 or not open_:
+                roll = rng.random()
+                if roll < 0.64 or not open_connections:
                     ops.append(["open", opened, rng.randint(1, 24), port])
-                    open_.append(opened)
+                    open_connections.append(opened)
                     opened, port = opened + 1, port + 1 if port < 60000 else 20000
-                elif x < 0.84:
-                    ops.append(["close", open_.pop(rng.randrange(len(open_)))])
-                elif x < 0.91:
-                    ops.append(["weight", rng.choice(sorted(there)), rng.choice([0, 1, 2, 4, 6])])
-                elif x < 0.955 and len(there) < 8:
+                elif roll < 0.84:
                     ops.append(
-                        ["add", rng.choice(sorted(set(range(1, 9)) - there)), rng.choice([0, 1, 3])]
+                        ["close", open_connections.pop(rng.randrange(len(open_connections)))]
                     )
-                    there.add(ops[-1][1])
-                elif there:
-                    ops.append(["del", rng.choice(sorted(there))])
-                    there.discard(ops[-1][1])
-                if not there:
+                elif roll < 0.91:
+                    ops.append(["weight", rng.choice(sorted(present)), rng.choice([0, 1, 2, 4, 6])])
+                elif roll < 0.955 and len(present) < 8:
+                    ops.append(
+                        [
+                            "add",
+                            rng.choice(sorted(set(range(1, 9)) - present)),
+                            rng.choice([0, 1, 3]),
+                        ]
+                    )
+                    present.add(ops[-1][1])
+                elif present:
+                    ops.append(["del", rng.choice(sorted(present))])
+                    present.discard(ops[-1][1])
+                if not present:
                     ops.append(["add", 1, 1])
-                    there.add(1)
-            found.append({**case, "ops": ops})
-    return found
+                    present.add(1)
+            cases.append({**case, "ops": ops})
+    return cases
 
 
-def udp_cases(seed: int, each: int) -> list[dict]:
-    """The same for UDP: every datagram comes from another port."""
-    found = cases(seed, each, ("rr", "wrr", "lc", "wlc", "sed", "nq", "ovf", "sh"))
-    return [{**case, "udp": True} for case in found]
+def generate_udp_cases(seed: int, cases_per_scheduler: int) -> list[dict]:
+    """Generate random UDP cases in which every datagram has a new source port."""
+    cases = generate_tcp_cases(
+        seed, cases_per_scheduler, ("rr", "wrr", "lc", "wlc", "sed", "nq", "ovf", "sh")
+    )
+    return [{**case, "udp": True} for case in cases]
 
 
-def persistent_cases(seed: int, count: int) -> list[dict]:
-    """Clients that stay with their destinations, some by their network. No wait ends near the end of a template."""
-    rng, found, port = random.Random(seed), [], 20000
+def generate_persistence_cases(seed: int, count: int) -> list[dict]:
+    """Generate random cases for persistent services, some of them with a client netmask.
+
+    No wait ends close to the expiry of a template, so timing jitter does not change the result.
+    """
+    rng, cases, port = random.Random(seed), [], 20000
     for k in range(count):
         numbers = rng.sample(range(1, 9), 4)
-        ops, opened, open_, waits = [], 0, [], 0
+        ops, opened, open_connections, waits = [], 0, [], 0
         while len(ops) < 36:
-            x = rng.random()
-            if x < 0.5 or not open_:
+            roll = rng.random()
+            if roll < 0.5 or not open_connections:
                 ops.append(["open", opened, rng.randint(1, 12), port])
-                open_.append(opened)
+                open_connections.append(opened)
                 opened, port = opened + 1, port + 1
-            elif x < 0.68:
-                ops.append(["close", open_.pop(rng.randrange(len(open_)))])
-            elif x < 0.8 and waits < 6:
+            elif roll < 0.68:
+                ops.append(["close", open_connections.pop(rng.randrange(len(open_connections)))])
+            elif roll < 0.8 and waits < 6:
                 ops += [["wait", 1.6], ["templates"]]
                 waits += 1
-            elif x < 0.93:
+            elif roll < 0.93:
                 ops.append(["weight", rng.choice(numbers), rng.choice([0, 0, 1, 2])])
             else:
                 ops.append(["templates"])
-        found.append(
+        cases.append(
             {
                 "scheduler": ("rr", "wlc", "wrr")[k % 3],
                 "dests": [[n, 1] for n in numbers],
@@ -143,37 +161,40 @@ def persistent_cases(seed: int, count: int) -> list[dict]:
                 "ops": ops,
             }
         )
-    return found
+    return cases
 
 
-def reuse_cases(seed: int, count: int) -> list[dict]:
-    """Source ports that are used again while IPVS still has the old connection in TIME_WAIT."""
-    rng, found, port = random.Random(seed), [], 30000
+def generate_port_reuse_cases(seed: int, count: int) -> list[dict]:
+    """Generate cases that reuse source ports whose IPVS entry is still in TIME_WAIT."""
+    rng, cases, port = random.Random(seed), [], 30000
     for k in range(count):
         numbers = rng.sample(range(1, 9), 4)
-        ops, opened, open_, over = [], 0, [], []
+        ops, opened, open_connections, closed_ports = [], 0, [], []
         for _ in range(50):
-            x = rng.random()
-            if over and x < 0.3:
-                source, used = over.pop(rng.randrange(len(over)))
+            roll = rng.random()
+            if closed_ports and roll < 0.3:
+                source, used = closed_ports.pop(rng.randrange(len(closed_ports)))
                 ops.append(["open", opened, source, used])
-                open_.append((opened, source, used))
+                open_connections.append((opened, source, used))
                 opened += 1
-            elif x < 0.55 or not open_:
+            elif roll < 0.55 or not open_connections:
                 ops.append(["open", opened, rng.randint(1, 24), port])
-                open_.append((opened, *ops[-1][2:]))
+                open_connections.append((opened, *ops[-1][2:]))
                 opened, port = opened + 1, port + 1
-            elif x < 0.85:
-                conn, source, used = open_.pop(rng.randrange(len(open_)))
+            elif roll < 0.85:
+                conn, source, used = open_connections.pop(rng.randrange(len(open_connections)))
                 ops.append(["hang_up", conn])
-                over.append((source, used))
+                closed_ports.append((source, used))
             else:
                 ops.append(["weight", rng.choice(numbers), rng.choice([0, 0, 1, 2])])
         ops += [["wait", 1], ["entries"]]
-        settings = (DOCKER, {}, {**DOCKER, "expire_nodest_conn": 0}, {"expire_nodest_conn": 1})[
-            k % 4
-        ]
-        found.append(
+        settings = (
+            DOCKER_SYSCTLS,
+            {},
+            {**DOCKER_SYSCTLS, "expire_nodest_conn": 0},
+            {"expire_nodest_conn": 1},
+        )[k % 4]
+        cases.append(
             {
                 "scheduler": ("rr", "wlc", "sed")[k % 3],
                 "dests": [[n, 1] for n in numbers],
@@ -181,11 +202,11 @@ def reuse_cases(seed: int, count: int) -> list[dict]:
                 "ops": ops,
             }
         )
-    return found
+    return cases
 
 
-def drop_case() -> dict:
-    """Idle connections whose entries are dropped at random once they have lasted for 60 s."""
+def make_drop_entry_case() -> dict:
+    """Return a case in which drop_entry removes idle connections older than 60 s."""
     ops = [["open", i, 1 + i % 24, 24000 + i] for i in range(400)] + [
         ["entries"],
         ["wait", 50],

@@ -1,0 +1,82 @@
+"""An IPVS service that allocates destinations lazily schedules like one that does so eagerly."""
+
+from __future__ import annotations
+
+from hypothesis import example, given, settings
+from hypothesis import strategies as st
+
+from netsim.network.linux.conntrack import layout
+from netsim.testing.flow_stepper import FlowStepper
+
+STEP_SEQUENCES = st.lists(
+    st.one_of(
+        st.tuples(st.just("choose"), st.integers(1, 6), st.just(0)),
+        st.tuples(
+            st.sampled_from([layout.ADD, layout.REMOVE, layout.SET_WEIGHT]),
+            st.integers(0, 1000),
+            st.integers(0, 1),
+        ),
+    ),
+    max_size=30,
+)
+
+
+def list_chosen_backends(
+    backend_count: int, steps: list[tuple[str | int, int, int]], *, is_lazy: bool
+) -> list[int]:
+    """Apply the steps to a round-robin service and return the backend of each new connection."""
+    stepper, backends = FlowStepper(1), []
+    dests = backend_count if is_lazy else [(k, 1) for k in range(backend_count)]
+    balancer = stepper.add_balancer(
+        1, "rr", 0, 1, dests, reuse_mode=0, drops_reused_syn=False, expire_nodest=True
+    )
+    initially_free = stepper.tables.free_count
+    for now, (action, number, weight) in enumerate(steps, 1):
+        if action == "choose":
+            for _ in range(number):
+                backends.append(
+                    stepper.choose_destination(
+                        stepper.begin_connection(1, 1, 1, balancer, (1024, 60000), now), now
+                    )
+                )
+        else:
+            assert isinstance(action, int)
+            stepper.schedule_change(balancer, number % backend_count, action, weight, now)
+    if is_lazy:  # Check that the records of applied changes return to the free list.
+        stepper.expire_entries(len(steps) + 1, balancer)
+        free_records, row = 0, stepper.tables.first_free_id
+        cells, next_offset = memoryview(stepper.memory), layout.TimedRecord.PLACES["next"]
+        while row >= 0:
+            free_records, row = free_records + 1, cells[row + next_offset]
+        assert stepper.tables.free_count == free_records <= initially_free + stepper.record_count
+    return backends
+
+
+@settings(deadline=None, max_examples=100)
+@given(st.integers(1, 12), STEP_SEQUENCES)
+@example(
+    3,
+    [
+        ("choose", 2, 0),
+        (layout.REMOVE, 1, 0),
+        ("choose", 3, 0),
+        (layout.ADD, 1, 1),
+        ("choose", 4, 0),
+    ],
+)
+@example(
+    5,
+    [
+        (layout.REMOVE, 2, 0),
+        (layout.REMOVE, 3, 0),
+        ("choose", 6, 0),
+        (layout.ADD, 3, 1),
+        ("choose", 6, 0),
+    ],
+)
+def test_lazy_and_eager_destinations_give_same_choices(
+    count: int, steps: list[tuple[str | int, int, int]]
+) -> None:
+    assert list_chosen_backends(count, steps, is_lazy=True) == list_chosen_backends(
+        count, steps, is_lazy=False
+    )
