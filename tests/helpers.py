@@ -12,13 +12,13 @@ from netsim.results.records.run_record import RunRecord
 from netsim.scenario import Scenario
 from netsim.simulation.dataplane.engine import simulate
 
-ROOT = Path(__file__).parents[1]
+REPO_ROOT = Path(__file__).parents[1]
 #: The directory from which netsim is imported, for the PYTHONPATH of subprocesses. An installed
 #: package has cached bytecode, which the source tree may lack.
-INSTALLED = str(Path(netsim.__file__).parents[1])
-S = 10**12
+NETSIM_IMPORT_DIR = str(Path(netsim.__file__).parents[1])
+SECOND_PS = 10**12
 
-#: Profiles that the text passed to `scenario_from` can refer to, by file name.
+#: Profiles that the text passed to `load_scenario_text` can refer to, by file name.
 PROFILE_YAML_BY_FILE = {
     # No stage uses CPU time.
     "zero.yaml": "name: free\nbase: zero\n",
@@ -54,7 +54,7 @@ PROFILE_YAML_BY_FILE = {
 }
 
 
-def scenario_from(
+def load_scenario_text(
     text: str, folder: Path, settings: Mapping[str, object] | None = None
 ) -> Scenario:
     """Write a scenario and the test profiles to a directory, and load the scenario.
@@ -71,6 +71,6 @@ def scenario_from(
     return load(path, settings)
 
 
-def run(scenario: Scenario, replication: int = 0, seed: int = 1) -> RunRecord:
+def simulate_with_log(scenario: Scenario, replication: int = 0, seed: int = 1) -> RunRecord:
     """Simulate one run of the data plane and keep the log of every request."""
     return simulate(scenario, build_model(scenario), seed, replication, keep_requests=True)

@@ -1,4 +1,4 @@
-"""Single packets on any way through the compiled data plane, at any time."""
+"""A test harness that injects single packets into hand-built paths of the compiled data plane."""
 
 from __future__ import annotations
 
@@ -9,66 +9,75 @@ from typing import Any
 
 from netsim.core.jit.interpreted import Interpreter
 from netsim.network.build import build_model
-from netsim.network.path.stage import PacketPath as Way
-from netsim.network.path.stage import PacketStage
+from netsim.network.path.stage import PacketPath, PacketStage
 from netsim.results.records.run_record import ResourceRecord
 from netsim.simulation.dataplane.collect import collect_resource_table
-from netsim.simulation.dataplane.handlers import skb as plane
+from netsim.simulation.dataplane.handlers import skb as skb_handlers
 from netsim.simulation.dataplane.handlers.opcodes import PacketKind
 from netsim.simulation.dataplane.memory import DataPlaneMemory
 from netsim.simulation.dataplane.setup.packet_stream import PacketStream
 from netsim.simulation.dataplane.setup.route import PacketRoute
 from netsim.simulation.dataplane.setup.topology import Topology
-from tests.helpers import scenario_from
+from tests.helpers import load_scenario_text
 
-#: What a test puts into the memory of the data plane: with the same functions, as plain Python.
-PLANE = Interpreter()(plane)
+#: The skb handlers, interpreted, so that Python can call those that are not entry points.
+SKB_HANDLERS = Interpreter()(skb_handlers)
 
 
-class Packets:
-    """The nodes of a scenario, and ways through their stations."""
+class PacketHarness:
+    """The nodes of a scenario, with hand-built packet paths through their resources."""
 
     def __init__(
-        self, text: str, *ways: Sequence[PacketStage], mss_bytes: int = 65_535, profile: str = ""
+        self,
+        scenario_yaml: str,
+        *paths: Sequence[PacketStage],
+        mss_bytes: int = 65_535,
+        profile: str = "",
     ) -> None:
-        """``profile``: what the nodes' profile packets.yaml has beside costs of zero."""
+        """Build the data plane.
+
+        Args:
+            scenario_yaml: The scenario. Its nodes can use the profile packets.yaml.
+            *paths: The stages of each path.
+            mss_bytes: The maximum segment size of all paths.
+            profile: YAML that packets.yaml adds to the zero-cost profile.
+        """
         with TemporaryDirectory() as folder:
             (Path(folder) / "packets.yaml").write_text(f"name: packets\nbase: zero\n{profile}\n")
-            scenario = scenario_from(text, Path(folder))
-            world = Topology(scenario, build_model(scenario), 1, 0)
+            scenario = load_scenario_text(scenario_yaml, Path(folder))
+            topology = Topology(scenario, build_model(scenario), 1, 0)
         streams = [
-            PacketStream(f"way{k}", PacketRoute(Way(tuple(way), mss_bytes)), 0, 1, 0)
-            for k, way in enumerate(ways)
+            PacketStream(f"way{k}", PacketRoute(PacketPath(tuple(stages), mss_bytes)), 0, 1, 0)
+            for k, stages in enumerate(paths)
         ]
-        self.memory = DataPlaneMemory(world, streams)
-        self.memory.pool_capacities |= dict.fromkeys(
-            ("skbs", "events", "queued"), 8192
-        )  # tests put in thousands at once
+        self.memory = DataPlaneMemory(topology, streams)
+        # Tests enqueue thousands of packets at once.
+        self.memory.pool_capacities |= dict.fromkeys(("skbs", "events", "queued"), 8192)
         self.memory.sync_from_builder()
         self.sent = 0
 
-    def send(self, at_ps: int, size_bytes: int, flow: int = 0, way: int = 0) -> None:
-        """A packet reaches the first station of a way."""
-        run, route = self.memory.run, self.memory.run.packet_streams[way].route_id
+    def send(self, at_ps: int, size_bytes: int, flow_hash: int = 0, path_index: int = 0) -> None:
+        """Schedule a packet's arrival at the first hop of a path."""
+        run, route = self.memory.run, self.memory.run.packet_streams[path_index].route_id
         self.sent += 1
-        unit = PLANE.new_skb(
-            run, route, size_bytes, self.sent, flow, PacketKind.STREAM, way, 0, 0, 0
+        skb_id = SKB_HANDLERS.new_skb(
+            run, route, size_bytes, self.sent, flow_hash, PacketKind.STREAM, path_index, 0, 0, 0
         )
-        self.memory.run.skbs[unit].last_packet_at_ps = at_ps
-        PLANE.onward(run, unit, at_ps)
+        self.memory.run.skbs[skb_id].last_packet_at_ps = at_ps
+        SKB_HANDLERS.onward(run, skb_id, at_ps)
 
     def run(self, until_ps: int) -> None:
-        """All that happens before then."""
+        """Process all events before the given time."""
         self.memory.advance(until_ps, lambda now_ps: False)
 
-    def lost(self, way: int = 0) -> int:
-        """Packets that found no room on a way."""
-        return int(self.memory.run.packet_streams[way].lost_count)
+    def count_drops(self, path_index: int = 0) -> int:
+        """Return the number of packets dropped on a path."""
+        return int(self.memory.run.packet_streams[path_index].lost_count)
 
-    def records(self) -> Mapping[str, ResourceRecord]:
-        """Of all stations, until now."""
+    def collect_resources(self) -> Mapping[str, ResourceRecord]:
+        """Return the counters of all resources so far, by name."""
         return collect_resource_table(self.memory)
 
-    def link(self, name: str) -> Any:
-        """The row of a transmitter."""
+    def get_link(self, name: str) -> Any:
+        """Return the data plane's row for a NIC or switch port."""
         return self.memory.run.links[self.memory.builder.link_ids[name]]

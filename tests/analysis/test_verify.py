@@ -13,12 +13,12 @@ from netsim.analysis.verify import VerificationData, VerifiedMetric, verify
 from netsim.core.errors import ResultError
 from netsim.importers.live.importer import import_swarm
 from netsim.importers.live.recording import Recording, read_recording
-from tests.helpers import ROOT
+from tests.helpers import REPO_ROOT
 
 
 @pytest.fixture(scope="module")
 def recording() -> Recording:
-    return read_recording(ROOT / "tests" / "data" / "lab" / "forecasts" / "forum")
+    return read_recording(REPO_ROOT / "tests" / "data" / "lab" / "forecasts" / "forum")
 
 
 @pytest.fixture(scope="module")

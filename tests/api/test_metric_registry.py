@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from tests.helpers import ROOT
+from tests.helpers import REPO_ROOT
 from tests.results.fake_results import make_result
 
 #: Loads an edited copy of the registry in place of the real one, then uses the new percentile.
@@ -49,7 +49,7 @@ def outputs(tmp_path_factory: pytest.TempPathFactory) -> dict[str, Any]:
     directory: Path = tmp_path_factory.mktemp("registry")
     (directory / "result.json").write_text(make_result().to_json(), encoding="utf-8")
     command = [sys.executable, "-c", SCRIPT, str(directory)]
-    return json.loads(subprocess.check_output(command, cwd=ROOT, text=True))
+    return json.loads(subprocess.check_output(command, cwd=REPO_ROOT, text=True))
 
 
 def test_new_percentile_is_measured(outputs: dict[str, Any]) -> None:

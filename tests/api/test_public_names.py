@@ -14,7 +14,7 @@ import pytest
 
 import netsim
 import netsim.api
-from tests.helpers import ROOT
+from tests.helpers import REPO_ROOT
 
 PACKAGE = Path(netsim.__file__).parent
 API_MODULES = [module.name for module in pkgutil.iter_modules(netsim.api.__path__, "netsim.api.")]
@@ -42,7 +42,7 @@ def test_type_checkers_see_the_same_names_as_python() -> None:
 def test_docstring_examples_give_the_documented_output(
     module: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.chdir(ROOT)
+    monkeypatch.chdir(REPO_ROOT)
 
     assert doctest.testmod(import_module(module), optionflags=doctest.ELLIPSIS).failed == 0
 

@@ -11,7 +11,7 @@ import pytest
 
 from netsim.simulation.runner import run as runner
 from tests.cli.helpers import FakeSimulator
-from tests.helpers import INSTALLED
+from tests.helpers import NETSIM_IMPORT_DIR
 from tests.results.fake_results import SCENARIO_TEXT
 
 
@@ -40,4 +40,7 @@ def shell_environment(tmp_path: Path) -> dict[str, str]:
     script.parent.mkdir()
     script.write_text(f'#!/bin/sh\nexec {shlex.quote(sys.executable)} -m netsim "$@"\n')
     script.chmod(0o755)
-    return os.environ | {"PATH": f"{script.parent}:{os.environ['PATH']}", "PYTHONPATH": INSTALLED}
+    return os.environ | {
+        "PATH": f"{script.parent}:{os.environ['PATH']}",
+        "PYTHONPATH": NETSIM_IMPORT_DIR,
+    }

@@ -13,7 +13,7 @@ import yaml
 import netsim
 from netsim.analysis.sweep import cache
 from tests.cli.helpers import invoke, invoke_json
-from tests.helpers import ROOT
+from tests.helpers import REPO_ROOT
 
 #: Constant arrivals of 10 ms requests make the single core 80% busy at just under 80 req/s.
 ONE_CORE = """netsim: 1
@@ -97,7 +97,7 @@ def test_sweep_json_has_the_text_of_each_reason() -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize(("tolerance", "exit_code"), [("50%", 0), ("1%", 99)])
 def test_verify_exits_99_on_a_mismatch(tolerance: str, exit_code: int) -> None:
-    recording = ROOT / "tests" / "data" / "lab" / "forecasts" / "forum"
+    recording = REPO_ROOT / "tests" / "data" / "lab" / "forecasts" / "forum"
     invoke(f"import '{recording}' -o forum.yaml")
 
     result = invoke(

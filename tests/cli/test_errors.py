@@ -12,7 +12,7 @@ from syrupy.assertion import SnapshotAssertion
 from netsim.core.extras import MODULE_BY_EXTRA
 from netsim.simulation.runner import executor
 from tests.cli.helpers import FakeSimulator, invoke, run_bash
-from tests.helpers import ROOT
+from tests.helpers import REPO_ROOT
 
 PLAN = "plan tiny.yaml --jobs 1 --threshold 'p99 < 1s'"
 USAGE_ERRORS = [
@@ -110,7 +110,7 @@ def test_old_scenario_key_gives_one_warning(simulator: FakeSimulator, command: s
 
 
 def test_every_optional_feature_has_a_test() -> None:
-    project = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
+    project = tomllib.loads((REPO_ROOT / "pyproject.toml").read_text())["project"]
 
     extras = project["optional-dependencies"].keys() - {"test", "dev", "docs", "live"}
 

@@ -9,7 +9,7 @@ import pytest
 import yaml
 
 from tests.cli.helpers import run_bash
-from tests.helpers import ROOT
+from tests.helpers import REPO_ROOT
 
 pytestmark = pytest.mark.slow
 
@@ -30,7 +30,7 @@ def run_action(
     environment: dict[str, str], arguments: str = "", base: str = ""
 ) -> subprocess.CompletedProcess[str]:
     """Run the simulation step on `my shop.yaml`."""
-    steps = yaml.safe_load((ROOT / "action.yml").read_text(encoding="utf-8"))["runs"]["steps"]
+    steps = yaml.safe_load((REPO_ROOT / "action.yml").read_text(encoding="utf-8"))["runs"]["steps"]
     step = next(step for step in steps if step.get("id") == "simulate")
     variables = dict.fromkeys(step["env"], "") | {
         "NETSIM_SCENARIO": "my shop.yaml",

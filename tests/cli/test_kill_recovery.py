@@ -25,7 +25,7 @@ import pytest
 import yaml
 
 from netsim.core.jit.compiled import CODE_CACHE_DIR
-from tests.helpers import INSTALLED
+from tests.helpers import NETSIM_IMPORT_DIR
 
 pytestmark = pytest.mark.slow
 
@@ -88,7 +88,8 @@ class CommandSandbox:
             return subprocess.Popen(
                 [sys.executable, "-m", "netsim", self.command, *ARGUMENTS[self.command].split()],
                 cwd=self.directory,
-                env=os.environ | {"PYTHONPATH": INSTALLED, "NETSIM_CACHE_DIR": str(self.cache)},
+                env=os.environ
+                | {"PYTHONPATH": NETSIM_IMPORT_DIR, "NETSIM_CACHE_DIR": str(self.cache)},
                 stdout=log,
                 stderr=log,
                 start_new_session=True,

@@ -5,9 +5,9 @@ from __future__ import annotations
 import re
 from typing import NamedTuple
 
-from tests.helpers import ROOT
+from tests.helpers import REPO_ROOT
 
-DOCS = ROOT / "docs"
+DOCS = REPO_ROOT / "docs"
 PAGES = sorted(path.relative_to(DOCS).as_posix() for path in DOCS.rglob("*.md"))
 
 _CODE_BLOCK = re.compile(

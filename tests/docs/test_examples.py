@@ -12,7 +12,7 @@ import pytest
 import yaml
 
 from tests.docs.pages import PAGES, CodeBlock, read_code_blocks
-from tests.helpers import INSTALLED, ROOT
+from tests.helpers import NETSIM_IMPORT_DIR, REPO_ROOT
 
 #: These pages explain how to repeat measurements, which takes hours or needs a real swarm.
 MEASUREMENT_PAGES = {"benchmarks.md", "validation.md"}
@@ -24,7 +24,7 @@ def run_block(block: CodeBlock, directory: Path) -> subprocess.CompletedProcess[
     """Run a shell or Python block with netsim's default settings."""
     env = {name: value for name, value in os.environ.items() if not name.startswith("GITHUB_")}
     env.pop("NETSIM_ADVICE", None)
-    env["PYTHONPATH"] = os.pathsep.join([str(directory / "sim"), INSTALLED])
+    env["PYTHONPATH"] = os.pathsep.join([str(directory / "sim"), NETSIM_IMPORT_DIR])
     if block.language == "python":
         args = [sys.executable, "-c", block.text]
     else:
@@ -43,9 +43,9 @@ def run_block(block: CodeBlock, directory: Path) -> subprocess.CompletedProcess[
     ],
 )
 def test_examples_give_the_documented_exit_code_and_output(page: str, tmp_path: Path) -> None:
-    shutil.copytree(ROOT / "scenarios", tmp_path / "scenarios")
+    shutil.copytree(REPO_ROOT / "scenarios", tmp_path / "scenarios")
     if page == PAGE_THAT_EDITS_THE_SOURCE:
-        shutil.copytree(ROOT / "sim", tmp_path / "sim")
+        shutil.copytree(REPO_ROOT / "sim", tmp_path / "sim")
     stdout = ""
 
     for block in read_code_blocks(page):

@@ -20,7 +20,7 @@ from netsim.results.io import build_json_schema
 from netsim.results.schema.summary import LoadStatus
 from netsim.scenario import thresholds
 from tests.docs.pages import PAGES, find_inline_code, read_code_blocks, read_page
-from tests.helpers import ROOT
+from tests.helpers import REPO_ROOT
 from tools import docs_scenario
 
 OPTIONS_BY_COMMAND = {
@@ -65,7 +65,7 @@ def test_command_reference_lists_every_exit_code() -> None:
 
 
 def test_workflow_examples_use_existing_inputs_and_options() -> None:
-    action = yaml.safe_load((ROOT / "action.yml").read_text(encoding="utf-8"))
+    action = yaml.safe_load((REPO_ROOT / "action.yml").read_text(encoding="utf-8"))
     steps = list(iter_action_inputs())
 
     assert steps
@@ -121,7 +121,7 @@ def test_api_reference_lists_every_public_name() -> None:
 def test_example_list_matches_the_shipped_scenarios() -> None:
     names = re.findall(r"^\| `([\w-]+)` \|", read_page("examples.md"), re.MULTILINE)
 
-    assert set(names) == {path.stem for path in (ROOT / "scenarios").glob("*.yaml")}
+    assert set(names) == {path.stem for path in (REPO_ROOT / "scenarios").glob("*.yaml")}
 
 
 def test_scenario_reference_is_current() -> None:

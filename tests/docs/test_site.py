@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.helpers import ROOT
+from tests.helpers import REPO_ROOT
 
 
 @pytest.mark.slow
@@ -17,7 +17,7 @@ def test_site_builds_in_strict_mode_without_external_assets(tmp_path: Path) -> N
     pytest.importorskip("mkdocstrings", reason="requires the docs extra")
     args = [sys.executable, "-m", "mkdocs", "build", "--strict", "--site-dir", str(tmp_path)]
 
-    process = subprocess.run(args, cwd=ROOT, capture_output=True, text=True)
+    process = subprocess.run(args, cwd=REPO_ROOT, capture_output=True, text=True)
 
     assert process.returncode == 0, process.stderr
     home_page = (tmp_path / "index.html").read_text(encoding="utf-8")

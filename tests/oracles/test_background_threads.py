@@ -7,7 +7,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from tests.helpers import run, scenario_from
+from tests.helpers import load_scenario_text, simulate_with_log
 
 SCENARIO_TEMPLATE = """
 netsim: 1
@@ -30,10 +30,10 @@ def simulate_run_means(
     folder: Path, busy: int, limit: float = 1.0, runs: int = 4
 ) -> tuple[np.ndarray, np.ndarray]:
     """Return, for each run, a request's mean CPU and queueing time (s) and the CPU utilization."""
-    scenario = scenario_from(SCENARIO_TEMPLATE.format(busy=busy, limit=limit), folder)
+    scenario = load_scenario_text(SCENARIO_TEMPLATE.format(busy=busy, limit=limit), folder)
     times, utilizations = [], []
     for replication in range(runs):
-        record = run(scenario, replication)
+        record = simulate_with_log(scenario, replication)
         split = record.workloads["jobs"].log.split
         times.append(np.mean([(s.get("queue:cpu", 0) + s["app.work"]) / 1e12 for s in split]))
         utilizations.append(record.resources["host-2/cpu0"].busy_ps / record.duration_ps)

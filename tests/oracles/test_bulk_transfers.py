@@ -16,7 +16,7 @@ from netsim.results.records.run_record import RunRecord
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand, LinkState
 from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
 from netsim.simulation.dataplane.setup.topology import Topology
-from tests.helpers import scenario_from
+from tests.helpers import load_scenario_text
 
 MSS = 1398  # The overlay MTU of 1450 minus 52 bytes of IP and TCP headers.
 FRAME_BYTES = 1538  # A full frame with preamble and interframe gap.
@@ -61,7 +61,7 @@ def simulate_transfers(
         senders=senders,
         load=load,
     )
-    scenario = scenario_from(text, folder)
+    scenario = load_scenario_text(text, folder)
     plane = DataPlane(
         Topology(scenario, build_model(scenario), scenario.seed, 0, keep_requests=True)
     )

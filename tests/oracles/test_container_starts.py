@@ -15,7 +15,7 @@ from netsim.network.model.swarm_constants import swarm_table
 from netsim.scenario.engine_versions import get_engine_value
 from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
 from netsim.simulation.dataplane.engine import DataPlane
-from tests.helpers import ROOT
+from tests.helpers import REPO_ROOT
 
 SCENARIO_TEMPLATE = """
 netsim: 1
@@ -65,7 +65,9 @@ def test_latency_added_by_container_starts_matches_measurement(count: int) -> No
 
     Nothing was fitted to them. A real swarm also needs 0.1 s to assign the tasks.
     """
-    rows = json.loads((ROOT / "tests/data/lab/starts.json").read_text(encoding="utf-8"))["rows"]
+    rows = json.loads((REPO_ROOT / "tests/data/lab/starts.json").read_text(encoding="utf-8"))[
+        "rows"
+    ]
     real = [row for row in rows if row["containers"] == count]
     assert len(real) == 5
     seconds, added_ms = simulate_container_starts(count)
@@ -78,7 +80,9 @@ def test_latency_added_by_container_starts_matches_measurement(count: int) -> No
 
 def test_cpu_time_of_container_start_matches_independent_measurement() -> None:
     """The table's value was fitted to restarts of killed tasks on another machine."""
-    rows = json.loads((ROOT / "tests/data/lab/starts.json").read_text(encoding="utf-8"))["rows"]
+    rows = json.loads((REPO_ROOT / "tests/data/lab/starts.json").read_text(encoding="utf-8"))[
+        "rows"
+    ]
     assert get_engine_value("start_work_s", "20.10") == pytest.approx(
         np.mean([row["start_core_s"] for row in rows]), rel=0.15
     )

@@ -9,7 +9,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from tests.helpers import ROOT, run, scenario_from
+from tests.helpers import REPO_ROOT, load_scenario_text, simulate_with_log
 
 PERIOD_S, SLICE_S = 0.1, 0.003
 SCENARIO_TEMPLATE = """
@@ -30,7 +30,11 @@ load:
 @cache
 def simulate_cpu_waits_s(folder: Path, busy: int) -> np.ndarray:
     """Return the time that each request waits for a core, in seconds."""
-    log = run(scenario_from(SCENARIO_TEMPLATE.format(busy=busy), folder), 0).workloads["asks"].log
+    log = (
+        simulate_with_log(load_scenario_text(SCENARIO_TEMPLATE.format(busy=busy), folder), 0)
+        .workloads["asks"]
+        .log
+    )
     assert (log.outcome == 0).all()
     assert len(log.outcome) > 5500
     return np.array([s.get("queue:cpu", 0) / 1e12 for s in log.split])
@@ -61,9 +65,9 @@ def test_throttled_request_waits_only_until_next_period(
 
 def test_throttling_delay_matches_real_kernel(folder: Path) -> None:
     """Nothing was fitted. Each measurement has 500 samples and a standard error below 5%."""
-    rows = json.loads((ROOT / "tests/data/lab/processor-limits.json").read_text(encoding="utf-8"))[
-        "rows"
-    ]
+    rows = json.loads(
+        (REPO_ROOT / "tests/data/lab/processor-limits.json").read_text(encoding="utf-8")
+    )["rows"]
     assert [row["busy"] for row in rows] == [1, 2, 4]
     for row in rows:
         waits_ms = simulate_cpu_waits_s(folder, row["busy"]) * 1e3

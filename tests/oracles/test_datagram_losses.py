@@ -14,7 +14,7 @@ import pytest
 
 from netsim.network.linux.udp import compute_truesize_bytes, count_buffer_capacity
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RunRecord
-from tests.helpers import run, scenario_from
+from tests.helpers import load_scenario_text, simulate_with_log
 
 RUNS = 10
 T_QUANTILE_99 = 3.25  # Student's t, 9 degrees of freedom, two-sided 99%.
@@ -76,10 +76,10 @@ def test_receive_buffer_loss_matches_finite_queue(
     text = SINGLE_QUEUE_TEMPLATE.format(
         work=work, workers=1, buffer=buffer, rate=round(load / MEAN_SERVICE_S)
     )
-    scenario = scenario_from(text, tmp_path)
+    scenario = load_scenario_text(text, tmp_path)
     samples = []
     for replication in range(RUNS):
-        outcomes = count_outcomes(run(scenario, replication), "stream")
+        outcomes = count_outcomes(simulate_with_log(scenario, replication), "stream")
         assert set(outcomes) <= {"completed", "buffer_full"}
         samples.append(outcomes.get("buffer_full", 0) / sum(outcomes.values()))
     assert callable(theory)
@@ -94,14 +94,14 @@ def test_minimal_buffer_with_four_workers_matches_mm45_queue(tmp_path: Path) -> 
     text = SINGLE_QUEUE_TEMPLATE.format(
         work="{exponential: {mean: 200us}}", workers=4, buffer=0, rate=round(load / MEAN_SERVICE_S)
     )
-    scenario = scenario_from(text.replace("cores: 2", "cores: 6"), tmp_path)
+    scenario = load_scenario_text(text.replace("cores: 2", "cores: 6"), tmp_path)
     weights = [
         load**k / (math.factorial(min(k, servers)) * servers ** max(0, k - servers))
         for k in range(capacity + 1)
     ]
     samples = []
     for replication in range(RUNS):
-        outcomes = count_outcomes(run(scenario, replication), "stream")
+        outcomes = count_outcomes(simulate_with_log(scenario, replication), "stream")
         samples.append(outcomes["buffer_full"] / sum(outcomes.values()))
     assert abs(fmean(samples) - weights[-1] / sum(weights)) < T_QUANTILE_99 * stdev(
         samples
@@ -114,12 +114,15 @@ def test_jitter_is_mean_difference_between_consecutive_latencies(tmp_path: Path)
         work="{exponential: {mean: 200us}}", workers=60, buffer=0, rate=500
     )
     text = text.replace("cores: 2", "cores: 60").replace("poisson", "constant")
-    samples = [run(scenario_from(text, tmp_path), k).workloads["stream"] for k in range(RUNS)]
+    samples = [
+        simulate_with_log(load_scenario_text(text, tmp_path), k).workloads["stream"]
+        for k in range(RUNS)
+    ]
     means = [stream.jitter_sum_ps / stream.jitter_count / 1e12 for stream in samples]
     assert all(stream.jitter_count == 149 for stream in samples)
     assert abs(fmean(means) - MEAN_SERVICE_S) < T_QUANTILE_99 * stdev(means) / math.sqrt(RUNS)
-    constant_run = run(
-        scenario_from(text.replace("{exponential: {mean: 200us}}", "200us"), tmp_path)
+    constant_run = simulate_with_log(
+        load_scenario_text(text.replace("{exponential: {mean: 200us}}", "200us"), tmp_path)
     )
     assert constant_run.workloads["stream"].jitter_sum_ps == 0
 
@@ -148,7 +151,7 @@ load:
 
 
 def test_every_datagram_is_received_or_counted_as_dropped_by_a_resource(tmp_path: Path) -> None:
-    record = run(scenario_from(LOSSY_SCENARIO_YAML, tmp_path))
+    record = simulate_with_log(load_scenario_text(LOSSY_SCENARIO_YAML, tmp_path))
     by_cause: dict[str, int] = {}
     for name, work in record.workloads.items():
         outcomes = count_outcomes(record, name)
@@ -170,6 +173,6 @@ def test_every_datagram_is_received_or_counted_as_dropped_by_a_resource(tmp_path
 
 def test_goodput_of_overloaded_port_is_its_rate_minus_headers(tmp_path: Path) -> None:
     """Each 1,000-byte datagram has 28 bytes of UDP/IP, 50 of VXLAN and 38 of Ethernet."""
-    record = run(scenario_from(LOSSY_SCENARIO_YAML, tmp_path))
+    record = simulate_with_log(load_scenario_text(LOSSY_SCENARIO_YAML, tmp_path))
     rate = record.workloads["down"].goodput_bytes_in_period * 8 / 0.1
     assert rate == pytest.approx(10e6 * 1000 / 1116, rel=0.02)

@@ -9,7 +9,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from tests.helpers import ROOT, run, scenario_from
+from tests.helpers import REPO_ROOT, load_scenario_text, simulate_with_log
 
 SCENARIO_TEMPLATE = """
 netsim: 1
@@ -36,7 +36,9 @@ stages:
   tcp.send: {fixed: 1000}
   tcp.recv: {fixed: 1000}
 """
-MEASUREMENTS = json.loads((ROOT / "tests/data/lab/turns.json").read_text(encoding="utf-8"))["rows"]
+MEASUREMENTS = json.loads((REPO_ROOT / "tests/data/lab/turns.json").read_text(encoding="utf-8"))[
+    "rows"
+]
 IDLE_LATENCY_MS = {
     row["work_ms"]: row["late"]["p50_ms"] for row in MEASUREMENTS if row["busy"] == 0
 }
@@ -47,7 +49,7 @@ def simulate_cpu_waits_ms(folder: Path, busy: int, cpu_us: int, rate: float) -> 
     """Return the time that each request waits for the core, in milliseconds."""
     (folder / "turns.yaml").write_text(PROFILE)
     text = SCENARIO_TEMPLATE.format(busy=busy, cpu_us=cpu_us, rate=rate)
-    log = run(scenario_from(text, folder), 0).workloads["asks"].log
+    log = simulate_with_log(load_scenario_text(text, folder), 0).workloads["asks"].log
     assert (log.outcome == 0).all()
     return np.array([s.get("queue:cpu", 0) / 1e9 for s in log.split])
 

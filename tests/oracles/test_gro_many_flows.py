@@ -14,7 +14,7 @@ from netsim.network.build import build_model
 from netsim.network.linux.gro import count_merged_packets, load_poll_budget
 from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
 from netsim.simulation.dataplane.setup.topology import Topology
-from tests.helpers import ROOT, scenario_from
+from tests.helpers import REPO_ROOT, load_scenario_text
 
 DURATION_S = 0.02
 LONG_POLL_INTERVAL_PS = PS_PER_S  # Long enough that a poll finds all packets queued.
@@ -38,7 +38,7 @@ OFFLOADS = "tx-checksum, rx-checksum, tso, gro, rfs"
 
 def load_gro_measurements() -> dict[str, Any]:
     values: dict[str, Any] = json.loads(
-        (ROOT / "tests/data/lab/gro.json").read_text(encoding="utf-8")
+        (REPO_ROOT / "tests/data/lab/gro.json").read_text(encoding="utf-8")
     )
     return values
 
@@ -49,13 +49,15 @@ def simulate_gbps_per_core(
 ) -> tuple[float, float]:
     """Return the throughput per busy core in Gbit/s, for the sender and for the receiver."""
     (folder / "skylake.yaml").write_text(
-        (ROOT / "scenarios/profiles/skylake.yaml").read_text(encoding="utf-8")
+        (REPO_ROOT / "scenarios/profiles/skylake.yaml").read_text(encoding="utf-8")
     )
     text = SCENARIO_TEMPLATE.format(
         sends=sender_cores, receives=receiver_cores, flows=flows, rate=rate, offloads=OFFLOADS
     )
-    scenario = scenario_from(text, folder)
-    record = run_to_completion(DataPlane(Topology(scenario, build_model(scenario), 1, 0, keep_requests=True)))
+    scenario = load_scenario_text(text, folder)
+    record = run_to_completion(
+        DataPlane(Topology(scenario, build_model(scenario), 1, 0, keep_requests=True))
+    )
     gbits = record.workloads["copy"].goodput_bytes_in_period * 8 / DURATION_S / 1e9
     busy = [
         sum(s.busy_ps for n, s in record.resources.items() if n.startswith(f"{node}-1/cpu"))

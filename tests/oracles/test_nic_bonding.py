@@ -12,7 +12,7 @@ from netsim.results.records.run_record import REQUEST_OUTCOMES, RunRecord
 from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
 from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
 from netsim.simulation.dataplane.setup.topology import Topology
-from tests.helpers import scenario_from
+from tests.helpers import load_scenario_text
 
 SCENARIO_TEMPLATE = """netsim: 1
 duration: {duration}
@@ -30,7 +30,7 @@ BULK_WORKLOAD = "copy: {from: web, to: outside, bulk: 1GiB, flows: 16}"
 def simulate_bond(
     folder: Path, bond: str, load: str = BULK_WORKLOAD, duration: str = "4s"
 ) -> RunRecord:
-    scenario = scenario_from(
+    scenario = load_scenario_text(
         SCENARIO_TEMPLATE.format(bond=bond, load=load, duration=duration), folder
     )
     return run_to_completion(DataPlane(Topology(scenario, build_model(scenario), 1, 0)))
@@ -66,7 +66,7 @@ def test_link_failure_delays_connections_until_next_miimon_check(
     text = SCENARIO_TEMPLATE.format(
         bond=f", bond: {{links: 2, mode: {mode}, miimon: 2s}}", load=load, duration="12s"
     )
-    scenario = scenario_from(text + "faults: [{at: 4s, link_down: m-1, cable: 1}]\n", tmp_path)
+    scenario = load_scenario_text(text + "faults: [{at: 4s, link_down: m-1, cable: 1}]\n", tmp_path)
     record = simulate_with_control_plane(
         DataPlane, scenario, build_model(scenario), 3, 0, keep_requests=True
     )

@@ -12,8 +12,8 @@ from netsim.network.path.stage import PacketStage, StageContext
 from netsim.results.records.run_record import RunRecord
 from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
 from netsim.simulation.dataplane.setup.topology import Topology
-from tests.helpers import ROOT, scenario_from
-from tests.packets import Packets
+from tests.helpers import REPO_ROOT, load_scenario_text
+from tests.packets import PacketHarness
 
 DURATION_S = 0.05
 
@@ -52,12 +52,14 @@ PUBLISHED_CONFIGURATIONS = {
 def simulate_transfer(
     folder: Path, mtu: int, offloads: str, network: str = "host", cores: int = 8
 ) -> RunRecord:
-    profile = (ROOT / "scenarios/profiles/skylake.yaml").read_text(encoding="utf-8")
+    profile = (REPO_ROOT / "scenarios/profiles/skylake.yaml").read_text(encoding="utf-8")
     (folder / "skylake.yaml").write_text(profile)
-    scenario = scenario_from(
+    scenario = load_scenario_text(
         SCENARIO_TEMPLATE.format(mtu=mtu, offloads=offloads, network=network, cores=cores), folder
     )
-    return run_to_completion(DataPlane(Topology(scenario, build_model(scenario), 1, 0, keep_requests=True)))
+    return run_to_completion(
+        DataPlane(Topology(scenario, build_model(scenario), 1, 0, keep_requests=True))
+    )
 
 
 def compute_goodput_gbps(record: RunRecord) -> float:
@@ -150,12 +152,12 @@ def test_cpu_time_per_packet_falls_with_packet_rate_as_published(mpps: float) ->
         cold_start_ps=800_000,
     )
     harness, gap, count = (
-        Packets(text, [stage], profile=IRQ_MODERATION_PROFILE),
+        PacketHarness(text, [stage], profile=IRQ_MODERATION_PROFILE),
         round(1e6 / mpps),
         5000,
     )
     for k in range(count):
         harness.send(k * gap, 18)
     harness.run(PS_PER_S)
-    busy = harness.records()["n-1/cpu0"].busy_ps / (count * gap)
+    busy = harness.collect_resources()["n-1/cpu0"].busy_ps / (count * gap)
     assert busy == pytest.approx(UTILIZATION_BY_MPPS[mpps], rel=0.2)

@@ -15,9 +15,9 @@ from netsim.network.build import build_model
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
 from netsim.simulation.dataplane.setup.topology import Topology
-from tests.helpers import ROOT, S, scenario_from
+from tests.helpers import REPO_ROOT, SECOND_PS, load_scenario_text
 
-MEASUREMENTS = json.loads((ROOT / "tests/data/lab/proxies.json").read_text())
+MEASUREMENTS = json.loads((REPO_ROOT / "tests/data/lab/proxies.json").read_text())
 SCENARIO_TEMPLATE = """
 netsim: 1
 duration: 160s
@@ -51,12 +51,12 @@ def list_extra_delays_s(latency_s: np.ndarray, usual_s: float) -> np.ndarray:
 def test_backend_failure_affects_requests_as_measured(
     event: str, name: str, tmp_path: Path
 ) -> None:
-    scenario = scenario_from(SCENARIO_TEMPLATE.replace("NAME", name), tmp_path)
+    scenario = load_scenario_text(SCENARIO_TEMPLATE.replace("NAME", name), tmp_path)
     plane = DataPlane(Topology(scenario, build_model(scenario), 1, 0, keep_requests=True))
     change_kind, at_s = BACKEND_FAILURES[event]
-    plane.apply([DataPlaneCommand(change_kind, "app.1", at_s * S)])
+    plane.apply([DataPlaneCommand(change_kind, "app.1", at_s * SECOND_PS)])
     log = run_to_completion(plane).workloads["users"].log
-    latency_s = (log.finish_ps - log.start_ps) / S
+    latency_s = (log.finish_ps - log.start_ps) / SECOND_PS
     measured = MEASUREMENTS["found"][event][name]
     others = np.array(measured["others"]).reshape(-1, 3)
     assert len(log.outcome) == pytest.approx(measured["sent"], abs=1)

@@ -18,10 +18,10 @@ import pytest
 from netsim.network.build import build_model
 from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
 from netsim.simulation.dataplane.setup.topology import Topology
-from tests.helpers import ROOT, scenario_from
+from tests.helpers import REPO_ROOT, load_scenario_text
 
 NS3_RESULTS = json.loads(
-    (ROOT / "tests/data/ns3/request_beside_bulk.json").read_text(encoding="utf-8")
+    (REPO_ROOT / "tests/data/ns3/request_beside_bulk.json").read_text(encoding="utf-8")
 )["rows"]
 CASES = {f"{r['control']}-{r['flows']}-{r['rtt_s']}s-{r['buffer_bytes']}B": r for r in NS3_RESULTS}
 
@@ -73,7 +73,7 @@ def simulate_queueing_delays(
         buffer=round(float(row["buffer_bytes"])),
         bulk=bulk,
     )
-    scenario = scenario_from(text, folder)
+    scenario = load_scenario_text(text, folder)
     world = Topology(scenario, build_model(scenario), scenario.seed, 0, keep_requests=True)
     if max_skb_packets is not None:
         world.tcp = replace(world.tcp, unit_bytes=max_skb_packets * 1448)

@@ -12,7 +12,7 @@ import numpy as np
 import pytest
 from scipy.special import stdtrit
 
-from tests.helpers import run, scenario_from
+from tests.helpers import load_scenario_text, simulate_with_log
 
 ZERO_COST_TEMPLATE = """
 netsim: 1
@@ -56,10 +56,10 @@ def test_tandem_response_time_matches_jackson_network(tmp_path: Path, load: floa
     text += (
         f"load:\n  jobs: {{from: src, to: a, rate: {load * 100}/s, connection: {{pool: 3000}}}}\n"
     )
-    scenario = scenario_from(text, tmp_path)
+    scenario = load_scenario_text(text, tmp_path)
     means, utilizations = [], []
     for replication in range(8):
-        record = run(scenario, replication)
+        record = simulate_with_log(scenario, replication)
         splits = record.workloads["jobs"].log.split
         means.append(np.mean([(s.get("queue:cpu", 0) + s["app.work"]) / 1e12 for s in splits]))
         utilizations.append(record.resources["host-3/cpu0"].busy_ps / record.duration_ps)
@@ -100,10 +100,10 @@ def test_closed_network_matches_mean_value_analysis(tmp_path: Path, users: int) 
         f"load:\n  jobs: {{from: src, to: a, users: {users}, "
         f"think_time: {{exponential: {{mean: 100ms}}}}, connection: {{pool: 64}}}}\n"
     )
-    scenario = scenario_from(text, tmp_path)
+    scenario = load_scenario_text(text, tmp_path)
     rates, times, utilizations = [], [], []
     for replication in range(8):
-        record = run(scenario, replication)
+        record = simulate_with_log(scenario, replication)
         jobs = record.workloads["jobs"]
         rates.append(jobs.completed_in_period / 200)
         times.append(float(np.mean((jobs.log.finish_ps - jobs.log.start_ps) / 1e12)))
@@ -143,7 +143,7 @@ def test_saturated_link_goodput_is_rate_minus_header_overhead(
     text += BULK_LOAD_TEMPLATE.format(source=source, target=target, flows=4).replace(
         "flows: 4", "flows: 4, start: 0s"
     )
-    record = run(scenario_from(text, tmp_path))
+    record = simulate_with_log(load_scenario_text(text, tmp_path))
     nic = record.resources["host-1/eth0.tx"]
     goodput = record.workloads["copy"].goodput_bytes_in_period * 8 / 1e9
     busy = nic.busy_ps / record.duration_ps

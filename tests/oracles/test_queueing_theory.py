@@ -19,7 +19,7 @@ from netsim.results.records.run_record import RunRecord
 from netsim.scenario.schema.load import ArrivalRate
 from netsim.simulation.dataplane.engine import simulate
 from netsim.simulation.dataplane.random_streams import make_gap_sampler
-from tests.helpers import scenario_from
+from tests.helpers import load_scenario_text
 
 SEED = 1
 RUNS = 20
@@ -45,7 +45,7 @@ def simulate_runs(
     text = SCENARIO_TEMPLATE.format(
         seconds=duration_s, warmup=duration_s // 10, work=work, rate=rate
     )
-    scenario = scenario_from(text, folder)
+    scenario = load_scenario_text(text, folder)
     model = build_model(scenario)
     return [simulate(scenario, model, SEED, replication) for replication in range(runs)]
 

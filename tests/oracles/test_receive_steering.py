@@ -7,7 +7,7 @@ import pytest
 
 from netsim.core.time_units import PS_PER_S
 from netsim.network.path.stage import PacketStage, StageContext
-from tests.packets import Packets
+from tests.packets import PacketHarness
 
 PS_PER_NS = 1000
 DRIVER_NS, STEERING_NS, STACK_NS = 200, 225, 1500  # CPU time per packet.
@@ -20,7 +20,7 @@ nodes: {{n: {{role: manager, cores: {cores}, profile: packets.yaml,
 """
 
 
-def make_receiver(cores: int, *, steered: bool) -> Packets:
+def make_receiver(cores: int, *, steered: bool) -> PacketHarness:
     text = SCENARIO_TEMPLATE.format(
         cores=cores, ring=RING_PACKETS, steered="rps" if steered else ""
     )
@@ -39,10 +39,12 @@ def make_receiver(cores: int, *, steered: bool) -> Packets:
         ),
     ]
     profile = f"kernel: {{netdev_max_backlog: {BACKLOG_PACKETS}}}"
-    return Packets(text, stages if steered else (stages[0], stages[3]), profile=profile)
+    return PacketHarness(text, stages if steered else (stages[0], stages[3]), profile=profile)
 
 
-def send_packets(receiver: Packets, interval_ns: float, flows: int, count: int = 7_000) -> Packets:
+def send_packets(
+    receiver: PacketHarness, interval_ns: float, flows: int, count: int = 7_000
+) -> PacketHarness:
     """Send packets at a fixed interval, spread over all cores; a single flow goes to core 3."""
     for k in range(count):
         receiver.send(round(k * interval_ns * PS_PER_NS), 18, (k % flows if flows > 1 else 3) << 8)
@@ -51,7 +53,7 @@ def send_packets(receiver: Packets, interval_ns: float, flows: int, count: int =
 
 
 def count_drops(cores: int, interval_ns: float, *, steered: bool) -> int:
-    return send_packets(make_receiver(cores, steered=steered), interval_ns, 64).lost()
+    return send_packets(make_receiver(cores, steered=steered), interval_ns, 64).count_drops()
 
 
 def compute_min_interval_ns(cores: int) -> float:
@@ -74,11 +76,11 @@ def test_without_rps_one_core_limits_packet_rate() -> None:
 
 def test_single_flow_uses_one_core_for_driver_and_one_for_stack() -> None:
     receiver = send_packets(make_receiver(4, steered=True), STACK_NS * 1.03, 1)
-    records = receiver.records()
+    records = receiver.collect_resources()
     busy = np.array([records[f"n-1/cpu{k}"].busy_ps for k in range(4)]) / (
         7_000 * STACK_NS * 1.03 * PS_PER_NS
     )
-    assert receiver.lost() == 0
+    assert receiver.count_drops() == 0
     assert busy == pytest.approx(
         [(DRIVER_NS + STEERING_NS) / STACK_NS / 1.03, 0, 0, 1 / 1.03], abs=0.01
     )
@@ -86,8 +88,10 @@ def test_single_flow_uses_one_core_for_driver_and_one_for_stack() -> None:
 
 def test_packets_beyond_netdev_max_backlog_are_dropped_at_target_core() -> None:
     receiver = send_packets(make_receiver(4, steered=True), 500, 1, 5_000)
-    assert {name for name, record in receiver.records().items() if record.drops} == {"n-1/backlog3"}
+    assert {name for name, record in receiver.collect_resources().items() if record.drops} == {
+        "n-1/backlog3"
+    }
     served = (
         5_000 * 500 / STACK_NS + BACKLOG_PACKETS
     )  # Served during the arrivals, plus the final backlog.
-    assert receiver.lost() == pytest.approx(5_000 - served, rel=0.01)
+    assert receiver.count_drops() == pytest.approx(5_000 - served, rel=0.01)

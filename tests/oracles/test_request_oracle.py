@@ -20,7 +20,7 @@ from netsim.network.model.entities import Model
 from netsim.results.records.run_record import RequestLog, RunRecord
 from netsim.scenario import Scenario
 from netsim.simulation.dataplane.engine import simulate
-from tests.helpers import S, scenario_from
+from tests.helpers import SECOND_PS, load_scenario_text
 from tests.oracles.request_oracle import OracleSimulation, RequestOutcomes
 
 PS_PER_NS = 1000
@@ -128,7 +128,7 @@ def compute_latency_differences_ps(log: RequestLog, outcomes: RequestOutcomes) -
         [
             times[start_ps] - expected[start_ps]
             if start_ps in times and start_ps in expected
-            else S
+            else SECOND_PS
             for start_ps in times | expected
         ]
     )
@@ -167,7 +167,7 @@ ISOLATED_REQUEST_SCENARIOS = {
 )
 def test_isolated_requests_match_oracle_within_1_ns(scenario_yaml: str, tmp_path: Path) -> None:
     """The tolerance covers the engine's minimum of 1 ps for each of a few dozen steps."""
-    scenario = scenario_from(scenario_yaml, tmp_path)
+    scenario = load_scenario_text(scenario_yaml, tmp_path)
     record, oracle = run_engine_and_oracle(scenario, build_model(scenario), 0)
     differences_ps = compute_latency_differences_ps(
         record.workloads["asks"].log, oracle.requests["asks"]
@@ -201,7 +201,7 @@ def make_single_core_scenario(number: int) -> str:
 @pytest.mark.parametrize("number", range(8))
 def test_requests_sharing_a_core_match_oracle_within_10_ns(number: int, tmp_path: Path) -> None:
     """A queued request accumulates the rounding errors of up to 300 earlier ones."""
-    scenario = scenario_from(make_single_core_scenario(number), tmp_path)
+    scenario = load_scenario_text(make_single_core_scenario(number), tmp_path)
     record, oracle = run_engine_and_oracle(scenario, build_model(scenario), number)
     differences_ps = compute_latency_differences_ps(
         record.workloads["asks"].log, oracle.requests["asks"]
@@ -321,7 +321,7 @@ def is_statistically_equal(engine: np.ndarray, oracle: np.ndarray) -> bool:
 def test_multi_core_metrics_agree_with_oracle(number: int, tmp_path: Path) -> None:
     """The default suite runs one scenario that is limited by CPU and one limited by a link."""
     assert is_statistically_equal(
-        *collect_paired_metrics(scenario_from(make_multi_core_scenario(number), tmp_path))
+        *collect_paired_metrics(load_scenario_text(make_multi_core_scenario(number), tmp_path))
     )
 
 
@@ -331,5 +331,5 @@ def test_callers_sharing_a_core_agree_with_oracle(tmp_path: Path) -> None:
         "name: names\nbase: stock\nstages: {dns.query: {}, dns.answer: {}}\n"
     )
     assert is_statistically_equal(
-        *collect_paired_metrics(scenario_from(CALLERS_SCENARIO_YAML, tmp_path))
+        *collect_paired_metrics(load_scenario_text(CALLERS_SCENARIO_YAML, tmp_path))
     )

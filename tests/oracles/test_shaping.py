@@ -15,8 +15,8 @@ from netsim.network.path.stage import PacketStage, StageContext
 from netsim.results.records.run_record import RunRecord
 from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
 from netsim.simulation.dataplane.setup.topology import Topology
-from tests.helpers import scenario_from
-from tests.packets import Packets
+from tests.helpers import load_scenario_text
+from tests.packets import PacketHarness
 
 SECOND_PS = 10**12
 
@@ -35,8 +35,8 @@ class NicTransmitter:
     def __init__(self, nic: str) -> None:
         name = "m-1/eth0.tx"
         text = SCENARIO_TEMPLATE.format(count=1, nic=nic, fabric="buffer: 1MB")
-        self.packets = Packets(text, [PacketStage("nic.tx", "m-1", StageContext.LINK, name)])
-        self.link = self.packets.link(name)
+        self.packets = PacketHarness(text, [PacketStage("nic.tx", "m-1", StageContext.LINK, name)])
+        self.link = self.packets.get_link(name)
 
     def enqueue(self, now_ps: int, size_bytes: int) -> int:
         """Enqueue a packet and return the time at which it will have been sent."""
@@ -120,19 +120,19 @@ def test_shared_buffer_occupancy_follows_dynamic_threshold(alpha: float, busy: i
         count=11, nic="rate: 1Gbit", fabric=f"buffer: {memory}B, alpha: {alpha}"
     )
     names = [f"switch/m-{k}" for k in range(1, 12)]
-    ports = Packets(
+    ports = PacketHarness(
         text, *([PacketStage("switch", name[7:], StageContext.LINK, name)] for name in names)
     )
     for _ in range(1100):
-        for way in range(busy):
-            ports.send(1, frame, way=way)
+        for path_index in range(busy):
+            ports.send(1, frame, path_index=path_index)
         ports.run(2)
     share = alpha * memory / (1 + busy * alpha)
     for name in names[:busy]:
-        assert ports.link(name).sent_bytes == pytest.approx(share, abs=(1 + alpha) * frame)
-    ports.send(2, frame, way=10)
+        assert ports.get_link(name).sent_bytes == pytest.approx(share, abs=(1 + alpha) * frame)
+    ports.send(2, frame, path_index=10)
     ports.run(3)
-    assert ports.lost(10) == 0  # Space remains for a port with an empty queue.
+    assert ports.count_drops(10) == 0  # Space remains for a port with an empty queue.
 
 
 @pytest.mark.parametrize("speed", [1, 2, 10])
@@ -143,17 +143,17 @@ def test_port_accepts_same_packets_from_train_as_one_by_one(speed: int, room: in
     gap = frame * 8 * 1000 // speed
     accepted = count_fitting_packets(room * frame, frame, packets, (packets - 1) * gap, rate)
     text = SCENARIO_TEMPLATE.format(count=1, nic="rate: 1Gbit", fabric=f"buffer: {60 * frame}B")
-    single = Packets(text, [PacketStage("switch", "m-1", StageContext.LINK, "switch/m-1")])
+    single = PacketHarness(text, [PacketStage("switch", "m-1", StageContext.LINK, "switch/m-1")])
     for _ in range(60 - room):
         single.send(1, frame)
     for k in range(packets):
         single.send(2 + k * gap, frame)
     single.run(SECOND_PS)
-    assert abs(packets - single.lost() - accepted) <= 1
+    assert abs(packets - single.count_drops() - accepted) <= 1
 
 
 def simulate_scenario(text: str, folder: Path) -> RunRecord:
-    scenario = scenario_from(text, folder)
+    scenario = load_scenario_text(text, folder)
     return run_to_completion(DataPlane(Topology(scenario, build_model(scenario), scenario.seed, 0)))
 
 

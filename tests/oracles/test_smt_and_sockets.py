@@ -22,7 +22,7 @@ from netsim.results.metrics.resources import ResourceStatistics, find_bottleneck
 from netsim.results.records.run_record import RunRecord
 from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
 from netsim.simulation.dataplane.setup.topology import Topology
-from tests.helpers import scenario_from
+from tests.helpers import load_scenario_text
 
 SCENARIO_TEMPLATE = """netsim: 1
 duration: 5s
@@ -38,8 +38,10 @@ load: {{users: {{from: outside, to: "web:80", rate: {{poisson: {rate}/s}},
 
 
 def simulate_requests(folder: Path, cores: int, rate: int, smt: str = "") -> RunRecord:
-    scenario = scenario_from(SCENARIO_TEMPLATE.format(cores=cores, rate=rate, smt=smt), folder)
-    return run_to_completion(DataPlane(Topology(scenario, build_model(scenario), 1, 0, keep_requests=True)))
+    scenario = load_scenario_text(SCENARIO_TEMPLATE.format(cores=cores, rate=rate, smt=smt), folder)
+    return run_to_completion(
+        DataPlane(Topology(scenario, build_model(scenario), 1, 0, keep_requests=True))
+    )
 
 
 @given(st.integers(1, 32), st.integers(500_000, MILLION))

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from netsim.network.linux.congestion.window import NEVER_PS, OPEN, RECOVERY
-from tests.helpers import run, scenario_from
+from tests.helpers import load_scenario_text, simulate_with_log
 from tests.network.linux.congestion_harness import CongestionHarness
 
 MILLISECOND_PS = 10**9
@@ -36,7 +36,7 @@ def simulate_latency_ms(
     text = SCENARIO_TEMPLATE.format(
         buffer=round(buffer_packets * FRAME_BYTES), size=packets * MSS, connection=connection
     )
-    log = run(scenario_from(text, folder)).workloads["one"].log
+    log = simulate_with_log(load_scenario_text(text, folder)).workloads["one"].log
     assert (log.outcome == 0).all()
     return float((log.finish_ps[0] - log.start_ps[0]) / MILLISECOND_PS)
 

@@ -15,7 +15,7 @@ from netsim.network.linux.congestion.bbr_model import RATE_SHIFT, SKB_PACING_TIM
 from netsim.results.records.run_record import RunRecord
 from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
 from netsim.simulation.dataplane.setup.topology import Topology
-from tests.helpers import scenario_from
+from tests.helpers import load_scenario_text
 from tests.network.linux.congestion_harness import CongestionHarness
 
 MILLISECOND_PS = 10**9
@@ -49,8 +49,12 @@ def simulate_requests_with_bulk(
     template: str = SCENARIO_TEMPLATE,
 ) -> tuple[RunRecord, float]:
     """Return the record of a run and its median request latency in seconds."""
-    scenario = scenario_from(template.format(flows=flows, latency=latency, control=control), folder)
-    record = run_to_completion(DataPlane(Topology(scenario, build_model(scenario), 1, 0, keep_requests=True)))
+    scenario = load_scenario_text(
+        template.format(flows=flows, latency=latency, control=control), folder
+    )
+    record = run_to_completion(
+        DataPlane(Topology(scenario, build_model(scenario), 1, 0, keep_requests=True))
+    )
     log = record.workloads["asks"].log
     return record, float(
         np.median((log.finish_ps - log.start_ps)[(log.outcome == 0) & (log.start_ps > 0)]) / 1e12

@@ -5,7 +5,7 @@ from __future__ import annotations
 import shutil
 from pathlib import Path
 
-from tests.helpers import ROOT
+from tests.helpers import REPO_ROOT
 
 BUILD_FILES = ("pyproject.toml", "README.md", "LICENSE", "Dockerfile", ".dockerignore", ".ci/wheel")
 
@@ -14,7 +14,7 @@ def copy_source_tree(destination: Path) -> Path:
     """Copy the sources without any compiled code, and return the destination."""
     for name in BUILD_FILES:
         (destination / name).parent.mkdir(parents=True, exist_ok=True)
-        shutil.copy2(ROOT / name, destination / name)
+        shutil.copy2(REPO_ROOT / name, destination / name)
     ignored = shutil.ignore_patterns("__pycache__", "code")
-    shutil.copytree(ROOT / "sim", destination / "sim", ignore=ignored)
+    shutil.copytree(REPO_ROOT / "sim", destination / "sim", ignore=ignored)
     return destination

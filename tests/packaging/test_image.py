@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.helpers import ROOT
+from tests.helpers import REPO_ROOT
 from tests.packaging.source_tree import copy_source_tree
 
 #: Any image with Python and pip.
@@ -35,7 +35,7 @@ def test_image_runs_quickstart_without_compiling(tmp_path: Path) -> None:
     build = run_docker("build", "-q", "--build-arg", f"BASE={BASE_IMAGE}", str(source))
     assert build.returncode == 0, build.stderr
     image = build.stdout.strip()
-    shutil.copy2(ROOT / "scenarios" / "quickstart.yaml", tmp_path)
+    shutil.copy2(REPO_ROOT / "scenarios" / "quickstart.yaml", tmp_path)
     netsim_args = ("run", "quickstart.yaml", "--out", "out")
     try:
         container = run_docker("run", "--rm", "-v", f"{tmp_path}:/work", image, *netsim_args)

@@ -16,7 +16,7 @@ import numpy as np
 import pytest
 from scipy.sparse.csgraph import connected_components
 
-from tests.helpers import ROOT
+from tests.helpers import REPO_ROOT
 
 HEAVY_MODULES = {"pandas", "plotly", "scipy.stats", "matplotlib"}
 MAX_CYCLE_FILES = 10
@@ -27,7 +27,9 @@ FEATURE_EXTRAS = ("dask", "parquet", "sensitivity", "ssh")
 def list_loaded_modules(code: str) -> set[str]:
     """Run code in a new interpreter and return the modules that it imported."""
     script = f"import sys\n{code}\nprint(*sys.modules)"
-    return set(subprocess.check_output([sys.executable, "-c", script], text=True, cwd=ROOT).split())
+    return set(
+        subprocess.check_output([sys.executable, "-c", script], text=True, cwd=REPO_ROOT).split()
+    )
 
 
 def test_importing_netsim_loads_no_large_library() -> None:
@@ -54,7 +56,7 @@ def lint_imports(source_dir: Path) -> subprocess.CompletedProcess[str]:
     """Check the netsim package in this directory against the contracts in pyproject.toml."""
     code = "from importlinter.cli import lint_imports_command; lint_imports_command()"
     return subprocess.run(
-        [sys.executable, "-c", code, "--no-cache", "--config", ROOT / "pyproject.toml"],
+        [sys.executable, "-c", code, "--no-cache", "--config", REPO_ROOT / "pyproject.toml"],
         cwd=source_dir,
         env=os.environ | {"PYTHONPATH": str(source_dir)},
         capture_output=True,
@@ -64,13 +66,13 @@ def lint_imports(source_dir: Path) -> subprocess.CompletedProcess[str]:
 
 
 def test_imports_point_down_the_layers() -> None:
-    linter = lint_imports(ROOT / "sim")
+    linter = lint_imports(REPO_ROOT / "sim")
     assert linter.returncode == 0, linter.stdout
 
 
 def test_linter_rejects_upward_import_inside_function(tmp_path: Path) -> None:
     ignored = shutil.ignore_patterns("__pycache__", "data")
-    shutil.copytree(ROOT / "sim" / "netsim", tmp_path / "netsim", ignore=ignored)
+    shutil.copytree(REPO_ROOT / "sim" / "netsim", tmp_path / "netsim", ignore=ignored)
     (tmp_path / "netsim/core/upward.py").write_text("def run():\n    import netsim.cli.main\n")
     linter = lint_imports(tmp_path)
     assert linter.returncode == 1
@@ -118,7 +120,7 @@ def imported_distributions(graph: grimp.ImportGraph) -> set[str]:
 
 @pytest.fixture(scope="module")
 def project() -> dict:
-    return tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
+    return tomllib.loads((REPO_ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
 
 
 def test_every_import_is_declared(imported_distributions: set[str], project: dict) -> None:

@@ -7,7 +7,7 @@ import os
 import subprocess
 import sys
 
-from tests.helpers import ROOT
+from tests.helpers import REPO_ROOT
 
 PROGRAM = """
 import gc, json, os, signal
@@ -45,7 +45,7 @@ print(json.dumps([before, capture_state(), newly_frozen, dir(scipy.special)]))
 def run_python(code: str) -> str:
     environment = {name: value for name, value in os.environ.items() if "OPENBLAS" not in name}
     return subprocess.check_output(
-        [sys.executable, "-c", code], text=True, cwd=ROOT, env=environment
+        [sys.executable, "-c", code], text=True, cwd=REPO_ROOT, env=environment
     )
 
 

@@ -11,14 +11,14 @@ from pathlib import Path
 
 import pytest
 
-from tests.helpers import ROOT
+from tests.helpers import REPO_ROOT
 from tests.packaging.source_tree import copy_source_tree
 
 
 def run_quickstart(site_dir: Path, cache_dir: Path) -> tuple[float, bool]:
     """Run an installed netsim. Return the elapsed seconds and whether it compiled the engine."""
     start_s = time.perf_counter()
-    scenario = ROOT / "scenarios" / "quickstart.yaml"
+    scenario = REPO_ROOT / "scenarios" / "quickstart.yaml"
     process = subprocess.run(
         [sys.executable, "-m", "netsim", "run", scenario, "--runs", "1", "--advice", "none"],
         env=os.environ | {"PYTHONPATH": str(site_dir), "NETSIM_CACHE_DIR": str(cache_dir)},

@@ -17,7 +17,7 @@ from netsim.results.records.run_record import (
     RequestOutcome,
     RunRecord,
 )
-from tests.helpers import ROOT
+from tests.helpers import REPO_ROOT
 from tests.results.fake_results import (
     IN_FLIGHT,
     S,
@@ -159,7 +159,7 @@ def test_recovery_is_degraded_if_requests_keep_failing() -> None:
 
 
 def test_every_surviving_node_removes_the_tasks_of_a_crashed_node() -> None:
-    scenario = netsim.load(ROOT / "scenarios" / "failover-only.yaml")
+    scenario = netsim.load(REPO_ROOT / "scenarios" / "failover-only.yaml")
 
     (crash,) = netsim.run(scenario, runs=2).failovers
 

@@ -15,7 +15,7 @@ from netsim.results.assumptions import list_assumptions
 from netsim.results.metrics.request_path import MAX_PATHS, trace_request_paths
 from netsim.results.scenario_summary import describe_setup
 from netsim.scenario.schema.root import Scenario
-from tests.helpers import ROOT
+from tests.helpers import REPO_ROOT
 from tests.results.fake_results import make_scenario
 
 JOBS = """netsim: 1
@@ -74,7 +74,7 @@ def test_only_jobs_with_background_threads_are_listed_as_cpu_bound() -> None:
 def test_validity_lists_only_the_models_in_use(
     name: str, engine: str, code: str, *, is_listed: bool
 ) -> None:
-    model = build_model(netsim.load(ROOT / "scenarios" / f"{name}.yaml"))
+    model = build_model(netsim.load(REPO_ROOT / "scenarios" / f"{name}.yaml"))
 
     codes = [item.code for item in describe_setup(model, engine, {}).validity]
 
@@ -94,7 +94,7 @@ def test_validity_lists_only_the_models_in_use(
     ],
 )
 def test_setup_messages_render_as_single_lines(name: str) -> None:
-    model = build_model(netsim.load(ROOT / "scenarios" / f"{name}.yaml"))
+    model = build_model(netsim.load(REPO_ROOT / "scenarios" / f"{name}.yaml"))
     setup = describe_setup(model, "fast", {})
     calls = [call for service in setup.services for call in service.calls]
     messages = [setup.fabric, *setup.assumptions, *calls, *(w.description for w in setup.loads)]
@@ -105,7 +105,9 @@ def test_setup_messages_render_as_single_lines(name: str) -> None:
 
 
 def test_paths_cover_the_workload_and_then_its_calls_once_each() -> None:
-    paths = trace_request_paths(build_model(netsim.load(ROOT / "scenarios" / "quickstart.yaml")))
+    paths = trace_request_paths(
+        build_model(netsim.load(REPO_ROOT / "scenarios" / "quickstart.yaml"))
+    )
 
     pairs = [(path.source, path.target) for path in paths]
     assert pairs[:2] == [("outside", "web:8080"), ("web.1", "api")]

@@ -11,10 +11,10 @@ import pytest
 from netsim.analysis.loading import loads
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import PathTuple, Problem, ScenarioError
-from tests.helpers import ROOT
+from tests.helpers import REPO_ROOT
 
-SHIPPED_SCENARIOS = sorted((ROOT / "scenarios").glob("*.yaml"))
-CORPUS = ROOT / "tests/scenario/errors/corpus"
+SHIPPED_SCENARIOS = sorted((REPO_ROOT / "scenarios").glob("*.yaml"))
+CORPUS = REPO_ROOT / "tests/scenario/errors/corpus"
 
 
 def collect_problems(

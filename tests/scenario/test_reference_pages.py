@@ -9,7 +9,7 @@ import pytest
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.scenario import json_schema
-from tests.helpers import ROOT
+from tests.helpers import REPO_ROOT
 from tools import docs_machines, docs_scenario, docs_software
 
 GENERATORS = {"scenario": docs_scenario, "software": docs_software, "machines": docs_machines}
@@ -22,7 +22,7 @@ EXAMPLES = [
 
 @pytest.mark.parametrize("name", GENERATORS)
 def test_page_matches_its_generator(name: str) -> None:
-    page = (ROOT / "docs" / f"{name}.md").read_text(encoding="utf-8")
+    page = (REPO_ROOT / "docs" / f"{name}.md").read_text(encoding="utf-8")
 
     assert page == GENERATORS[name].render_page()
 

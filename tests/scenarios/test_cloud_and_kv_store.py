@@ -8,7 +8,7 @@ import pytest
 
 import netsim
 from netsim.analysis.sweep.spec import read_sweep_file
-from tests.helpers import ROOT
+from tests.helpers import REPO_ROOT
 from tests.scenarios.shipped_runs import get_first_run
 
 BASELINE_BPS = 256e6
@@ -46,7 +46,7 @@ def test_throughput_falls_to_the_baseline_rate_when_credit_runs_out() -> None:
 @pytest.fixture(scope="module")
 def store_results() -> dict[tuple[str, str], netsim.Result]:
     """Return one run for each point of the kv-stores sweep, by store and first fault."""
-    spec = read_sweep_file(ROOT / "scenarios" / "sweeps" / "kv-stores.yaml")
+    spec = read_sweep_file(REPO_ROOT / "scenarios" / "sweeps" / "kv-stores.yaml")
     results = {}
     for values in spec.list_points():
         result = netsim.run(netsim.load(spec.scenario, values), runs=1)

@@ -11,7 +11,7 @@ import netsim
 from netsim.network.build import build_model
 from netsim.network.limits import check_limits
 from netsim.simulation.dataplane.engine import simulate
-from tests.helpers import ROOT, S
+from tests.helpers import REPO_ROOT, SECOND_PS
 from tests.scenarios.shipped_runs import get_first_run, load_shipped
 from tools.record_baselines import (
     EXCEEDED_LIMIT_BY_SCENARIO,
@@ -24,7 +24,8 @@ from tools.record_baselines import (
 )
 
 TEXT_BY_NAME = {
-    path.stem: path.read_text(encoding="utf-8") for path in sorted(ROOT.glob("scenarios/*.yaml"))
+    path.stem: path.read_text(encoding="utf-8")
+    for path in sorted(REPO_ROOT.glob("scenarios/*.yaml"))
 }
 RUNNABLE = [name for name in TEXT_BY_NAME if name not in EXCEEDED_LIMIT_BY_SCENARIO]
 WITH_LOAD = [name for name in RUNNABLE if "\nload:" in TEXT_BY_NAME[name]]
@@ -42,7 +43,7 @@ def load_shortened(name: str) -> netsim.Scenario:
     if name == "idle-900s":  # Its clients send a request only every few minutes.
         return scenario
     has_bulk = any(load.bulk is not None for load in scenario.load.values())
-    max_ps = S if has_bulk and name != "saturated-uplink" else 4 * S
+    max_ps = SECOND_PS if has_bulk and name != "saturated-uplink" else 4 * SECOND_PS
     duration_ps = min(max_ps, scenario.duration)
     return scenario.model_copy(update={"duration": duration_ps, "warmup": duration_ps // 4})
 
@@ -115,7 +116,7 @@ def test_mtu_black_hole_drops_large_requests_and_passes_small_ones() -> None:
 def test_quickstart_is_small_enough_to_finish_in_seconds() -> None:
     scenario = load_shipped("quickstart")
 
-    run_s = (scenario.duration + scenario.warmup_ps) / S
+    run_s = (scenario.duration + scenario.warmup_ps) / SECOND_PS
 
     assert scenario.load["users"].rate.points[0][1] * run_s * scenario.runs <= 40_000
 

@@ -13,7 +13,7 @@ from netsim.analysis.loading import load
 from netsim.analysis.sweep.json_schema import build_sweep_schema
 from netsim.analysis.sweep.spec import SWEEP_KEYS, read_sweep_file
 from netsim.scenario.problems import ScenarioError
-from tests.helpers import ROOT
+from tests.helpers import REPO_ROOT
 
 WriteSweep = Callable[..., Path]
 VARY = "vary: {services.web.replicas: [1, 2]}"
@@ -105,7 +105,7 @@ def test_old_keys_still_work_and_give_warnings(write_sweep: WriteSweep) -> None:
 
 
 @pytest.mark.parametrize(
-    "file", sorted((ROOT / "scenarios" / "sweeps").glob("*.yaml")), ids=lambda file: file.stem
+    "file", sorted((REPO_ROOT / "scenarios" / "sweeps").glob("*.yaml")), ids=lambda file: file.stem
 )
 def test_shipped_sweep_has_only_valid_points_and_current_keys(file: Path) -> None:
     spec = read_sweep_file(file)

@@ -1,11 +1,17 @@
-# What people reported about throughput and limits, as they would write it; the sources are issues on GitHub. tests/dataplane/test_reported_throughput.py runs them.
-# variants: what stands for VARIANT, and what is right then: failed: shares of a load's requests by cause; per_s: answers a second; ratio: speeds of two transfers;
-# limits: what is used of how many, and the status. A line EACH 1..N stands for one for each number k.
+# Throughput and limit problems that users reported on GitHub, written as scenarios.
+# tests/simulation/dataplane/test_reported_throughput.py runs them.
+#
+# `variants` maps each replacement for the placeholder VARIANT to the expected results:
+#   failed: the fraction of a workload's requests that fail, by cause
+#   per_s:  completed requests per second
+#   ratio:  the throughput ratio of two transfers
+#   limits: [used, maximum, status]
+# A line with EACH 1..N is repeated for every number k in that range.
 overlay-between-vms:
-  asks: "One TCP stream between two virtual machines of one machine: 19.3 Gbit/s from host to host, 3.25 over the overlay. Why?"
+  asks: "One TCP stream between two VMs on one host: 19.3 Gbit/s from host to host, 3.25 over the overlay. Why?"
   source: "moby#37214; 2 to 3 of 20 Gbit/s and more in #41565, #41902, #44481"
   variants:
-    "": {ratio: {overlay / host: [0.168, 0.25]}} # virtual cards do not cut VXLAN's units
+    "": {ratio: {overlay / host: [0.168, 0.25]}} # virtual NICs have no TSO for VXLAN
     ", offloads: [tso, gso, gro, rx-checksum, tx-checksum, udp-tunnel-tso]": {ratio: {overlay / host: [0.5, 1]}}
   scenario: |
     duration: 100ms
@@ -25,10 +31,10 @@ overlay-between-vms:
       host: {from: a-host, to: b-host, bulk: 1TiB}
       overlay: {from: a-lan, to: b-lan, bulk: 1TiB}
 private-network-of-1450:
-  asks: "A provider's private network takes packets of 1450 bytes. Small answers come, pages of 60 kB hang. Which kernels are affected?"
+  asks: "A provider's private network has an MTU of 1450. Small responses arrive, but 60 kB pages hang. Which kernels are affected?"
   source: "moby#41775, libnetwork#2661; Linux 4cb47a8644cc (5.9) and 6a7ac3d20593 (6.5, in stable releases of August 2023)"
   variants:
-    "5.4": {failed: {small: {}, pages: {}}} # cuts packets into fragments
+    "5.4": {failed: {small: {}, pages: {}}} # this kernel fragments the packets
     "5.10": {failed: {small: {}, pages: {mtu: 1}}, limits: {mtu shop on box-1: [1500, 1450, exceeded]}}
     "5.10.190": {failed: {small: {}, pages: {mtu: 1}}}
     "5.10.191": {failed: {small: {}, pages: {}}, limits: {mtu shop on box-1: [1450, 1450, ok]}}
@@ -83,7 +89,7 @@ many-clients-one-address:
       first: {from: first, to: server, arrivals: {constant: 5000/s}, connection: {pool: 40000}, timeout: 5s}
       second: {from: second, to: server, arrivals: {constant: 5000/s}, connection: {pool: 40000}, timeout: 5s}
 datagrams-before-the-service:
-  asks: "A router sends its log to UDP port 514 of the swarm since before the collector was deployed there. Does it arrive once the collector runs?"
+  asks: "A router started sending logs to UDP port 514 of the swarm before the collector was deployed. Do they arrive once the collector runs?"
   source: "moby#35135"
   variants:
     "0": {failed: {log: {no_backend: 1}}, limits: {udp-before-service log -> collector: [0, null, risk]}}
@@ -101,10 +107,10 @@ datagrams-before-the-service:
     operations:
       - {at: 10s, scale: {collector: 1}}
 names-outside:
-  asks: "A container looks up a name outside for each of 3,000 short connections a second, and the way there takes 400 ms."
+  asks: "A container resolves an external name for each of 3,000 short connections per second, and a lookup takes 400 ms."
   source: "docker/for-linux#1165"
   variants:
-    "": {per_s: {fetch: 2560}, limits: {dns-lookups crawler: [1200, 1024, risk]}} # 1,024 look-ups of 0.4 s
+    "": {per_s: {fetch: 2560}, limits: {dns-lookups crawler: [1200, 1024, risk]}} # 1,024 lookups of 0.4 s
   scenario: |
     duration: 4s
     warmup: 2s
@@ -115,7 +121,7 @@ names-outside:
     load:
       fetch: {from: crawler, to: outside, arrivals: {constant: 3000/s}, request: 200B, response: 500B, connection: new, timeout: 10s}
 thousand-on-a-bridge:
-  asks: "1,023 containers on one bridge: 22 of them are not found."
+  asks: "1,023 containers on one bridge: 22 of them are unreachable."
   source: "moby#44973, #34098"
   variants:
     "1023": {limits: {arp lan on box-1: [1023, 1001, risk]}}
@@ -126,10 +132,10 @@ thousand-on-a-bridge:
     containers:
       EACH 1..VARIANT c-{k}: {node: box-1, networks: [lan]}
 download-resets:
-  asks: "Containers fetch files from outside, and some connections are reset; from the host itself never."
-  source: "packets that come late are INVALID for conntrack before Linux 6.1 (6e250dcbff1d), not translated, and answered with RST"
+  asks: "Containers download external files, and some connections are reset. This never happens on the host itself."
+  source: "late packets are INVALID for conntrack before Linux 6.1 (6e250dcbff1d), not translated, and answered with RST"
   variants:
-    "5.15": {failed: {job: {reset: 0.65}, host: {}}, limits: {invalid-packets job on box-1: [0, null, risk]}} # 1 - 0.999 ** n for n packets; half of a file comes in its last round trip, after which nobody is there to be reset
+    "5.15": {failed: {job: {reset: 0.65}, host: {}}, limits: {invalid-packets job on box-1: [0, null, risk]}} # 1 - 0.999 ** n for n packets; half of a file arrives in its last round trip, too late to cause a reset
     "6.1": {failed: {job: {}, host: {}}, limits: {invalid-packets job on box-1: [0, 1, ok]}}
   scenario: |
     duration: 10s

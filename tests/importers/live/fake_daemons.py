@@ -12,7 +12,7 @@ from http.server import BaseHTTPRequestHandler
 from pathlib import Path
 from typing import Any
 
-from tests.helpers import ROOT
+from tests.helpers import REPO_ROOT
 
 VERSIONS = ("20.10.24", "28.5.2", "29.7.2")
 
@@ -65,7 +65,7 @@ class ReplayHandler(BaseHTTPRequestHandler):
 def load_api_recording(version: str) -> dict[str, Any]:
     """Load the API responses of a three-node swarm and its containers' true usage."""
     data: dict[str, Any] = json.loads(
-        (ROOT / "tests" / "data" / "api" / f"{version}.json").read_text()
+        (REPO_ROOT / "tests" / "data" / "api" / f"{version}.json").read_text()
     )
     return data
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 
 from benchmarks.lab.compare_predictions import TOLERANCE_BY_METRIC, check_predictions
-from tests.helpers import ROOT
+from tests.helpers import REPO_ROOT
 
-RECORDINGS_DIR = ROOT / "tests" / "data" / "lab" / "forecasts"
+RECORDINGS_DIR = REPO_ROOT / "tests" / "data" / "lab" / "forecasts"
 #: Predictions that miss their target. docs/validation.md explains why.
 KNOWN_MISSES: dict[str, set[str]] = {
     "shop": set(),

@@ -16,16 +16,16 @@ from netsim.importers.live.api_models import RecordedNode, RecordedSwarm
 from netsim.importers.live.errors import LiveError
 from netsim.importers.live.prometheus import add_from_prometheus, read_request_counter
 from netsim.importers.live.usage import measure_node_usage, measure_service_usage
-from tests.helpers import ROOT
+from tests.helpers import REPO_ROOT
 from tests.importers.live.fake_daemons import load_api_recording, serve_daemons
 
 CADVISOR_RESPONSES = json.loads(
-    (ROOT / "tests" / "data" / "prometheus" / "cadvisor.json").read_text()
+    (REPO_ROOT / "tests" / "data" / "prometheus" / "cadvisor.json").read_text()
 )["answers"]
 
 
 COUNTER_RESPONSES = json.loads(
-    (ROOT / "tests" / "data" / "prometheus" / "requests.json").read_text()
+    (REPO_ROOT / "tests" / "data" / "prometheus" / "requests.json").read_text()
 )
 COUNTER = 'traefik_entrypoint_requests_total{entrypoint="web"}'
 

@@ -16,10 +16,10 @@ from netsim.importers.logs.fast_reader import split_block
 from netsim.importers.logs.formats import LogError
 from netsim.importers.logs.reader import AccessLog, read_log
 from netsim.importers.logs.traffic import summarize_log
-from tests.helpers import ROOT
+from tests.helpers import REPO_ROOT
 
 RECORDED_LINES: dict[str, list[dict[str, Any]]] = defaultdict(list)
-for text in (ROOT / "tests" / "data" / "logs" / "lines.jsonl").read_text().splitlines():
+for text in (REPO_ROOT / "tests" / "data" / "logs" / "lines.jsonl").read_text().splitlines():
     line = json.loads(text)
     RECORDED_LINES[f"{line['program']}: {line['format']}"].append(line)
 #: Recorded situations in which a connection was opened without a request.

@@ -14,11 +14,11 @@ import yaml
 from netsim.cli.main import main
 from netsim.importers.logs.formats import LogError
 from netsim.importers.logs.sources import read_traffic
-from tests.helpers import ROOT
+from tests.helpers import REPO_ROOT
 
 #: Written by Locust 2.48.0, k6 2.2.0 and Playwright 1.66.1 with Chromium 156. truth.json is the
 #: server's record.
-FILES = ROOT / "tests" / "data" / "requests"
+FILES = REPO_ROOT / "tests" / "data" / "requests"
 TRUTH: dict[str, Any] = json.loads((FILES / "truth.json").read_text())
 K6_FILES = (
     "k6-export.json",

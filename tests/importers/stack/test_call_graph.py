@@ -7,9 +7,9 @@ from pathlib import Path
 
 from netsim.importers.stack.call_graph import infer_calls
 from netsim.importers.stack.loader import read_stack
-from tests.helpers import ROOT
+from tests.helpers import REPO_ROOT
 
-DATA = ROOT / "tests" / "data" / "stack"
+DATA = REPO_ROOT / "tests" / "data" / "stack"
 
 
 def test_inferred_calls_have_high_precision_and_recall() -> None:

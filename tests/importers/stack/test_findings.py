@@ -14,7 +14,7 @@ from netsim.importers.stack.lint import lint_stack
 from netsim.importers.stack.loader import parse_stack
 from netsim.report.messages import render
 from netsim.scenario.findings import Finding
-from tests.helpers import ROOT
+from tests.helpers import REPO_ROOT
 
 
 def find_by_code(
@@ -195,7 +195,7 @@ def test_wording_of_findings_in_real_stack_files(
     """Pin the text of the first occurrence of each kind of message in the recorded stacks."""
     monkeypatch.setattr("os.environ", {})
     texts: dict[str, str] = {}
-    for file in sorted((ROOT / "tests/data/stack/files").glob("*.yml")):
+    for file in sorted((REPO_ROOT / "tests/data/stack/files").glob("*.yml")):
         for finding in netsim.import_stack(file).findings:
             for part in filter(None, (finding.detail, finding.fix)):
                 texts.setdefault(part.code, render(part))

@@ -10,9 +10,9 @@ import pytest
 import netsim
 from netsim.cli.main import main
 from netsim.scenario.problems import ScenarioError
-from tests.helpers import ROOT
+from tests.helpers import REPO_ROOT
 
-FILES = ROOT / "tests" / "data" / "stack" / "files"
+FILES = REPO_ROOT / "tests" / "data" / "stack" / "files"
 SHOP_STACK = """\
 services:
   front: {image: nginx, ports: [80:80], environment: {BACKEND: "shop:8080"}, deploy: {replicas: 2}}

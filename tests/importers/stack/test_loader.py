@@ -14,10 +14,10 @@ import yaml
 
 from netsim.importers.stack.loader import Stack, read_stack
 from netsim.scenario.problems import ScenarioError
-from tests.helpers import ROOT
+from tests.helpers import REPO_ROOT
 from tests.importers.stack.helpers import dump_networks, dump_service, list_refusals
 
-DATA = ROOT / "tests" / "data" / "stack"
+DATA = REPO_ROOT / "tests" / "data" / "stack"
 DOCKER_OUTPUTS = json.loads((DATA / "readings.json").read_text())
 SYNTAX_CASES = json.loads((DATA / "forms.json").read_text())
 ACCEPTED_FILES = [name for name, actual in DOCKER_OUTPUTS.items() if "refused" not in actual]

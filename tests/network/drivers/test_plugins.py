@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.helpers import INSTALLED
+from tests.helpers import NETSIM_IMPORT_DIR
 
 DRIVER_SOURCE = """
 from netsim.network.plugins import OverlayDriver
@@ -50,7 +50,7 @@ sys.exit(traced or main(["run", sys.argv[1], "--engine", "reference"]))
 def run_netsim(
     folder: Path, *arguments: str, program: tuple[str, ...] = ("-m", "netsim")
 ) -> subprocess.CompletedProcess[str]:
-    path = os.pathsep.join([str(folder), INSTALLED])
+    path = os.pathsep.join([str(folder), NETSIM_IMPORT_DIR])
     command = [sys.executable, *program, *arguments]
     return subprocess.run(
         command, capture_output=True, text=True, env={**os.environ, "PYTHONPATH": path}, check=False

@@ -5,12 +5,14 @@ import pytest
 import netsim
 from netsim.network.build import build_model
 from netsim.network.limits import check_limits
-from tests.helpers import ROOT
+from tests.helpers import REPO_ROOT
 from tests.network.limits.helpers import find_limit, usage
 
 
 def test_estimated_bandwidth_matches_the_simulation() -> None:
-    scenario = netsim.load(ROOT / "scenarios/cloud-burst.yaml", {"duration": "20s", "runs": "1"})
+    scenario = netsim.load(
+        REPO_ROOT / "scenarios/cloud-burst.yaml", {"duration": "20s", "runs": "1"}
+    )
     baseline_mbps = 256
 
     limits = check_limits(build_model(scenario, audit=True))

@@ -10,7 +10,7 @@ from netsim.network.build import build_model
 from netsim.network.linux.contention import add_contention_ps
 from netsim.network.linux.host_profile import load_profile
 from netsim.simulation.dataplane.engine import simulate
-from tests.helpers import scenario_from
+from tests.helpers import load_scenario_text
 
 CONNTRACK_ENTRIES = 3 * 40  # 40 connections, each tracked in the host, sandbox and task namespaces.
 
@@ -47,7 +47,7 @@ def test_lookups_take_longer_in_table_with_few_buckets(tmp_path: Path) -> None:
         (tmp_path / "few.yaml").write_text(
             f"name: few\nbase: stock\nkernel: {{nf_conntrack_buckets: {buckets}}}\n"
         )
-        scenario = scenario_from(SCENARIO_YAML, tmp_path)
+        scenario = load_scenario_text(SCENARIO_YAML, tmp_path)
         log = (
             simulate(scenario, build_model(scenario), 1, 0, keep_requests=True)
             .workloads["users"]

@@ -22,7 +22,7 @@ from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand, 
 from netsim.simulation.dataplane.engine import DataPlane, run_to_completion, simulate
 from netsim.simulation.dataplane.setup.route import PacketRoute
 from netsim.simulation.dataplane.setup.topology import Topology
-from tests.helpers import scenario_from
+from tests.helpers import load_scenario_text
 
 SCENARIO_TEMPLATE = """netsim: 1
 duration: 2s
@@ -64,7 +64,7 @@ def build_request_path(
     folder: Path, mtu: int, *, encrypted: bool = False, version: str = "5.4"
 ) -> PacketPath:
     model = build_model(
-        scenario_from(make_scenario_yaml(mtu, encrypted=encrypted, version=version), folder)
+        load_scenario_text(make_scenario_yaml(mtu, encrypted=encrypted, version=version), folder)
     )
     return request_path(model, resolve_target(model, "a", "b"), "a", "b", None)
 
@@ -109,9 +109,13 @@ def test_mss_and_fragment_count_depend_on_mtu_encryption_and_kernel(
 def test_only_oversized_packets_pay_for_fragmentation(folder: Path) -> None:
     route = PacketRoute(build_request_path(folder, 1400))
     names = ("ip.fragment", "ip.reassemble")
-    costs = [cost for hop in route.hops for cost in hop.get_stage_costs(1298, 1)] + route.compute_send_costs(1298)
+    costs = [
+        cost for hop in route.hops for cost in hop.get_stage_costs(1298, 1)
+    ] + route.compute_send_costs(1298)
     assert {ps for name, ps in costs if name in names} == {0}
-    costs = [cost for hop in route.hops for cost in hop.get_stage_costs(1398, 1)] + route.compute_send_costs(1398)
+    costs = [
+        cost for hop in route.hops for cost in hop.get_stage_costs(1398, 1)
+    ] + route.compute_send_costs(1398)
     assert all(ps > 0 for name, ps in costs if name in names)
 
 
@@ -143,7 +147,7 @@ load: {bulk: {from: a, to: b, bulk: 4TiB, write_size: 128KiB}}
 def test_throughput_of_fragmenting_overlay_matches_measurement(tmp_path: Path) -> None:
     """The lab measured 2.26 Gbit/s on two cores. The profile was not fitted to this value."""
     (tmp_path / "before.yaml").write_text("name: before\nbase: lab\nkernel: {version: 5.4}\n")
-    scenario = scenario_from(LAB_SCENARIO_YAML, tmp_path)
+    scenario = load_scenario_text(LAB_SCENARIO_YAML, tmp_path)
     record = run_to_completion(DataPlane(Topology(scenario, build_model(scenario), 1, 0)))
     assert record.workloads["bulk"].goodput_bytes_in_period * 8 / 0.06 / 1e9 == pytest.approx(
         2.26, rel=0.15
@@ -158,7 +162,7 @@ def test_receiver_with_smaller_mtu_than_sender_drops_fragments(folder: Path) -> 
         "m": {**node, "role": "manager", "nic": {"mtu": 1450}},
         "w": {**node, "nic": {"mtu": 1400}},
     }
-    scenario = scenario_from(yaml.safe_dump(document), folder)
+    scenario = load_scenario_text(yaml.safe_dump(document), folder)
     scenario.ignore_limits()
     model = build_model(scenario)
     target = resolve_target(model, "a", "b")
@@ -172,7 +176,7 @@ def test_receiver_with_smaller_mtu_than_sender_drops_fragments(folder: Path) -> 
 
 
 def simulate_with_mtu(mtu: int, folder: Path, *, encrypted: bool) -> RunRecord:
-    scenario = scenario_from(make_scenario_yaml(mtu, encrypted=encrypted), folder)
+    scenario = load_scenario_text(make_scenario_yaml(mtu, encrypted=encrypted), folder)
     return simulate(scenario, build_model(scenario), 3, 0, keep_requests=True)
 
 
@@ -200,12 +204,21 @@ def test_packet_is_lost_if_any_fragment_is_lost(folder: Path) -> None:
         for name, size in (("whole", 500), ("cut", 1400))
     )
     scenario_yaml = make_scenario_yaml(1400)
-    scenario = scenario_from(
+    scenario = load_scenario_text(
         scenario_yaml[: scenario_yaml.index("load:")] + "load:\n" + loads, folder
     )
     plane = DataPlane(Topology(scenario, build_model(scenario), 3, 0, keep_requests=True))
     p = 0.1
-    plane.apply([DataPlaneCommand(CommandKind.LINK_STATE, "m-2", -(10**11), link=LinkState(loss=p, direction="receives"))])
+    plane.apply(
+        [
+            DataPlaneCommand(
+                CommandKind.LINK_STATE,
+                "m-2",
+                -(10**11),
+                link=LinkState(loss=p, direction="receives"),
+            )
+        ]
+    )
     workloads = run_to_completion(plane).workloads
     for name, loss_rate in (("whole", p), ("cut", 1 - (1 - p) ** 2)):
         outcomes = workloads[name].log.outcome

@@ -11,7 +11,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from netsim.network.linux.segmentation import compute_skb_bytes, is_split_write_tail
-from tests.helpers import ROOT
+from tests.helpers import REPO_ROOT
 
 # (MSS, write size, skb sizes of one write), in bytes. Recorded with `iperf3 -l` between two
 # namespaces on Linux 6.18, at the `net:net_dev_queue` tracepoint, minus 66 bytes of headers.
@@ -61,7 +61,7 @@ def test_only_last_skb_of_write_has_partial_segment(
 
 
 MEASUREMENTS = json.loads(
-    (ROOT / "tests" / "data" / "lab" / "writes.json").read_text(encoding="utf-8")
+    (REPO_ROOT / "tests" / "data" / "lab" / "writes.json").read_text(encoding="utf-8")
 )["rows"]
 
 

@@ -16,7 +16,7 @@ from netsim.network.linux.sysctl import parse_kernel_version
 from netsim.network.path.reachability import resolve_target
 from netsim.network.path.routes import request_path
 from netsim.scenario import ScenarioError
-from tests.helpers import ROOT, scenario_from
+from tests.helpers import REPO_ROOT, load_scenario_text
 
 NODES = """netsim: 1
 nodes:
@@ -83,7 +83,7 @@ def test_node_group_gets_the_sysctl_defaults_of_its_kernel(tmp_path: Path) -> No
     groups = ", ".join(
         f"{name}: {{role: manager, kernel: {kernel}}}" for name, kernel in kernels.items()
     )
-    nodes = build_model(scenario_from(f"netsim: 1\nnodes: {{{groups}}}\n", tmp_path)).nodes
+    nodes = build_model(load_scenario_text(f"netsim: 1\nnodes: {{{groups}}}\n", tmp_path)).nodes
     settings = {
         node.group: (
             str(node.profile.kernel["version"]),
@@ -139,7 +139,7 @@ def test_stock_costs_match_measurements_of_single_packets(
     path: str, baseline: str, stages: tuple[str, ...]
 ) -> None:
     """benchmarks/lab/stages.py measured round trips with and without these stages."""
-    round_trips = json.loads((ROOT / "tests/data/lab/stages.json").read_text())["ns"]
+    round_trips = json.loads((REPO_ROOT / "tests/data/lab/stages.json").read_text())["ns"]
     measured_ns = (round_trips[path]["datagram"] - round_trips[baseline]["datagram"]) / 2
 
     costs = [load_profile("stock").cost(stage) for stage in stages]

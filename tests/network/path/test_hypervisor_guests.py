@@ -14,7 +14,7 @@ from netsim.network.model.entities import Model
 from netsim.network.path.reachability import resolve_target
 from netsim.network.path.routes import link_specs, request_path
 from netsim.network.path.stage import PacketPath, StageContext
-from tests.helpers import scenario_from
+from tests.helpers import load_scenario_text
 
 SCENARIO = """netsim: 1
 duration: 2s
@@ -73,7 +73,7 @@ def test_vhost_runs_once_for_each_guest_nic(model: Model, node: str, count: int)
 
 def test_guests_share_the_bandwidth_of_the_hypervisor_nic(tmp_path: Path) -> None:
     """Hypervisor a sends all responses to the clients and receives half from m-3 and m-4."""
-    result = netsim.run(scenario_from(SCENARIO, tmp_path))
+    result = netsim.run(load_scenario_text(SCENARIO, tmp_path))
     response_bits = 65_536 * 1538 / 1448 * 8  # Bits per response, without an overlay.
     outbound = result.all_resources["a/eth0.tx"].utilization.value
     assert (

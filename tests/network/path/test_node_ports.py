@@ -10,7 +10,7 @@ from netsim.network.build import build_model
 from netsim.network.path.reachability import UnreachableError, resolve_target
 from netsim.network.path.routes import reply_path, request_path
 from netsim.scenario import ScenarioError
-from tests.helpers import run, scenario_from
+from tests.helpers import load_scenario_text, simulate_with_log
 
 SCENARIO = """netsim: 1
 duration: 200ms
@@ -57,7 +57,7 @@ TASK_NODE_STAGES = "vxlan.decap nat.redirect"
 def test_node_port_reaches_its_publisher_through_that_node(
     src: str, target: str, backend: str, stages_by_node: dict[str, str], tmp_path: Path
 ) -> None:
-    model = build_model(scenario_from(SCENARIO, tmp_path))
+    model = build_model(load_scenario_text(SCENARIO, tmp_path))
     reachability = resolve_target(model, src, target)
     assert reachability.candidates == (backend,)
     via = reachability.entry_nodes[0] if reachability.entry_nodes else None
@@ -84,10 +84,10 @@ def test_node_port_reaches_its_publisher_through_that_node(
 @pytest.mark.parametrize("src", ["a", "vm-1", "outside"])
 def test_unpublished_node_port_is_rejected(src: str, tmp_path: Path) -> None:
     with pytest.raises(UnreachableError, match=r"81 is not published on vm-3"):
-        resolve_target(build_model(scenario_from(SCENARIO, tmp_path)), src, "vm-3:81")
+        resolve_target(build_model(load_scenario_text(SCENARIO, tmp_path)), src, "vm-3:81")
     with pytest.raises(ScenarioError, match=r"load\.x\.to: "):
         build_model(
-            scenario_from(
+            load_scenario_text(
                 f"{SCENARIO}load: {{x: {{from: {src}, to: 'vm-3:81', rate: 50/s}}}}\n", tmp_path
             )
         )
@@ -97,7 +97,7 @@ def test_unpublished_node_port_is_rejected(src: str, tmp_path: Path) -> None:
 def test_requests_use_only_the_nodes_on_their_path(src: str, tmp_path: Path) -> None:
     load = f"from: {src}, rate: {{constant: 50/s}}"
     text = f"{SCENARIO}load: {{x: {{{load}, to: 'vm-3:8080'}}, y: {{{load}, to: 'vm-2:81'}}}}\n"
-    record = run(scenario_from(text, tmp_path))
+    record = simulate_with_log(load_scenario_text(text, tmp_path))
     for name in ("x", "y"):
         outcomes = record.workloads[name].outcome_counts
         assert outcomes.sum() == outcomes[:, 0].sum() == 9
@@ -113,7 +113,7 @@ def scenario_with_moving_task(src: str) -> str:
 
 
 def test_external_clients_can_call_the_host_port_of_a_moving_task(tmp_path: Path) -> None:
-    scenario = scenario_from(scenario_with_moving_task("outside"), tmp_path)
+    scenario = load_scenario_text(scenario_with_moving_task("outside"), tmp_path)
 
     assert scenario.load["x"].to == "web:8080@vm-2"
 
@@ -123,4 +123,4 @@ def test_internal_clients_cannot_call_the_host_port_of_a_moving_task(
     src: str, tmp_path: Path
 ) -> None:
     with pytest.raises(ScenarioError, match=r"UNSUPPORTED load\.x\.to"):
-        scenario_from(scenario_with_moving_task(src), tmp_path)
+        load_scenario_text(scenario_with_moving_task(src), tmp_path)

@@ -7,7 +7,7 @@ from random import Random
 import numpy as np
 
 from netsim.simulation.analytic import fluid
-from tests.helpers import ROOT
+from tests.helpers import REPO_ROOT
 
 INF = float("inf")
 Flow = tuple[dict[int, float], float, float]  # Coefficients by resource, weight, maximum rate.
@@ -184,7 +184,7 @@ def test_event_recomputes_only_affected_flows() -> None:
 
 
 def test_end_times_match_simgrid() -> None:
-    path = ROOT / "tests" / "data" / "simgrid" / "star.csv"
+    path = REPO_ROOT / "tests" / "data" / "simgrid" / "star.csv"
     rows = np.genfromtxt(path, delimiter=",", names=True)
     flows = [
         (r["start_s"], r["bytes"], ({2 * int(r["from"]): 1.0, 2 * int(r["to"]) + 1: 1.0}, 1.0, INF))

@@ -15,7 +15,7 @@ import pytest
 
 from netsim.network.model.swarm_constants import swarm_table
 from netsim.simulation.controlplane.swarm import SwarmCluster
-from tests.helpers import S
+from tests.helpers import SECOND_PS
 from tests.simulation.controlplane.swarms import swarm, text
 from tests.simulation.controlplane.test_loaded import failed, record
 
@@ -71,7 +71,7 @@ def test_a_run_of_ten_seconds_begins_anew() -> None:
     """Its first end is after a run of 20 s, those at 1 and 2 s of seconds, the last one after 12 s."""
     at = (0, 1, 3, 16)
     found = world("unless-stopped", ", ".join(f"{{at: {k}s, kill_task: site}}" for k in at))
-    found.env.run(until=30 * S)
+    found.env.run(until=30 * SECOND_PS)
     gaps = [
         start - end
         for end, start in zip(times(found, "exited"), times(found, "started again"), strict=True)
@@ -85,7 +85,7 @@ def test_a_run_of_ten_seconds_begins_anew() -> None:
 )
 def test_how_often(policy: str, starts: int) -> None:
     found = world(policy, ", ".join(f"{{at: {k}s, kill_task: site}}" for k in (1, 4, 7, 10)))
-    found.env.run(until=20 * S)
+    found.env.run(until=20 * SECOND_PS)
     assert len(times(found, "started again")) == starts
     assert len(times(found, "exited")) == min(4, starts + 1)
 
@@ -97,7 +97,7 @@ def test_how_often(policy: str, starts: int) -> None:
 )
 def test_when_dockerd_or_the_node_is_back(fault: str, policy: str, back: bool) -> None:
     found = world(policy, f"{{at: 1s, {fault}: worker-1, for: 3s}}")
-    found.env.run(until=60 * S)
+    found.env.run(until=60 * SECOND_PS)
     starts = times(found, "started again")
     assert len(starts) == back
     assert found.standalone.by_name["site"].is_running == back
@@ -109,7 +109,7 @@ def test_when_dockerd_or_the_node_is_back(fault: str, policy: str, back: bool) -
 def test_live_restore_keeps_what_runs_and_starts_what_ended_meanwhile() -> None:
     for killed, starts in (("", 0), (", {at: 2s, kill_task: site}", 1)):
         found = world("always", "{at: 1s, kill_daemon: worker-1, for: 3s}" + killed, live=True)
-        found.env.run(until=30 * S)
+        found.env.run(until=30 * SECOND_PS)
         again = times(found, "started again")
         assert len(again) == starts
         assert found.standalone.by_name["site"].is_running

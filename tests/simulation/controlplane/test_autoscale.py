@@ -16,7 +16,7 @@ from netsim.simulation.controlplane.managers.autoscale import (
 )
 from netsim.simulation.coupling.fixed_point import FixedPointIteration
 from netsim.simulation.dataplane.engine import DataPlane, drain_requests
-from tests.helpers import S, scenario_from
+from tests.helpers import SECOND_PS, load_scenario_text
 from tests.simulation.controlplane.test_loaded import record
 
 TEXT = """netsim: 1
@@ -124,7 +124,7 @@ def test_it_follows_a_load_up_and_down_and_rests_in_its_cooldown(tmp_path: Path)
 
 def test_what_comes_before_a_decision_is_the_same_in_every_pass(tmp_path: Path) -> None:
     """Requests that have ended before it end at the same picosecond, whatever happens later."""
-    scenario = scenario_from(text(arrivals="{poisson: 150/s}", duration=20), tmp_path)
+    scenario = load_scenario_text(text(arrivals="{poisson: 150/s}", duration=20), tmp_path)
     model = build_model(scenario)
 
     def run(decisions: list[ScalingDecision]) -> RunRecord | ScalingDecision:
@@ -137,10 +137,10 @@ def test_what_comes_before_a_decision_is_the_same_in_every_pass(tmp_path: Path) 
 
     first = run([])
     assert isinstance(first, ScalingDecision)
-    assert (first.at_ps, first.detail.params["before"]) == (5 * S, 2)
-    found = [run([ScalingDecision(15 * S, "web", count)]) for count in (2, 12)]
+    assert (first.at_ps, first.detail.params["before"]) == (5 * SECOND_PS, 2)
+    found = [run([ScalingDecision(15 * SECOND_PS, "web", count)]) for count in (2, 12)]
     logs = [run.workloads["users"].log for run in found if isinstance(run, RunRecord)]
-    early = logs[0].finish_ps < 15 * S
+    early = logs[0].finish_ps < 15 * SECOND_PS
     assert early.sum() > 1500
     assert (logs[0].finish_ps[early] == logs[1].finish_ps[early]).all()
     assert not np.array_equal(logs[0].finish_ps, logs[1].finish_ps)
@@ -173,6 +173,8 @@ def test_a_service_that_scales_itself_sends_what_is_said_of_all_its_tasks(tmp_pa
     assert counts[0] == "2 to 5"
     assert counts[-1].endswith(" to 2")
     assert (
-        np.histogram(found.workloads["behind"].log.start_ps / S + 0.005, np.arange(21))[0].tolist()
+        np.histogram(found.workloads["behind"].log.start_ps / SECOND_PS + 0.005, np.arange(21))[
+            0
+        ].tolist()
         == [60] * 20
     )

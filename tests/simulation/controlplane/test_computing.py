@@ -9,7 +9,7 @@ from netsim.analysis.loading import loads
 from netsim.scenario.schema.services import ServiceSpec
 from netsim.simulation.controlplane.agents.cpu_bound_tasks import BusyThreadCpu
 from netsim.simulation.controlplane.environment import PicosecondEnvironment
-from tests.helpers import S
+from tests.helpers import SECOND_PS
 from tests.simulation.controlplane.swarms import swarm, text
 
 HEAD = "netsim: 1\nduration: 1s\nnodes: {m: {role: manager}}\nservices: {a: "
@@ -28,16 +28,16 @@ def ends(
     machine = BusyThreadCpu(env, cores, nodes)
 
     def one(k: int, at: float, node: int, spec: ServiceSpec, run: float | None):  # type: ignore[no-untyped-def]
-        yield env.timeout(round(at * S))
+        yield env.timeout(round(at * SECOND_PS))
 
         def done() -> None:
-            found[k] = env.now / S
+            found[k] = env.now / SECOND_PS
 
-        machine.start_threads(node, spec, None if run is None else round(run * S), done)
+        machine.start_threads(node, spec, None if run is None else round(run * SECOND_PS), done)
 
     for k, job in enumerate(jobs):
         env.process(one(k, *job))
-    env.run(until=10_000 * S)
+    env.run(until=10_000 * SECOND_PS)
     return found
 
 
@@ -112,7 +112,7 @@ def completed(
     """When the managers hear of the ends (s after the begin, which is 20 s before 0), of jobs on one worker of two cores."""
     job = JOB.format(replicas=replicas, busy=busy, rest=rest, more=more, run=run_s)
     world = swarm(text(job + events, workers=1, duration="120s"))
-    world.env.run(until=119 * S)
+    world.env.run(until=119 * SECOND_PS)
     return [float(str(row["t_s"])) + 20 for row in world.timeline if row["what"] == "complete"]
 
 

@@ -9,7 +9,7 @@ import pytest
 
 from netsim.results.records.run_record import RunRecord
 from netsim.simulation.controlplane.swarm import SwarmCluster
-from tests.helpers import S
+from tests.helpers import SECOND_PS
 from tests.simulation.controlplane.swarms import samples, seen, swarm, text, worlds
 from tests.simulation.controlplane.test_loaded import events, failed, record
 
@@ -48,7 +48,7 @@ def test_a_task_that_recovers_in_time_is_left_alone() -> None:
     """Two failures fit into 8 s, not three; afterwards the count begins anew."""
     faults = "faults: [{at: 1s, unhealthy: web.2, for: 8s}, {at: 20s, unhealthy: web.2, for: 8s}]"
     for found in worlds(text(WEB + faults, duration="40s"), 5):
-        found.env.run(until=39 * S)
+        found.env.run(until=39 * SECOND_PS)
         assert told(found, "unhealthy") == []
         assert len(told(found, "healthy again")) == 2
         assert [
@@ -61,7 +61,7 @@ def test_on_its_way_out_an_unhealthy_task_is_not_replaced_twice() -> None:
     """An update takes it while it drains."""
     acts = "operations: [{at: 12s, update: {web: {image: {name: two, shutdown_time: 1s}}}}]\n"
     world = swarm(text(WEB + acts + "faults: [{at: 1s, unhealthy: web.1}]", duration="120s"))
-    world.env.run(until=119 * S)
+    world.env.run(until=119 * SECOND_PS)
     alive = [task for task in world.store.services["web"].tasks if task.is_runnable]
     assert sorted(task.slot for task in alive) == [1, 2, 3]
     assert {task.spec.image.name for task in alive} == {"two"}
@@ -79,7 +79,7 @@ def test_a_process_that_starts_slower_than_its_checks_allow_never_runs(
     check = f"healthcheck: {{{period}interval: 4s}}"
     spec = f"services: {{web: {{replicas: 1, image: {{startup_time: 15s}}, {check}}}}}\n"
     world = swarm(text(spec + "faults: [{at: 1s, kill_task: web.1}]", duration="90s"))
-    world.env.run(until=89 * S)
+    world.env.run(until=89 * SECOND_PS)
     sick = [row for row in world.timeline if row["what"] == "unhealthy"]
     if runs:
         assert sick == []

@@ -11,7 +11,7 @@ import pytest
 
 from netsim.simulation.controlplane.managers.store import TaskState
 from netsim.simulation.controlplane.swarm import SwarmCluster
-from tests.helpers import S
+from tests.helpers import SECOND_PS
 from tests.simulation.controlplane.swarms import records, samples, swarm, text
 from tests.simulation.controlplane.test_loaded import events, failed, record
 
@@ -29,7 +29,7 @@ def job(
 
 def ran(scenario: str, until: int = 119) -> SwarmCluster:
     world = swarm(scenario)
-    world.env.run(until=until * S)
+    world.env.run(until=until * SECOND_PS)
     return world
 
 
@@ -58,8 +58,8 @@ def test_no_more_run_at_once_than_allowed() -> None:
         job(10, "max_concurrent: 3, image: {job_duration: {uniform: {low: 5s, high: 9s}}}")
     )
     most, alive = 0, 0
-    while world.env.now < 60 * S:
-        world.env.run(until=world.env.now + S // 10)
+    while world.env.now < 60 * SECOND_PS:
+        world.env.run(until=world.env.now + SECOND_PS // 10)
         alive = sum(c.is_alive for found in world.agents.containers for c in found.values())
         most = max(most, alive)
     assert most == 3
@@ -112,7 +112,7 @@ def test_tasks_on_a_dead_node_are_not_moved_and_fail_when_it_is_back() -> None:
     world = ran(job(4, spec, hit, duration="250s"), until=88)
     assert states(world) == {TaskState.COMPLETE: 2, TaskState.RUNNING: 2}
     assert times(world, "running") == []
-    world.env.run(until=249 * S)
+    world.env.run(until=249 * SECOND_PS)
     # Power again at 61 s, 30 s of boot, then the restart delay of 5 s and their 50 s once more.
     assert states(world) == {TaskState.COMPLETE: 4, TaskState.FAILED: 2}
     assert min(times(world, "running")) > 96
@@ -147,7 +147,7 @@ def test_a_task_that_fails_as_the_job_begins_anew_is_not_restarted() -> None:
     while not states(world)[TaskState.FAILED]:
         world.env.step()
     world.jobs.start_iteration(service, service.spec)
-    world.env.run(until=119 * S)
+    world.env.run(until=119 * SECOND_PS)
     found = Counter((task.version, task.state) for task in service.tasks)
     assert (
         found[1, TaskState.COMPLETE]

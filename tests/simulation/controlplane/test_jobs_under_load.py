@@ -10,7 +10,7 @@ import pytest
 from netsim.network.build import build_model
 from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
 from netsim.simulation.dataplane.engine import DataPlane
-from tests.helpers import S, scenario_from
+from tests.helpers import SECOND_PS, load_scenario_text
 
 TEXT = """
 netsim: 1
@@ -29,7 +29,7 @@ operations: [{at: 4s, scale: {job: 1}}]
 
 
 def test_requests_take_longer_while_a_job_computes(tmp_path: Path) -> None:
-    scenario = scenario_from(TEXT, tmp_path)
+    scenario = load_scenario_text(TEXT, tmp_path)
     record = simulate_with_control_plane(
         DataPlane, scenario, build_model(scenario), 3, 0, keep_requests=True
     )
@@ -37,7 +37,11 @@ def test_requests_take_longer_while_a_job_computes(tmp_path: Path) -> None:
     took = (log.finish_ps - log.start_ps) / 1e12
 
     def mean(since_s: int, until_s: int) -> float:
-        return float(took[(log.start_ps >= since_s * S) & (log.start_ps < until_s * S)].mean())
+        return float(
+            took[
+                (log.start_ps >= since_s * SECOND_PS) & (log.start_ps < until_s * SECOND_PS)
+            ].mean()
+        )
 
     # 4 ms of work, 40 times a second: 4.38 ms alone (M/D/1), and as processor sharing with a permanent customer 2 x 4 / (1 - 0.16), which is 5.14 ms
     # more; of 160 requests, of which one in ten waits for another, the mean is known to a tenth of that.

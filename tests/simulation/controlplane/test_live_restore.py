@@ -9,7 +9,7 @@ import pytest
 from netsim.results.assumptions import list_assumptions
 from netsim.simulation.controlplane.managers.store import TaskState
 from netsim.simulation.controlplane.swarm import SwarmCluster
-from tests.helpers import S
+from tests.helpers import SECOND_PS
 from tests.simulation.controlplane.swarms import swarm, text
 from tests.simulation.controlplane.test_loaded import events, failed, record
 
@@ -44,7 +44,7 @@ def test_a_short_absence_is_noticed_by_nobody_only_with_live_restore(live: bool)
         for task in found.store.services["web"].running_tasks
         if task.node == found.underlay.index["worker-1"]
     }
-    found.env.run(until=60 * S)
+    found.env.run(until=60 * SECOND_PS)
     assert alive(found) == 8
     assert found.has_converged()
     assert seen(found, "node down") == 0
@@ -60,10 +60,10 @@ def test_after_a_long_absence_what_was_replaced_is_stopped() -> None:
         for task in found.store.services["web"].running_tasks
         if task.node == found.underlay.index["worker-1"]
     }
-    found.env.run(until=60 * S)
+    found.env.run(until=60 * SECOND_PS)
     assert alive(found) == 8 + len(before)
     assert seen(found, "node down") == 1
-    found.env.run(until=110 * S)
+    found.env.run(until=110 * SECOND_PS)
     assert alive(found) == 8
     assert found.has_converged()
     assert {task.state for task in before} == {TaskState.SHUTDOWN}
@@ -73,7 +73,7 @@ def test_after_a_long_absence_what_was_replaced_is_stopped() -> None:
 def test_a_task_that_ends_meanwhile_is_told_as_what_it_was(live: bool) -> None:
     job = "services: {job: {mode: replicated-job, replicas: 5, image: {job_duration: 30s}}}\n"
     found = world("{at: 1s, kill_daemon: worker-1, for: 12s}", live, job)
-    found.env.run(until=60 * S)
+    found.env.run(until=60 * SECOND_PS)
     assert found.store.services["job"].job.completed == 5
     assert seen(found, "failed") == 0
 
@@ -85,7 +85,7 @@ def test_a_new_dockerd_counts_failed_checks_anew() -> None:
     found = world(
         "{at: 1s, unhealthy: web.1}, {at: 10s, kill_daemon: worker-1, for: 1s}", True, service
     )
-    found.env.run(until=60 * S)
+    found.env.run(until=60 * SECOND_PS)
     (sick,) = [float(str(row["t_s"])) for row in found.timeline if row["what"] == "unhealthy"][:1]
     assert 11 + 3 * 4 <= sick < 11.5 + 3 * 4
 

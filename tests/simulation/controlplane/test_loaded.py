@@ -20,7 +20,7 @@ from netsim.simulation.controlplane.simulate import build_swarm
 from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from netsim.simulation.dataplane.engine import DataPlane
-from tests.helpers import S, scenario_from
+from tests.helpers import SECOND_PS, load_scenario_text
 
 TEXT = """netsim: 1
 duration: 20s
@@ -45,7 +45,7 @@ def events(faults: str = "", operations: str = "", duration: int = 20, rate: int
 
 
 def record(text: str, folder: Path, replication: int = 0) -> RunRecord:
-    scenario = scenario_from(text, folder)
+    scenario = load_scenario_text(text, folder)
     return simulate_with_control_plane(
         DataPlane, scenario, build_model(scenario), 3, replication, keep_requests=True
     )
@@ -57,7 +57,7 @@ def log(text: str, folder: Path) -> RequestLog:
 
 def failed(found: RequestLog) -> list[float]:
     """When the requests began that failed (s)."""
-    return [float(at) / S for at in found.start_ps[found.outcome != 0]]
+    return [float(at) / SECOND_PS for at in found.start_ps[found.outcome != 0]]
 
 
 LINKS = (
@@ -106,7 +106,9 @@ def test_a_kept_connection_hears_that_its_back_end_was_removed_when_it_is_used_a
     wrong = asked.outcome != 0
     assert {REQUEST_OUTCOMES[int(fate)] for fate in asked.outcome[wrong]} == {"reset"}
     assert wrong.sum() == 2
-    for begin, end in zip(asked.start_ps[wrong] / S, asked.finish_ps[wrong] / S, strict=True):
+    for begin, end in zip(
+        asked.start_ps[wrong] / SECOND_PS, asked.finish_ps[wrong] / SECOND_PS, strict=True
+    ):
         tries = [begin + wait for wait in (0.2, 0.4, 0.8, 1.6, 3.2, 6.4, 12.8)]
         assert end == pytest.approx(next(at for at in tries if at > 5 + gone - 0.01), abs=0.02)
 
@@ -190,7 +192,7 @@ def test_scaling_to_nothing_leaves_nobody(tmp_path: Path) -> None:
     wrong = failed(found)
     # 1 s for the agent, then weight 0 everywhere: no destination is left.
     assert 6 < min(wrong) < 8
-    assert (found.outcome[found.start_ps > 8 * S] != 0).all()
+    assert (found.outcome[found.start_ps > 8 * SECOND_PS] != 0).all()
 
 
 def test_a_container_that_the_outside_asks_joins_and_leaves_a_network(tmp_path: Path) -> None:
@@ -219,9 +221,9 @@ def test_an_update_attaches_a_service_to_a_second_network(tmp_path: Path) -> Non
     """All tasks are replaced one by one, the new ones have both networks, and the mesh goes on serving."""
     act = "{at: 2s, update: {web: {networks: [shop, more], update_config: {order: start-first, parallelism: 4}}}}"
     text = events(operations=act, duration=30)
-    scenario = scenario_from(text, tmp_path)
+    scenario = load_scenario_text(text, tmp_path)
     swarm = build_swarm(build_model(scenario), 3, 0)
-    swarm.env.run(until=29 * S)
+    swarm.env.run(until=29 * SECOND_PS)
     slots = swarm.store.services["web"].group_by_slot()
     running = [
         task for tasks in slots.values() for task in tasks if task.state == TaskState.RUNNING
@@ -279,12 +281,12 @@ def checked(faults: str, folder: Path, until: int = 40) -> list[tuple[CommandKin
     text = events(faults, duration=until).replace(
         "nodes: [m-1], healthcheck: none", "healthcheck: {interval: 2s, failures: 3, timeout: 1s}"
     )
-    scenario = scenario_from(text, folder)
+    scenario = load_scenario_text(text, folder)
     model = build_model(scenario)
     swarm = build_swarm(model, 3, 0)
-    swarm.env.run(until=until * S)
+    swarm.env.run(until=until * SECOND_PS)
     found: list[DataPlaneCommand] = list(build_node_check_commands(model, swarm.journal.commands))
-    return [(c.kind, c.subject, c.at_ps / S) for c in found]
+    return [(c.kind, c.subject, c.at_ps / SECOND_PS) for c in found]
 
 
 def test_the_entry_leaves_a_node_out_after_its_failed_checks_and_takes_it_back(
@@ -309,7 +311,7 @@ def test_the_entry_leaves_a_node_out_after_its_failed_checks_and_takes_it_back(
 
 def test_when_the_only_entry_fails_everything_does(tmp_path: Path) -> None:
     found = log(events("{at: 5s, link_down: m-1, for: 4s}"), tmp_path)
-    start = found.start_ps / S
+    start = found.start_ps / SECOND_PS
     during = (start > 5) & (
         start < 8.4
     )  # a SYN of 8.5 s would come again at 9.5 s, after its time-out
@@ -347,7 +349,7 @@ def test_a_container_joins_a_network_and_leaves_it(tmp_path: Path) -> None:
         ("disconnected", "box", "shop"),
     ]
     requests = found.workloads["users"].log
-    at, fate = requests.start_ps / S, requests.outcome
+    at, fate = requests.start_ps / SECOND_PS, requests.outcome
     # Nobody knows the name before; its node knows it at once, the others after some gossip ticks of 200 ms.
     assert set(fate[at < 5].tolist()) == {REQUEST_OUTCOMES.index("dns")}
     assert not fate[(at > 7) & (at < 11.6)].any()
@@ -365,9 +367,9 @@ def test_addresses_of_tasks_that_come_and_go_do_not_run_out(tmp_path: Path) -> N
     of those that run in the end nobody holds that of another."""
     acts = "{at: 1s, scale: {web: 1}}, {at: 12s, scale: {web: 240}}"
     text = events(operations=acts, duration=50, rate=20).replace("replicas: 8", "replicas: 240")
-    scenario = scenario_from(text, tmp_path)
+    scenario = load_scenario_text(text, tmp_path)
     swarm = build_swarm(build_model(scenario), 3, 0)
-    swarm.env.run(until=50 * S)  # sixty starts on each node, beside other work
+    swarm.env.run(until=50 * SECOND_PS)  # sixty starts on each node, beside other work
     assert len(swarm.journal.runtime_tasks) == 239
     plain = build_model(scenario)
     model = with_runtime_tasks(plain, swarm.journal.runtime_tasks)
@@ -402,7 +404,7 @@ def test_load_comes_from_the_task_that_takes_a_dead_ones_slot(tmp_path: Path) ->
     """A third of the load is not sent from the end of src.1 on until its replacement runs: a second's delay and its start."""
     text = SENDING + "faults: [{at: 3s, kill_task: src.1}]\n"
     found = record(text, tmp_path)
-    starts = found.workloads["sent"].log.start_ps / S
+    starts = found.workloads["sent"].log.start_ps / SECOND_PS
     (ended,) = (float(row["t_s"]) for row in found.timeline if row["what"] == "failed")
     (began,) = (float(row["t_s"]) for row in found.timeline if row["what"] == "running")
     assert 3 < ended < 3.5
@@ -417,7 +419,7 @@ def test_an_update_of_the_senders_leaves_the_load_as_it_is(tmp_path: Path) -> No
     """start-first: each new task takes the place of the one in its slot, which is then stopped."""
     text = SENDING + "operations: [{at: 1s, update: {src: {image: new}}}]\n"
     found = record(text, tmp_path).workloads["sent"].log
-    assert np.histogram(found.start_ps / S, np.arange(13))[0].tolist() == [60] * 12
+    assert np.histogram(found.start_ps / SECOND_PS, np.arange(13))[0].tolist() == [60] * 12
     assert not found.outcome.any()
 
 
@@ -438,10 +440,10 @@ def test_a_service_that_is_scaled_sends_what_is_said_of_all_its_tasks(
     """The rate and the number of users stay, whoever they are shared among, from the very end of a task's process on."""
     found = scaled_senders(tmp_path, f"operations: [{{at: 3s, scale: {{src: {to}}}}}]")
     sent = found.workloads["sent"].log
-    assert np.histogram(sent.start_ps / S, np.arange(13))[0].tolist() == [60] * 12
+    assert np.histogram(sent.start_ps / SECOND_PS, np.arange(13))[0].tolist() == [60] * 12
     assert (sent.outcome != 0).sum() <= 2  # what was open where a process ended
     kept = found.workloads["kept"].log
-    rate = np.histogram(kept.start_ps / S, np.arange(13))[0]
+    rate = np.histogram(kept.start_ps / SECOND_PS, np.arange(13))[0]
     assert rate[8:].mean() == pytest.approx(
         rate[:3].mean(), rel=0.05
     )  # six users who think for 100 ms
@@ -454,7 +456,7 @@ def test_a_service_scaled_to_nothing_and_back_sends_nothing_between(tmp_path: Pa
     assert len(running) == 2
     assert all(6 < at < 8 for at in running)
     for name in ("sent", "kept"):
-        starts = found.workloads[name].log.start_ps / S
+        starts = found.workloads[name].log.start_ps / SECOND_PS
         ended = starts[starts < 6].max()
         assert 4 < ended < 5.5  # after the rows are out of the tables and SIGTERM
         assert not (
@@ -462,7 +464,7 @@ def test_a_service_scaled_to_nothing_and_back_sends_nothing_between(tmp_path: Pa
         ).any()  # the managers hear of it later
         assert (starts > 9).sum() > 100
     assert (
-        np.histogram(found.workloads["sent"].log.start_ps / S, np.arange(9, 13))[0].tolist()
+        np.histogram(found.workloads["sent"].log.start_ps / SECOND_PS, np.arange(9, 13))[0].tolist()
         == [60] * 3
     )
 
@@ -473,7 +475,7 @@ def test_a_slot_that_scaling_takes_away_while_its_task_is_dead_leaves_its_share(
     """src.3 is killed and its replacement waits for a second when the count goes down to 2: tasks that do not run are the first
     to go, so a third of the load is missing from the kill to the scaling, and nothing later."""
     events = "faults: [{at: 3s, kill_task: src.3}]\noperations: [{at: 3600ms, scale: {src: 2}}]"
-    sent = scaled_senders(tmp_path, events).workloads["sent"].log.start_ps / S
+    sent = scaled_senders(tmp_path, events).workloads["sent"].log.start_ps / SECOND_PS
     counts = np.histogram(sent, np.arange(0, 12.2, 0.2) - 0.005)[0]  # borders between two arrivals
     assert counts[:15].tolist() == [12] * 15
     assert counts[15:18].sum() == pytest.approx(24, abs=1)
@@ -490,7 +492,7 @@ def test_a_process_of_a_node_sends_again_when_the_node_is_up_again(tmp_path: Pat
     )
     found = record(text, tmp_path)
     starts, up = (
-        found.workloads["sent"].log.start_ps / S,
+        found.workloads["sent"].log.start_ps / SECOND_PS,
         5 + 2 + 30,
     )  # the power is back after 2 s, and the boot takes 30 s
     assert not ((starts > 5) & (starts < up)).any()
@@ -514,7 +516,7 @@ def test_a_node_asks_its_own_port_in_mode_host_over_a_kill(tmp_path: Path, conne
     found = record(text, tmp_path)
     log = found.workloads["own"].log
     (began,) = (float(row["t_s"]) for row in found.timeline if row["what"] == "running")
-    starts = log.start_ps / S
+    starts = log.start_ps / SECOND_PS
     between = (starts > 4.05) & (starts < began - 0.5)
     assert 6 < began < 9
     assert between.sum() > 50
@@ -532,7 +534,7 @@ def test_a_node_is_refused_by_its_own_port_when_the_task_has_moved_on(tmp_path: 
         + "operations: [{at: 3s, drain: w-1}, {at: 8s, activate: w-1}]\n"
     )
     log = record(text, tmp_path).workloads["own"].log
-    starts = log.start_ps / S
+    starts = log.start_ps / SECOND_PS
     assert {REQUEST_OUTCOMES[fate] for fate in log.outcome[(starts > 6.5) & (starts < 8)]} == {
         "refused"
     }

@@ -18,7 +18,7 @@ from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
 from netsim.simulation.coupling.host_ports import HostPortTarget, _build_listing_commands
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from netsim.simulation.dataplane.engine import DataPlane
-from tests.helpers import S, scenario_from
+from tests.helpers import SECOND_PS, load_scenario_text
 
 TEXT = """netsim: 1
 duration: 20s
@@ -49,7 +49,7 @@ EVERY_2_S = "{interval: 2s, failures: 3, timeout: 1s}"
 
 
 def record(text: str, folder: Path, rate: int = 50, seed: int = 3) -> RunRecord:
-    scenario = scenario_from(text.replace("RATE", str(rate)), folder)
+    scenario = load_scenario_text(text.replace("RATE", str(rate)), folder)
     return simulate_with_control_plane(
         DataPlane, scenario, build_model(scenario), seed, 0, keep_requests=True
     )
@@ -60,14 +60,14 @@ def ports(event: str, replicas: int = 3, check: str = EVERY_2_S) -> str:
 
 
 def fates(log: RequestLog, since: float = 0, until: float = 1e9) -> set[str]:
-    when = (log.start_ps >= since * S) & (log.start_ps < until * S)
+    when = (log.start_ps >= since * SECOND_PS) & (log.start_ps < until * SECOND_PS)
     return {REQUEST_OUTCOMES[int(fate)] for fate in log.outcome[when]}
 
 
 def wrong(log: RequestLog, fate: str | None = None) -> list[float]:
     """When the requests began that failed (s)."""
     bad = log.outcome != 0 if fate is None else log.outcome == REQUEST_OUTCOMES.index(fate)
-    return [float(at) / S for at in log.start_ps[bad]]
+    return [float(at) / SECOND_PS for at in log.start_ps[bad]]
 
 
 def test_who_looks_up_meets_the_dead_until_gossip_takes_their_addresses(tmp_path: Path) -> None:
@@ -90,11 +90,11 @@ def test_who_looks_up_meets_the_dead_until_gossip_takes_their_addresses(tmp_path
 
 def test_who_keeps_an_answer_keeps_a_dead_address(tmp_path: Path) -> None:
     """One client has one address: all of its requests fail from the crash on, or none does; both come about."""
-    model, seen = build_model(scenario_from(TEXT.replace("RATE", "50"), tmp_path)), set()
+    model, seen = build_model(load_scenario_text(TEXT.replace("RATE", "50"), tmp_path)), set()
     for seed in range(5, 10):
         found = record(TEXT + "faults: [{at: 5s, crash: w-2}]\n", tmp_path, seed=seed)
         log = found.workloads["keeps"].log
-        after = log.start_ps >= 5 * S
+        after = log.start_ps >= 5 * SECOND_PS
         failing = int((log.outcome[after] != 0).sum())
         assert failing in (0, int(after.sum()))
         served = {t: found.resources[f"rr.{t}/workers"].served for t in range(1, 9)}
@@ -148,7 +148,7 @@ def test_a_lookup_costs_what_its_records_cost_at_that_time(tmp_path: Path) -> No
     )
     log = record(text, tmp_path, rate=5).workloads["asks"].log
     cost = (
-        build_model(scenario_from(text.replace("RATE", "5"), tmp_path))
+        build_model(load_scenario_text(text.replace("RATE", "5"), tmp_path))
         .nodes["m-1"]
         .profile.cost("dns.answer")
     )
@@ -230,26 +230,30 @@ def test_a_new_task_waits_for_its_nodes_port(order: str, tmp_path: Path) -> None
 def test_the_entrys_checks_of_a_port() -> None:
     """A task listens for 10 s, its successor from 20 s on; the node is not reached from 30 to 31 and from 40 s on."""
     place = HostPortTarget(
-        tasks=[(0, "old"), (20 * S, "new")],
-        listening_periods=[(0, 10 * S), (20 * S, 10**9 * S)],
-        outage_periods=[(30 * S, 31 * S), (40 * S, 10**9 * S)],
+        tasks=[(0, "old"), (20 * SECOND_PS, "new")],
+        listening_periods=[(0, 10 * SECOND_PS), (20 * SECOND_PS, 10**9 * SECOND_PS)],
+        outage_periods=[(30 * SECOND_PS, 31 * SECOND_PS), (40 * SECOND_PS, 10**9 * SECOND_PS)],
         is_initially_listed=True,
     )
     check = LoadBalancerHealthcheck.model_validate(
         {"interval": "2s", "failures": 3, "timeout": "1s"}
     )
-    told = list(run_health_checks(place, check, S // 1000, 0, 60 * S))
+    told = list(run_health_checks(place, check, SECOND_PS // 1000, 0, 60 * SECOND_PS))
     # Refusals come back after a round trip (checks at 10, 12, 14 s), silence after the time-out (40, 42, 44 s).
-    assert told == [(14 * S + S // 1000, False), (20 * S + S // 1000, True), (45 * S, False)]
+    assert told == [
+        (14 * SECOND_PS + SECOND_PS // 1000, False),
+        (20 * SECOND_PS + SECOND_PS // 1000, True),
+        (45 * SECOND_PS, False),
+    ]
     rows = [(row.kind, row.subject, row.at_ps) for row in _build_listing_commands(place, told, 0)]
     assert rows == [
         (CommandKind.HOST_PORT_REMOVE, "new", 0),
-        (CommandKind.HOST_PORT_REMOVE, "old", 14 * S + S // 1000),
-        (CommandKind.HOST_PORT_ADD, "new", 20 * S + S // 1000),
-        (CommandKind.HOST_PORT_REMOVE, "new", 45 * S),
+        (CommandKind.HOST_PORT_REMOVE, "old", 14 * SECOND_PS + SECOND_PS // 1000),
+        (CommandKind.HOST_PORT_ADD, "new", 20 * SECOND_PS + SECOND_PS // 1000),
+        (CommandKind.HOST_PORT_REMOVE, "new", 45 * SECOND_PS),
     ]
     (first, *swap) = _build_listing_commands(
-        HostPortTarget(tasks=[(0, "old"), (20 * S, "new")], is_initially_listed=True), [], 0
+        HostPortTarget(tasks=[(0, "old"), (20 * SECOND_PS, "new")], is_initially_listed=True), [], 0
     )
     assert first == DataPlaneCommand(CommandKind.HOST_PORT_REMOVE, "new", 0)
     assert [(row.kind, row.subject) for row in swap] == [

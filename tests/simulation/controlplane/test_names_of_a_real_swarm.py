@@ -17,7 +17,7 @@ import pytest
 from scipy.stats import binom
 
 from netsim.simulation.dataplane.commands import NEVER_PS, CommandKind, DataPlaneCommand
-from tests.helpers import S
+from tests.helpers import SECOND_PS
 from tests.simulation.controlplane.swarms import swarm, text
 
 DATA = Path(__file__).parents[2] / "data" / "swarm" / "names.jsonl"
@@ -60,7 +60,7 @@ def changes(event: str, duration: str, number: int) -> list[list[DataPlaneComman
 def rows(change: DataPlaneCommand) -> list[float]:
     """When each node heard of a row (s), the first of them its own."""
     assert change.times_ps is not None
-    return sorted(float(at) / S for at in change.times_ps[change.times_ps < NEVER_PS])
+    return sorted(float(at) / SECOND_PS for at in change.times_ps[change.times_ps < NEVER_PS])
 
 
 @pytest.mark.slow
@@ -89,7 +89,9 @@ def test_a_stopped_tasks_address_goes_2_s_before_its_process() -> None:
     event = "operations: [{at: 1s, scale: {rr: 7, vip: 3}}]\n"
     lag, ends = [], []
     for journal in changes(event, "8s", COUNT):
-        gone = {c.subject: c.at_ps / S for c in journal if c.kind == CommandKind.TASK_EXITED}
+        gone = {
+            c.subject: c.at_ps / SECOND_PS for c in journal if c.kind == CommandKind.TASK_EXITED
+        }
         for change in journal:
             if change.kind == CommandKind.BACKEND_WEIGHT:
                 heard = rows(change)
@@ -135,7 +137,7 @@ EMPTIED = "operations: [{at: 1s, scale: {vip: 0}}]\n"
 def test_the_addresses_of_four_tasks_go_before_the_first_process_ends() -> None:
     early = []
     for journal in changes(EMPTIED, "8s", COUNT):
-        ended = [c.at_ps / S for c in journal if c.kind == CommandKind.TASK_EXITED]
+        ended = [c.at_ps / SECOND_PS for c in journal if c.kind == CommandKind.TASK_EXITED]
         early.append(
             min(ended) - max(rows(c)[-1] for c in journal if c.kind == CommandKind.BACKEND_WEIGHT)
         )
@@ -149,7 +151,7 @@ def test_a_virtual_address_keeps_its_name_until_the_last_task_has_ended() -> Non
     """The name goes with the last row, on every node."""
     late = []
     for journal in changes(EMPTIED, "8s", COUNT):
-        ended = [c.at_ps / S for c in journal if c.kind == CommandKind.TASK_EXITED]
+        ended = [c.at_ps / SECOND_PS for c in journal if c.kind == CommandKind.TASK_EXITED]
         late.append(
             max(rows(c)[-1] for c in journal if c.kind == CommandKind.BACKEND_REMOVE) - max(ended)
         )

@@ -9,7 +9,7 @@ import pytest
 
 from netsim.network.build import build_model
 from netsim.simulation.controlplane.simulate import build_swarm
-from tests.helpers import scenario_from
+from tests.helpers import load_scenario_text
 
 TEXT = """netsim: 1
 duration: 60s
@@ -22,7 +22,7 @@ services: {web: {replicas: 4, networks: [net], update_config: {parallelism: 0}}}
 
 
 def swarm(folder: Path, rest: str) -> Any:
-    found = build_swarm(build_model(scenario_from(TEXT % rest, folder)), 1, 0)
+    found = build_swarm(build_model(load_scenario_text(TEXT % rest, folder)), 1, 0)
     found.env.run(until=60 * 10**12)
     return found
 

@@ -27,11 +27,11 @@ from netsim.simulation.coupling.fixed_point import (
 )
 from netsim.simulation.dataplane.commands import CommandKind
 from netsim.simulation.dataplane.engine import DataPlane
-from tests.helpers import S, scenario_from
+from tests.helpers import SECOND_PS, load_scenario_text
 from tests.simulation.controlplane.messages import assert_contains_message
 from tests.simulation.controlplane.swarms import swarm, text, view
 
-MS = S // 1000
+MS = SECOND_PS // 1000
 TICK = 200 * MS
 
 
@@ -70,7 +70,7 @@ def test_what_a_slow_link_holds_is_gone_soon_after_it_is_fast_again() -> None:
     """12 MB at 1 kbit/s would take a day; the link has its rate back 3 s after the first look, and is empty 10 ms later."""
     waits, none = (8_640_000, 8_640_000, 1, 0), np.zeros(1, np.int8)
     moments = [
-        (at * S, np.array([steps], np.int32), none)
+        (at * SECOND_PS, np.array([steps], np.int32), none)
         for at, steps in zip((0, 2, 3, 4), waits, strict=True)
     ]
     found = LinkLoadTrace(10 * MS, TICK, moments).enforce_fifo_order()
@@ -83,7 +83,7 @@ def test_an_agent_gives_up_a_heartbeat_after_5_s() -> None:
     scenario = text("", managers=1, workers=1)
     for wait, down in ((2400, False), (2600, True)):
         world = loaded(scenario, wait, [1, 2])
-        world.env.run(until=30 * S)
+        world.env.run(until=30 * SECOND_PS)
         assert [row["who"] for row in world.timeline if row["what"] == "node down"] == [
             "worker-1"
         ] * down
@@ -93,10 +93,13 @@ def test_what_tcp_loses_comes_again_after_its_time_outs() -> None:
     """The mean of repeats at a loss of 30 %: 0.2 s and a round trip, doubled each time, by the chance of so many losses;
     2,000 draws, of which the mean is off by 5 standard errors once in a million."""
     world = loaded(text("", managers=1, workers=1), 0, [1], tenths=3)
-    world.env.run(until=-19 * S)
+    world.env.run(until=-19 * SECOND_PS)
     assert world.underlay.get_loss_rate(1, 0) == pytest.approx(0.3)
     assert world.underlay.get_loss_rate(0, 1) == 0
-    found = np.array([world.context.tcp.draw_extra_delay_ps("test", 1, 0) for _ in range(2000)]) / S
+    found = (
+        np.array([world.context.tcp.draw_extra_delay_ps("test", 1, 0) for _ in range(2000)])
+        / SECOND_PS
+    )
     wanted = sum(0.7 * 0.3**k * 0.2 * (2**k - 1) for k in range(7)) + 0.3**7 * 0.2 * 127
     assert np.mean(found) == pytest.approx(wanted, abs=5 * np.std(found) / 2000**0.5)
     assert {round(x, 9) for x in found} <= {round(0.2 * (2**k - 1), 9) for k in range(8)}
@@ -118,7 +121,7 @@ def test_more_load_never_lets_gossip_see_a_death_earlier() -> None:
         found = []
         for replication in range(15):
             world = loaded(scenario, wait, slice(None), tenths, replication)
-            world.env.run(until=40 * S)
+            world.env.run(until=40 * SECOND_PS)
             removed = collect_failovers(world)[0]["gossip_removed_s"]
             found.append(37.0 if removed is None else float(removed))
         medians.append(np.median(found))
@@ -133,7 +136,7 @@ def test_gossip_takes_a_node_for_dead_whose_answers_are_late() -> None:
         world = loaded(text("", workers=7), wait, [14])  # the port to worker-2 is row 10 + 4
         seen = 0
         for until in range(-19, 31):
-            world.env.run(until=until * S)
+            world.env.run(until=until * SECOND_PS)
             seen = max(seen, int(view(world)[:4, 4].max()))
         assert seen == worst
 
@@ -159,14 +162,14 @@ FAULT = "faults: [{at: 40s, kill_task: web.1}]\n"
 
 
 def record(written: str, folder: Path) -> RunRecord:
-    scenario = scenario_from(written, folder)
+    scenario = load_scenario_text(written, folder)
     return simulate_with_control_plane(
         DataPlane, scenario, build_model(scenario), 3, 0, keep_requests=True
     )
 
 
 def passes(written: str, folder: Path) -> FixedPointIteration:
-    model = build_model(scenario_from(written, folder))
+    model = build_model(load_scenario_text(written, folder))
     return FixedPointIteration(DataPlane, model, 3, 0, lambda now_ps: False, keep_requests=True)
 
 
@@ -218,9 +221,9 @@ def test_what_comes_before_the_first_other_change_is_final(tmp_path: Path) -> No
     first = run.run_control_plane()
     plane, run.link_load, *_ = run.run_data_plane(first)
     second = run.run_control_plane()
-    since = find_first_difference(first.commands, second.commands, -S, 45 * S)
+    since = find_first_difference(first.commands, second.commands, -SECOND_PS, 45 * SECOND_PS)
     assert since is not None
-    assert 5 * S < since < 40 * S
+    assert 5 * SECOND_PS < since < 40 * SECOND_PS
     other, seen, *_ = run.run_data_plane(second)
     early = [
         [moment for moment in load.changes if moment[0] <= since] for load in (run.link_load, seen)
@@ -231,7 +234,7 @@ def test_what_comes_before_the_first_other_change_is_final(tmp_path: Path) -> No
     assert logs[0] is not logs[1]
     run.link_load = seen
     third = run.run_control_plane()
-    later = find_first_difference(second.commands, third.commands, -S, 45 * S)
+    later = find_first_difference(second.commands, third.commands, -SECOND_PS, 45 * SECOND_PS)
     assert later is None or later > since
 
 
@@ -254,7 +257,7 @@ operations: [{at: 5s, update: {web: {image: {name: two, size: 100MB}}}}]
 def test_pulls_and_data_share_a_link(size: str, least: float, most: float, tmp_path: Path) -> None:
     """100 MB are 8 s of 100 Mbit/s; beside 32 Mbit/s of requests (and headers of 4 %) 67 are left of it, and beside 96 the
     half, which the data have as well: they wait."""
-    scenario = scenario_from(PULL.replace("SIZE", size), tmp_path)
+    scenario = load_scenario_text(PULL.replace("SIZE", size), tmp_path)
     run = FixedPointIteration(
         DataPlane, build_model(scenario), 3, 0, lambda now_ps: False, keep_requests=True
     )
@@ -264,16 +267,20 @@ def test_pulls_and_data_share_a_link(size: str, least: float, most: float, tmp_p
         for change in run.run_control_plane().commands
         if change.kind == CommandKind.BACKGROUND_TRAFFIC
     ]
-    shares = [change for change in told if change.at_ps > -S]
+    shares = [change for change in told if change.at_ps > -SECOND_PS]
     gossip = {
-        (c.subject, c.link.direction): c.value for c in told if c.at_ps == -S and c.link is not None
+        (c.subject, c.link.direction): c.value
+        for c in told
+        if c.at_ps == -SECOND_PS and c.link is not None
     }
     assert [c.value - gossip["w-1", "receives"] for c in shares] == [50_000_000, 0]
     assert {c.subject for c in shares} == {"w-1"}
-    took = (shares[1].at_ps - shares[0].at_ps) / S
+    took = (shares[1].at_ps - shares[0].at_ps) / SECOND_PS
     assert least <= took <= most
     requests = found.workloads["users"].log
-    during = (requests.start_ps > shares[0].at_ps + S) & (requests.start_ps < shares[1].at_ps)
+    during = (requests.start_ps > shares[0].at_ps + SECOND_PS) & (
+        requests.start_ps < shares[1].at_ps
+    )
     before = requests.start_ps < shares[0].at_ps
     slower = np.mean((requests.finish_ps - requests.start_ps)[during]) / np.mean(
         (requests.finish_ps - requests.start_ps)[before]

@@ -27,7 +27,7 @@ from netsim.simulation.dataplane.commands import (
     DataPlaneCommand,
 )
 from netsim.simulation.dataplane.engine import DataPlane
-from tests.helpers import S, scenario_from
+from tests.helpers import SECOND_PS, load_scenario_text
 
 TEXT = """netsim: 1
 duration: 40s
@@ -52,7 +52,7 @@ def record(
     text: str,
     folder: Path,
 ) -> RunRecord:
-    scenario = scenario_from(text, folder)
+    scenario = load_scenario_text(text, folder)
     return simulate_with_control_plane(
         DataPlane, scenario, build_model(scenario), 3, 0, keep_requests=True
     )
@@ -60,9 +60,9 @@ def record(
 
 def tenures(text: str, folder: Path) -> list[tuple[str, str, float, float]]:
     """Tasks that begin while the clock runs: name, the last part of the address, begin and end (s)."""
-    scenario = scenario_from(text, folder)
+    scenario = load_scenario_text(text, folder)
     found = run_control_plane(build_model(scenario), 3, 0)
-    times = {(c.kind, c.subject): c.at_ps / S for c in found.commands if c.times_ps is None}
+    times = {(c.kind, c.subject): c.at_ps / SECOND_PS for c in found.commands if c.times_ps is None}
     return [
         (
             new.name,
@@ -75,7 +75,7 @@ def tenures(text: str, folder: Path) -> list[tuple[str, str, float, float]]:
 
 
 def fates(log: RequestLog, since: float, until: float) -> Counter[str]:
-    when = (log.start_ps >= since * S) & (log.start_ps < until * S)
+    when = (log.start_ps >= since * SECOND_PS) & (log.start_ps < until * SECOND_PS)
     return Counter(REQUEST_OUTCOMES[int(fate)] for fate in log.outcome[when])
 
 
@@ -84,7 +84,7 @@ def test_another_service_behind_the_address_refuses(tmp_path: Path) -> None:
     for as long as that task of db lives, then silence."""
     text = killed("web.1", *["db.1"] * 11)
     first = (
-        build_model(scenario_from(text, tmp_path))
+        build_model(load_scenario_text(text, tmp_path))
         .tasks["web.1"]
         .addresses["shop"]
         .rpartition(".")[2]
@@ -106,7 +106,7 @@ def test_a_task_of_the_same_service_behind_the_address_serves(tmp_path: Path) ->
     """Only web.1 dies, until it gets its first address again: to a node that has heard of nothing all is as before."""
     text = killed(*["web.1"] * 11)
     first = (
-        build_model(scenario_from(text, tmp_path))
+        build_model(load_scenario_text(text, tmp_path))
         .tasks["web.1"]
         .addresses["shop"]
         .rpartition(".")[2]
@@ -131,7 +131,7 @@ services:
 
 
 def row(what: CommandKind, task: str, *times_s: float) -> DataPlaneCommand:
-    times = np.array([NEVER_PS if at < 0 else round(at * S) for at in times_s], np.int64)
+    times = np.array([NEVER_PS if at < 0 else round(at * SECOND_PS) for at in times_s], np.int64)
     return DataPlaneCommand(what, task, value=int(what == CommandKind.BACKEND_ADD), times_ps=times)
 
 
@@ -145,9 +145,9 @@ def story(
         service, f"{service}.1.9", 1, node, scenario.services[service], old.addresses
     )
     changes = [
-        DataPlaneCommand(CommandKind.SANDBOX_REMOVED, "web.1", 2 * S),
+        DataPlaneCommand(CommandKind.SANDBOX_REMOVED, "web.1", 2 * SECOND_PS),
         row(CommandKind.BACKEND_REMOVE, "web.1", *dropped),
-        DataPlaneCommand(CommandKind.TASK_LISTENING, later.name, 5 * S),
+        DataPlaneCommand(CommandKind.TASK_LISTENING, later.name, 5 * SECOND_PS),
         row(CommandKind.BACKEND_ADD, later.name, *added),
     ]
     return with_runtime_tasks(build_model(scenario), [later]), changes
@@ -161,7 +161,7 @@ def told(
             c.subject,
             c.value,
             c.groups,
-            [-1 if at == NEVER_PS else at / S for at in c.times_ps.tolist()],
+            [-1 if at == NEVER_PS else at / SECOND_PS for at in c.times_ps.tolist()],
         )
         for c in found
         if c.kind == what and c.times_ps is not None

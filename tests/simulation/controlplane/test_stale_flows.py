@@ -18,7 +18,7 @@ from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
 from netsim.simulation.dataplane.setup.topology import Topology
-from tests.helpers import S, scenario_from
+from tests.helpers import SECOND_PS, load_scenario_text
 
 TEXT = """netsim: 1
 duration: 40s
@@ -38,14 +38,14 @@ load:
 
 
 def record(event: str, folder: Path, text: str = TEXT) -> RunRecord:
-    scenario = scenario_from(text + event, folder)
+    scenario = load_scenario_text(text + event, folder)
     return simulate_with_control_plane(
         DataPlane, scenario, build_model(scenario), 3, 0, keep_requests=True
     )
 
 
 def losses(log: RequestLog, since: float = 0, until: float = 1e9) -> Counter[str]:
-    when = (log.start_ps >= since * S) & (log.start_ps < until * S)
+    when = (log.start_ps >= since * SECOND_PS) & (log.start_ps < until * SECOND_PS)
     return Counter(
         REQUEST_OUTCOMES[int(fate)] if fate >= 0 else "open" for fate in log.outcome[when] if fate
     )
@@ -107,7 +107,7 @@ def test_a_drain_does_not_move_open_flows_before_their_task_is_gone(tmp_path: Pa
     """SIGTERM comes 2 s after the weight is 0: all flows go on until then, and are told that the port is closed after that."""
     found = record("operations: [{at: 5s, drain: w-2}]\n", tmp_path)
     log = found.workloads["vip"].log
-    first = float(log.start_ps[log.outcome != 0][0]) / S
+    first = float(log.start_ps[log.outcome != 0][0]) / SECOND_PS
     lost = losses(log)
     assert 7 < first < 9
     assert set(lost) <= {"refused", "timeout", "reset"}
@@ -115,7 +115,7 @@ def test_a_drain_does_not_move_open_flows_before_their_task_is_gone(tmp_path: Pa
     assert (
         10 <= lost["refused"] <= 60
     )  # a second of the quarter, until the process has ended, and as long as its sandbox stands
-    last = float(log.start_ps[log.outcome != 0][-1]) / S
+    last = float(log.start_ps[log.outcome != 0][-1]) / SECOND_PS
     assert last < 15
 
 
@@ -128,7 +128,7 @@ def test_a_replaced_task_that_sends_has_a_socket_of_its_own(tmp_path: Path) -> N
     )
     text += "  sends: {from: web, to: logs, rate: {constant: 60/s}, datagram: 200B, flows: 6}\n"
     log = record(event, tmp_path, text).workloads["sends"].log
-    ended = log.start_ps >= 15 * S
+    ended = log.start_ps >= 15 * SECOND_PS
     assert len(log.outcome[ended]) == 60  # both tasks send again
     assert len(log.outcome) < 16 * 60  # and did not while they were replaced
 
@@ -149,18 +149,18 @@ def test_what_waits_at_a_task_is_lost_with_it_and_the_books_close(
     what: CommandKind, tmp_path: Path
 ) -> None:
     """Two are at work, the receive buffer is full: all of them are lost when the process ends, and every station's books balance."""
-    scenario = scenario_from(HELD, tmp_path)
+    scenario = load_scenario_text(HELD, tmp_path)
     plane = DataPlane(Topology(scenario, build_model(scenario), 1, 0, keep_requests=True))
-    plane.advance(S // 2)
+    plane.advance(SECOND_PS // 2)
     plane.apply([DataPlaneCommand(what, "slow.1")])
     done = run_to_completion(plane)
     log = done.workloads["logs"].log
-    after = log.start_ps >= S // 2
+    after = log.start_ps >= SECOND_PS // 2
     assert {REQUEST_OUTCOMES[int(f)] for f in log.outcome[after]} == {
         "refused" if what == CommandKind.TASK_EXITED else "timeout"
     }
     died = log.outcome == REQUEST_OUTCOMES.index("reset")
-    assert (log.finish_ps[died] == S // 2).all()
+    assert (log.finish_ps[died] == SECOND_PS // 2).all()
     pool = done.resources["slow.1/workers"]
     full = int((log.outcome == REQUEST_OUTCOMES.index("buffer_full")).sum())
     assert died.sum() == pool.arrived - pool.served - full > 80
@@ -175,18 +175,18 @@ def test_what_a_dead_task_has_not_sent_is_lost(tmp_path: Path) -> None:
         "from: a, to: slow", "from: slow, to: a"
     )
     text = text.replace("rate: {constant: 1000/s}", "rate: {constant: 30000/s}")
-    scenario = scenario_from(
+    scenario = load_scenario_text(
         text.replace(
             "networks: [net], work", "networks: [net], resources: {limits: {cpus: 0.05}}, work"
         ),
         tmp_path,
     )
     plane = DataPlane(Topology(scenario, build_model(scenario), 1, 0, keep_requests=True))
-    plane.advance(S // 10)
+    plane.advance(SECOND_PS // 10)
     plane.apply([DataPlaneCommand(CommandKind.TASK_EXITED, "slow.1")])
     done = run_to_completion(plane)
     log = done.workloads["logs"].log
-    assert (log.start_ps < S // 10).all()  # nobody sends after it
+    assert (log.start_ps < SECOND_PS // 10).all()  # nobody sends after it
     found = losses(log)
     assert found["reset"] > 100
     assert not found["open"]

@@ -13,7 +13,7 @@ from netsim.network.build import build_model
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RunRecord
 from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
 from netsim.simulation.dataplane.engine import DataPlane
-from tests.helpers import scenario_from
+from tests.helpers import load_scenario_text
 
 TEXT = """
 netsim: 1
@@ -72,7 +72,7 @@ def ran(
     text = TEXT.replace("duration: 45s", f"duration: {duration_s}s")
     if more:
         text = text.replace("    replicas: 4\n", f"    replicas: 4\n    update_config: {more}\n")
-    scenario = scenario_from(text + what, folder)
+    scenario = load_scenario_text(text + what, folder)
     return simulate_with_control_plane(
         DataPlane, scenario, build_model(scenario), 1, replication, keep_requests=True
     )

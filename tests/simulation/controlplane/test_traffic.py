@@ -23,7 +23,7 @@ from netsim.simulation.controlplane.transmitters import TransmitterGroups
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from netsim.simulation.dataplane.engine import DataPlane
 from netsim.simulation.dataplane.setup.topology import Topology
-from tests.helpers import S
+from tests.helpers import SECOND_PS
 from tests.simulation.controlplane.swarms import swarm, text
 
 TABLE = swarm_table()
@@ -136,13 +136,14 @@ def test_a_daemon_that_comes_back_copies_the_tables_of_all_others() -> None:
         "cores: 2}", "cores: 64, nic: {rate: 2Mbit}}"
     )
     world = swarm(scenario)
-    world.env.run(until=40 * S)
+    world.env.run(until=40 * SECOND_PS)
     found = told(world, "worker-2", "receives")
     rest = found[0][1]
     assert found[-1][1] == rest
     assert max(value for _, value in found) <= 10**6 + rest + 1
     extra = sum(
-        (value - rest) * (until - since) / S for (since, value), (until, _) in pairwise(found)
+        (value - rest) * (until - since) / SECOND_PS
+        for (since, value), (until, _) in pairwise(found)
     )
     copies = 3 * world.traffic.tables.bits[world.model.ingress_network]
     assert copies > 4 * 10**5
@@ -163,11 +164,11 @@ def test_a_lost_rack_loads_slow_links_and_no_fast_ones() -> None:
         )
         scenario = scenario.replace("NIC", f"labels: {{rack: [a, b]}}, nic: {{rate: {rate}}}")
         world = swarm(scenario)
-        world.env.run(until=40 * S)
+        world.env.run(until=40 * SECOND_PS)
         later = [at for at, _ in told(world, "manager-1", "sends") if at > 0]
         assert bool(later) == some
         if some:
-            assert later[0] < 10 * S
+            assert later[0] < 10 * SECOND_PS
 
 
 COUNTED = Path(__file__).parents[2] / "data" / "swarm" / "gossip-rate.jsonl"

@@ -19,7 +19,7 @@ from netsim.simulation.controlplane.managers.autoscale import ScalingDecision
 from netsim.simulation.coupling.control_events import ControlPlaneTrace
 from netsim.simulation.coupling.fixed_point import FixedPointIteration
 from netsim.simulation.dataplane.engine import DataPlane
-from tests.helpers import S, scenario_from
+from tests.helpers import SECOND_PS, load_scenario_text
 
 TEXT = """netsim: 1
 duration: 40s
@@ -53,14 +53,14 @@ class Counted(FixedPointIteration):
 
 
 def passes(written: str, folder: Path, replication: int = 0) -> Counted:
-    model = build_model(scenario_from(written, folder))
+    model = build_model(load_scenario_text(written, folder))
     return Counted(DataPlane, model, 3, replication, lambda now_ps: False, keep_requests=True)
 
 
 def took(run: FixedPointIteration) -> float:
     """How long the job computed (s), by what is known at the end."""
     (run_ps,) = run.run_control_plane().machines[1][1].run_periods_ps
-    return (run_ps[1] - run_ps[0]) / S
+    return (run_ps[1] - run_ps[0]) / SECOND_PS
 
 
 @pytest.mark.parametrize("rate", [100, 200, 300])
@@ -71,7 +71,7 @@ def test_a_job_has_what_requests_leave(rate: int, tmp_path: Path) -> None:
     run.run()
     assert took(run) == pytest.approx(16 / (2 - 0.004 * rate), rel=0.06)
     *_, cores, _ = run.run_data_plane(run.run_control_plane())
-    assert cores.samples[-1][1, 1] / S == pytest.approx(
+    assert cores.samples[-1][1, 1] / SECOND_PS == pytest.approx(
         16, rel=0.03
     )  # what its threads had in the data plane
     assert run.count - 1 <= 3
@@ -113,7 +113,8 @@ def test_jobs_one_after_the_other_are_each_as_late(tmp_path: Path) -> None:
     )
     run.run()
     runs = [
-        (end - begin) / S for begin, end in run.run_control_plane().machines[1][1].run_periods_ps
+        (end - begin) / SECOND_PS
+        for begin, end in run.run_control_plane().machines[1][1].run_periods_ps
     ]
     assert len(runs) == 4
     assert sum(runs) == pytest.approx(16 / 1.2, rel=0.05)
@@ -166,7 +167,7 @@ def test_what_is_left_by_hand() -> None:
     """Four cores: half of them free in the first second, none in the next, in which six threads wait;
     computing threads had 0.8 there."""
     use = CpuUsageTrace(
-        [0, S, 2 * S],
+        [0, SECOND_PS, 2 * SECOND_PS],
         np.array([[0.5], [0.0]]),
         np.array([[1.0], [6.0]]),
         np.array([[np.nan], [0.8]]),
@@ -174,9 +175,11 @@ def test_what_is_left_by_hand() -> None:
     left = SpareCpu(use, 0, 4)
     assert left.get_available_fraction(0, 1) == left.get_available_fraction(0, 2) == 1
     assert left.get_available_fraction(0, 4) == 0.5
-    assert left.get_available_fraction(S, 2) == pytest.approx(2 / 8 * 4 / 2)
-    assert left.get_available_fraction(9 * S, 2) == left.get_available_fraction(S, 2)
+    assert left.get_available_fraction(SECOND_PS, 2) == pytest.approx(2 / 8 * 4 / 2)
+    assert left.get_available_fraction(9 * SECOND_PS, 2) == left.get_available_fraction(
+        SECOND_PS, 2
+    )
     assert left.get_job_fraction(0, 4) == 0.5
-    assert left.get_job_fraction(S, 4) == 0.8
-    assert left.get_time_to_change_ps(S // 4) == 0.75 * S
-    assert left.get_time_to_change_ps(2 * S) == float("inf")
+    assert left.get_job_fraction(SECOND_PS, 4) == 0.8
+    assert left.get_time_to_change_ps(SECOND_PS // 4) == 0.75 * SECOND_PS
+    assert left.get_time_to_change_ps(2 * SECOND_PS) == float("inf")

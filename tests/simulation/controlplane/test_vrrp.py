@@ -26,7 +26,7 @@ from netsim.simulation.controlplane.faults.vrrp import (
 )
 from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
 from netsim.simulation.dataplane.engine import DataPlane
-from tests.helpers import S, scenario_from
+from tests.helpers import SECOND_PS, load_scenario_text
 from tests.simulation.controlplane.swarms import samples, silent, swarm, text
 
 DATA = Path(__file__).parents[2] / "data" / "keepalived" / "takeover.jsonl"
@@ -47,8 +47,8 @@ def entry(words: str, events: str, duration: str = "30s", workers: int = 1) -> s
 def holders(scenario: str, replication: int = 0, until: int = 30) -> list[tuple[float, str]]:
     """Who has the address from when on (s), after the clock's start; gossip has no say in it."""
     found = silent(swarm(scenario, replication=replication))
-    found.env.run(until=until * S)
-    return [(at / S, name) for at, name in found.journal.vip_holders if at >= 0]
+    found.env.run(until=until * SECOND_PS)
+    return [(at / SECOND_PS, name) for at, name in found.journal.vip_holders if at >= 0]
 
 
 def moves(scenario: str, replication: int = 0, until: int = 30) -> list[tuple[float, str]]:
@@ -76,10 +76,10 @@ def fits(real: np.ndarray, simulated: np.ndarray) -> None:
 def test_the_intervals_are_those_of_the_rfcs() -> None:
     """RFC 5798, 6.1; RFC 3768, 6.1, whose skew is in seconds whatever the interval."""
     two, three = VrrpSpec(advert_int="2s"), VrrpSpec(version=3, advert_int="200ms")  # type: ignore[arg-type]
-    assert compute_skew_ps(two, 100) == (256 - 100) * S // 256
-    assert compute_skew_ps(three, 100) == (256 - 100) * S // 5 // 256
-    assert compute_master_down_ps(two, 254) == 6 * S + 2 * S // 256
-    assert compute_master_down_ps(three, 1) == 3 * S // 5 + 255 * S // 5 // 256
+    assert compute_skew_ps(two, 100) == (256 - 100) * SECOND_PS // 256
+    assert compute_skew_ps(three, 100) == (256 - 100) * SECOND_PS // 5 // 256
+    assert compute_master_down_ps(two, 254) == 6 * SECOND_PS + 2 * SECOND_PS // 256
+    assert compute_master_down_ps(three, 1) == 3 * SECOND_PS // 5 + 255 * SECOND_PS // 5 // 256
     assert compute_skew_ps(two, 255) < compute_skew_ps(two, 254)
 
 
@@ -120,7 +120,7 @@ def test_a_failed_script_against_a_real_one(name: str) -> None:
         compute_skew_ps(
             VrrpSpec(version=2) if name == "v2" else VrrpSpec(version=3, advert_int="200ms"), 100
         )
-        / S
+        / SECOND_PS
     )  # type: ignore[arg-type]
     assert (np.abs(real - skew) < 0.05).all()
 
@@ -199,7 +199,7 @@ def test_a_manager_without_quorum_gives_the_address_up() -> None:
         "quorum": entry(words, cut, "80s"),
     }.items():
         found = swarm(scenario)
-        found.env.run(until=44 * S)
+        found.env.run(until=44 * SECOND_PS)
         assert found.vrrp is not None
         states[name] = found.vrrp.instances[0].state
     assert states == {"usual": VrrpState.MASTER, "quorum": VrrpState.FAULT}
@@ -215,7 +215,7 @@ def test_two_masters_of_a_partition_become_one_when_it_heals() -> None:
     assert found.vrrp is not None
     states = {}
     for at in (4, 12, 18):
-        found.env.run(until=at * S)
+        found.env.run(until=at * SECOND_PS)
         states[at] = [router.state for router in found.vrrp.instances]
     one = [VrrpState.MASTER, VrrpState.BACKUP, VrrpState.BACKUP]
     assert states[4] == states[18] == one
@@ -266,7 +266,7 @@ def test_only_one_is_master_while_nothing_is_wrong(replication: int) -> None:
     assert found.vrrp is not None
     well = seen = 0
     for at in range(600):
-        found.env.run(until=at * S)
+        found.env.run(until=at * SECOND_PS)
         well = well + 1 if found.underlay.is_ideal and found.underlay.live.all() else 0
         if well > 10:
             seen += 1
@@ -298,7 +298,7 @@ faults: [FAULTS]
 
 
 def run(faults: str, folder: Path) -> RunRecord:
-    scenario = scenario_from(LOADED.replace("FAULTS", faults), folder)
+    scenario = load_scenario_text(LOADED.replace("FAULTS", faults), folder)
     return simulate_with_control_plane(
         DataPlane, scenario, build_model(scenario), 3, 0, keep_requests=True
     )
@@ -306,7 +306,7 @@ def run(faults: str, folder: Path) -> RunRecord:
 
 def fates(record: RunRecord, load: str, since: float, until: float) -> list[str]:
     log = record.workloads[load].log
-    inside = (log.start_ps >= since * S) & (log.start_ps < until * S)
+    inside = (log.start_ps >= since * SECOND_PS) & (log.start_ps < until * SECOND_PS)
     return [REQUEST_OUTCOMES[fate] for fate in log.outcome[inside]]
 
 
@@ -336,7 +336,10 @@ def test_what_clients_feel_of_a_takeover(tmp_path: Path) -> None:
     assert set(again) == {"completed", "reset"}
     log = found.workloads["kept"].log
     resets = (
-        log.start_ps[(log.outcome == REQUEST_OUTCOMES.index("reset")) & (log.start_ps > 10 * S)] / S
+        log.start_ps[
+            (log.outcome == REQUEST_OUTCOMES.index("reset")) & (log.start_ps > 10 * SECOND_PS)
+        ]
+        / SECOND_PS
     )
     assert back - 0.2 < resets.min()
     assert resets.max() < back + 0.3
@@ -355,7 +358,7 @@ def test_datagrams_to_the_address_are_lost_while_nobody_has_it_and_then_balanced
 ) -> None:
     """A socket knows of nothing: what it sends is lost from the fault until it is sent to the new holder, which makes entries of
     its own. When the address goes back, nothing is lost."""
-    scenario = scenario_from(
+    scenario = load_scenario_text(
         STREAM.replace("FAULTS", "{at: 5s, link_down: m-1, for: 12s}"), tmp_path
     )
     found = simulate_with_control_plane(
@@ -363,7 +366,7 @@ def test_datagrams_to_the_address_are_lost_while_nobody_has_it_and_then_balanced
     )
     took = float(found.failovers[0]["takeover_s"] or 0)
     log = found.workloads["logs"].log
-    lost = log.start_ps[log.outcome != 0] / S
+    lost = log.start_ps[log.outcome != 0] / SECOND_PS
     half = 0.01  # of a round trip
     assert {REQUEST_OUTCOMES[fate] for fate in log.outcome[log.outcome != 0]} == {"timeout"}
     assert 5 - half - 0.011 <= lost.min() <= 5 - half + 0.011

@@ -35,11 +35,11 @@ from netsim.simulation.dataplane.commands import (
 )
 from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
 from netsim.simulation.dataplane.setup.topology import Topology
-from tests.helpers import ROOT, S, scenario_from
+from tests.helpers import REPO_ROOT, SECOND_PS, load_scenario_text
 from tests.simulation.dataplane.late_tasks import add_task
 from tests.simulation.dataplane.random_scenarios import Step
 
-DATA = ROOT / "tests/data/dataplane"
+DATA = REPO_ROOT / "tests/data/dataplane"
 RESULTS = DATA / "results.json"
 RANDOM = DATA / "random.json.gz"
 SWARMS = DATA / "swarms.json.gz"
@@ -70,7 +70,7 @@ class Case:
 
     def world(self) -> Topology:
         """What a data plane is made of. Raises ``ModelError`` where the scenario asks for more than there is."""
-        scenario = scenario_from(self.text, Path(FOLDER.name), self.settings)
+        scenario = load_scenario_text(self.text, Path(FOLDER.name), self.settings)
         scenario.ignore_limits()
         return Topology(scenario, build_model(scenario), scenario.seed, 1, keep_requests=True)
 
@@ -269,13 +269,13 @@ def swarms() -> Iterator[tuple[str, Swarm]]:
 
 
 def read(text: str) -> tuple[Scenario, Model]:
-    scenario = scenario_from(text, Path(FOLDER.name))
+    scenario = load_scenario_text(text, Path(FOLDER.name))
     return scenario, build_model(scenario)
 
 
 def shipped() -> Iterator[tuple[str, Swarm]]:
     """The shipped scenarios with load."""
-    for path in sorted((ROOT / "scenarios").glob("*.yaml")):
+    for path in sorted((REPO_ROOT / "scenarios").glob("*.yaml")):
         if path.stem not in REFUSED and "\nload:" in path.read_text(encoding="utf-8"):
             yield f"shipped-{path.stem}", Swarm(partial(shortened, path))
 
@@ -286,7 +286,7 @@ def shortened(path: Path) -> tuple[Scenario, Model]:
     if scenario.has_task_changes:
         scenario = scale_load(scenario, 0.05)
     else:
-        length = scenario.duration // 20 if path.stem == "idle-900s" else S // 10
+        length = scenario.duration // 20 if path.stem == "idle-900s" else SECOND_PS // 10
         scenario = scenario.model_copy(update={"duration": length, "warmup": length // 5})
     return scenario, build_model(scenario)
 

@@ -12,7 +12,7 @@ from netsim.results.records.run_record import RunRecord
 from netsim.simulation.dataplane.commands import NEVER_PS, CommandKind, DataPlaneCommand
 from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
 from netsim.simulation.dataplane.setup.topology import Topology
-from tests.helpers import S, scenario_from
+from tests.helpers import SECOND_PS, load_scenario_text
 
 TEXT = """netsim: 1
 duration: 4s
@@ -26,7 +26,7 @@ load: {users: {from: outside, to: 'web:8080', rate: {constant: 200/s}, connectio
 
 
 def record_of(text: str, folder: Path, *changes: DataPlaneCommand) -> RunRecord:
-    scenario = scenario_from(text, folder)
+    scenario = load_scenario_text(text, folder)
     plane = DataPlane(Topology(scenario, build_model(scenario), 1, 1))
     plane.apply(changes)
     return run_to_completion(plane)
@@ -43,7 +43,7 @@ def served(record: RunRecord, task: str) -> int:
 def test_weight_0_turns_new_connections_away_on_each_node_at_its_own_time(tmp_path: Path) -> None:
     """Each node has every second request; one hears after 1 s, the other never."""
     change = DataPlaneCommand(
-        CommandKind.BACKEND_WEIGHT, "web.1", value=0, times_ps=at(S, NEVER_PS)
+        CommandKind.BACKEND_WEIGHT, "web.1", value=0, times_ps=at(SECOND_PS, NEVER_PS)
     )
     record = record_of(TEXT.replace("CONNECTION", "new"), tmp_path, change)
     assert record.workloads["users"].outcome_counts[:, 0].sum() == 799
@@ -58,12 +58,16 @@ def test_open_connections_outlive_weight_0_and_end_with_rst_when_the_row_goes(
     quiet = record_of(
         text,
         tmp_path,
-        DataPlaneCommand(CommandKind.BACKEND_WEIGHT, "web.1", value=0, times_ps=at(S, S)),
+        DataPlaneCommand(
+            CommandKind.BACKEND_WEIGHT, "web.1", value=0, times_ps=at(SECOND_PS, SECOND_PS)
+        ),
     )
     assert quiet.workloads["users"].outcome_counts[:, 0].sum() == 799
     assert served(quiet, "web.1") == pytest.approx(400, abs=3)
     gone = record_of(
-        text, tmp_path, DataPlaneCommand(CommandKind.BACKEND_REMOVE, "web.1", times_ps=at(S, S))
+        text,
+        tmp_path,
+        DataPlaneCommand(CommandKind.BACKEND_REMOVE, "web.1", times_ps=at(SECOND_PS, SECOND_PS)),
     )
     fates = gone.workloads["users"].outcome_counts.sum(axis=0)
     assert fates[2] == 2
@@ -74,7 +78,8 @@ def test_open_connections_outlive_weight_0_and_end_with_rst_when_the_row_goes(
 
 def test_without_anybody_new_connections_are_refused(tmp_path: Path) -> None:
     changes = [
-        DataPlaneCommand(CommandKind.BACKEND_REMOVE, f"web.{i}", times_ps=at(S, S)) for i in (1, 2)
+        DataPlaneCommand(CommandKind.BACKEND_REMOVE, f"web.{i}", times_ps=at(SECOND_PS, SECOND_PS))
+        for i in (1, 2)
     ]
     record = record_of(TEXT.replace("CONNECTION", "new"), tmp_path, *changes)
     fates = record.workloads["users"].outcome_counts.sum(axis=0)

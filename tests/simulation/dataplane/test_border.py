@@ -13,7 +13,7 @@ from netsim.simulation.dataplane.command_registry import COMMAND_HANDLERS
 from netsim.simulation.dataplane.commands import NEVER_PS, CommandKind, DataPlaneCommand, LinkState
 from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
 from netsim.simulation.dataplane.setup.topology import Topology
-from tests.helpers import S, scenario_from
+from tests.helpers import SECOND_PS, load_scenario_text
 
 TEXT = """
 netsim: 1
@@ -26,11 +26,11 @@ networks: {net: {driver: overlay}}
 services: {web: {replicas: 2, networks: [net], ports: [{published: 80, target: 80}], work: {cpu: 0s}}}
 load: {users: {from: outside, to: "web:80", rate: {constant: 4/s}, connection: new, timeout: 100ms}}
 """
-MS = S // 1000
+MS = SECOND_PS // 1000
 
 
 def plane(folder: Path) -> DataPlane:
-    scenario = scenario_from(TEXT, folder)
+    scenario = load_scenario_text(TEXT, folder)
     return DataPlane(Topology(scenario, build_model(scenario), 1, 0, keep_requests=True))
 
 
@@ -48,11 +48,11 @@ def test_a_change_of_a_row_reaches_each_node_at_its_own_time_or_never(tmp_path: 
     """web.1 is killed at 1 s, and its sandbox stands; m-1, by which all come, hears of it at 2 s, the other node never:
     of 4 requests in that second every other one is refused."""
     running = plane(tmp_path)
-    times = np.array([2 * S, NEVER_PS], np.int64)
+    times = np.array([2 * SECOND_PS, NEVER_PS], np.int64)
     running.apply(
         [
             DataPlaneCommand(CommandKind.BACKEND_REMOVE, "web.1", times_ps=times),
-            DataPlaneCommand(CommandKind.TASK_EXITED, "web.1", S),
+            DataPlaneCommand(CommandKind.TASK_EXITED, "web.1", SECOND_PS),
         ]
     )
     found = fates(running)
@@ -67,18 +67,20 @@ def test_a_change_at_a_time_comes_before_the_request_of_that_time(tmp_path: Path
     running = plane(tmp_path)
     running.apply(
         [
-            DataPlaneCommand(CommandKind.EXTERNAL_LB_REMOVE, "m-1", S),
-            DataPlaneCommand(CommandKind.EXTERNAL_LB_ADD, "m-1", S + 1),
+            DataPlaneCommand(CommandKind.EXTERNAL_LB_REMOVE, "m-1", SECOND_PS),
+            DataPlaneCommand(CommandKind.EXTERNAL_LB_ADD, "m-1", SECOND_PS + 1),
         ]
     )
     log = run_to_completion(running).workloads["users"].log
-    assert log.start_ps[log.outcome != 0].tolist() == [S]
+    assert log.start_ps[log.outcome != 0].tolist() == [SECOND_PS]
 
 
 def test_what_is_past_takes_effect_now(tmp_path: Path) -> None:
     running = plane(tmp_path)
-    running.advance(2 * S + MS)
-    running.apply([DataPlaneCommand(CommandKind.LINK_STATE, "m-1", S, link=LinkState(up=False))])
+    running.advance(2 * SECOND_PS + MS)
+    running.apply(
+        [DataPlaneCommand(CommandKind.LINK_STATE, "m-1", SECOND_PS, link=LinkState(up=False))]
+    )
     found = fates(running)
     assert set(found[:8]) == {"completed"}
     assert set(found[8:]) == {"timeout"}

@@ -11,7 +11,7 @@ from netsim.analysis.loading import loads
 from netsim.results.records.run_record import RunRecord
 from netsim.scenario.call_graph import RequestFanOut, count_requests_by_endpoint
 from netsim.scenario.problems import ScenarioError
-from tests.helpers import run, scenario_from
+from tests.helpers import load_scenario_text, simulate_with_log
 
 HEAD = """
 netsim: 1
@@ -51,7 +51,7 @@ def close(found: float, mean: float) -> bool:
 
 
 def test_routes_shares_and_calls_that_nobody_waits_for(tmp_path: Path) -> None:
-    record = run(scenario_from(HEAD + SHOP, tmp_path))
+    record = simulate_with_log(load_scenario_text(HEAD + SHOP, tmp_path))
     users, found = record.workloads["users"], record.workloads["found"]
     asked = {route: len(one.log.start_ps) for route, one in users.routes.items()}
     assert list(asked) == ["/", "/search"]
@@ -74,11 +74,15 @@ def test_routes_shares_and_calls_that_nobody_waits_for(tmp_path: Path) -> None:
 
 def test_a_request_keeps_its_route_and_its_calls(tmp_path: Path) -> None:
     """Draws belong to names: other work, a retry and a further call change nobody's choice."""
-    before = run(scenario_from(HEAD.replace("20s", "2s") + SHOP, tmp_path)).workloads["users"]
+    before = simulate_with_log(
+        load_scenario_text(HEAD.replace("20s", "2s") + SHOP, tmp_path)
+    ).workloads["users"]
     changed = SHOP.replace("io_wait: 20ms", "io_wait: 1ms").replace(
         "{to: api}", "{to: api}, {to: db, share: 50%}"
     )
-    after = run(scenario_from(HEAD.replace("20s", "2s") + changed, tmp_path)).workloads["users"]
+    after = simulate_with_log(
+        load_scenario_text(HEAD.replace("20s", "2s") + changed, tmp_path)
+    ).workloads["users"]
     for route in before.routes:
         assert (
             before.routes[route].log.start_ps.tolist() == after.routes[route].log.start_ps.tolist()
@@ -94,11 +98,11 @@ load: {users: {from: outside, to: "a:80", rate: 200/s}}
 
 
 def test_circles_that_end(tmp_path: Path) -> None:
-    scenario = scenario_from(HEAD + CIRCLE % ("50%", ""), tmp_path)
+    scenario = load_scenario_text(HEAD + CIRCLE % ("50%", ""), tmp_path)
     assert count_requests_by_endpoint(scenario, "a:80") == pytest.approx(
         {"a": 2, "b": 1}
     )  # 1 + 1/2 + 1/4 ...
-    record = run(scenario)
+    record = simulate_with_log(scenario)
     assert served(record, "a") == pytest.approx(2 * 200 * 21, rel=0.05)
     assert served(record, "b") == pytest.approx(200 * 21, rel=0.06)
 

@@ -8,7 +8,7 @@ import pytest
 
 from netsim.network.linux.host_profile import load_profile
 from netsim.results.records.run_record import RunRecord
-from tests.helpers import run, scenario_from
+from tests.helpers import load_scenario_text, simulate_with_log
 
 TEXT = """netsim: 1
 duration: 1s
@@ -32,7 +32,7 @@ def record(
     encrypted: str = "false",
 ) -> RunRecord:
     text = TEXT.format(connection=connection, profile=profile, network=network, encrypted=encrypted)
-    return run(scenario_from(text, folder))
+    return simulate_with_log(load_scenario_text(text, folder))
 
 
 def packets(found: RunRecord) -> tuple[int, int]:

@@ -19,10 +19,10 @@ from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog, RunR
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand, LinkState
 from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
 from netsim.simulation.dataplane.setup.topology import Topology
-from tests.helpers import S, scenario_from
+from tests.helpers import SECOND_PS, load_scenario_text
 from tests.simulation.dataplane.late_tasks import add_task
 
-MS = S // 1000
+MS = SECOND_PS // 1000
 TEXT = """
 netsim: 1
 duration: {duration}
@@ -40,7 +40,9 @@ load:
 
 
 def plane(folder: Path, *, web: str, load: str, duration: str = "10s", more: str = "") -> DataPlane:
-    scenario = scenario_from(TEXT.format(web=web, load=load, duration=duration, more=more), folder)
+    scenario = load_scenario_text(
+        TEXT.format(web=web, load=load, duration=duration, more=more), folder
+    )
     return DataPlane(Topology(scenario, build_model(scenario), 1, 0, keep_requests=True))
 
 
@@ -135,7 +137,7 @@ def test_a_node_without_power_is_silent(tmp_path: Path) -> None:
     running.apply(
         [
             DataPlaneCommand(CommandKind.NODE_DOWN, "m-2", 10_050 * MS),
-            DataPlaneCommand(CommandKind.NODE_UP, "m-2", 15 * S),
+            DataPlaneCommand(CommandKind.NODE_UP, "m-2", 15 * SECOND_PS),
         ]
     )
     record = run_to_completion(running)
@@ -151,17 +153,17 @@ def test_syns_to_a_dead_node_come_again_after_1_3_and_7_seconds(tmp_path: Path) 
     load = "rate: {constant: 0.5/s}, connection: new, timeout: 8s"
     running = plane(tmp_path, web=ON_TWO, load=load, duration="3s")
     running.apply([DataPlaneCommand(CommandKind.LINK_STATE, "m-2", 0, link=LinkState(up=False))])
-    begun = 2 * S
+    begun = 2 * SECOND_PS
     running.advance(begun)
     for number, wait in enumerate((0, 1, 3, 7)):
-        running.advance(begun + wait * S + 4 * MS)
+        running.advance(begun + wait * SECOND_PS + 4 * MS)
         assert drops(running, "switch/m-2") == number
-        running.advance(begun + wait * S + 6 * MS)
+        running.advance(begun + wait * SECOND_PS + 6 * MS)
         assert drops(running, "switch/m-2") == number + 1
     running.apply([DataPlaneCommand(CommandKind.LINK_STATE, "m-2", link=LinkState())])
     found = log(run_to_completion(running))
     assert fates(found) == ["timeout"]
-    assert found.finish_ps[0] == begun + 8 * S
+    assert found.finish_ps[0] == begun + 8 * SECOND_PS
 
 
 def drops(running: DataPlane, station: str) -> int:
@@ -233,12 +235,14 @@ def test_a_new_task_takes_the_share_of_the_one_it_replaces(tmp_path: Path) -> No
     text = "rate: {constant: 1/s}, connection: new}\n  inner: {from: asks, to: web, rate: {constant: 10/s}"
     running = plane(tmp_path, web=WORK, load=text, duration="3s", more=more)
     old = running.topology.model.tasks["asks.1"]
-    running.advance(S)
+    running.advance(SECOND_PS)
     running.apply([DataPlaneCommand(CommandKind.TASK_EXITED, "asks.1")])
-    running.advance(2 * S)
+    running.advance(2 * SECOND_PS)
     add_task(running, replaced(old, "asks.1.new"))
     starts = log(run_to_completion(running), "inner").start_ps
-    sent = [int(((starts >= k * S) & (starts < (k + 1) * S)).sum()) for k in range(3)]
+    sent = [
+        int(((starts >= k * SECOND_PS) & (starts < (k + 1) * SECOND_PS)).sum()) for k in range(3)
+    ]
     assert sent == [9, 5, 10]  # the first of ten comes after a gap
 
 
@@ -268,13 +272,17 @@ def test_background_traffic_reduces_switch_port_rate_while_it_lasts(tmp_path: Pa
     running = plane(tmp_path, web=WORK, load=ONCE, duration="20s")
     running.advance(500 * MS)
     pull = DataPlaneCommand(
-        CommandKind.BACKGROUND_TRAFFIC, "m-2", S, 9 * 10**9, link=LinkState(direction="receives")
+        CommandKind.BACKGROUND_TRAFFIC,
+        "m-2",
+        SECOND_PS,
+        9 * 10**9,
+        link=LinkState(direction="receives"),
     )
-    running.apply([pull, replace(pull, at_ps=2 * S, value=0)])
+    running.apply([pull, replace(pull, at_ps=2 * SECOND_PS, value=0)])
     assert link_rates_bps(running) == (10**10, 10**10, 10**10)
-    running.advance(S + MS)
+    running.advance(SECOND_PS + MS)
     assert link_rates_bps(running) == (10**10, 10**9, 10**10)
-    running.advance(2 * S + MS)
+    running.advance(2 * SECOND_PS + MS)
     assert link_rates_bps(running) == (10**10, 10**10, 10**10)
     with pytest.raises(ValueError, match="direction sends or receives, got both"):
         running.apply([replace(pull, at_ps=0, link=LinkState())])
@@ -360,7 +368,7 @@ def test_a_bulk_transfer_ends_when_its_last_byte_was_read(tmp_path: Path) -> Non
         text = TEXT.replace("zero.yaml", "stock").format(
             web=WORK, load=COPY, duration="9s", more=BULK.format(cpus=cpus)
         )
-        scenario = scenario_from(text, tmp_path)
+        scenario = load_scenario_text(text, tmp_path)
         found = log(
             run_to_completion(
                 DataPlane(Topology(scenario, build_model(scenario), 1, 0, keep_requests=True))
@@ -425,7 +433,7 @@ def test_what_is_sent_again_after_a_boot_of_the_entry_is_answered_with_rst(tmp_p
         found = log(run_to_completion(running))
         assert fates(found) == expected
         if web == ON_TWO:
-            assert 0.2 * S < found.finish_ps[1] - found.start_ps[1] < 0.45 * S
+            assert 0.2 * SECOND_PS < found.finish_ps[1] - found.start_ps[1] < 0.45 * SECOND_PS
 
 
 def test_a_container_that_starts_again_serves_new_connections_and_knows_no_old_ones(

@@ -12,7 +12,7 @@ from netsim.network.build import build_model
 from netsim.network.path.trace import trace
 from netsim.scenario import Scenario
 from netsim.scenario.call_graph import list_port_publishers, resolve_endpoint
-from tests.helpers import scenario_from
+from tests.helpers import load_scenario_text
 
 TEXT = """netsim: 1
 duration: 2s
@@ -38,7 +38,7 @@ load:
 
 @pytest.fixture
 def scenario(tmp_path: Path) -> Scenario:
-    return scenario_from(TEXT, tmp_path)
+    return load_scenario_text(TEXT, tmp_path)
 
 
 def test_an_idle_request_takes_what_its_trace_says(scenario: Scenario) -> None:

@@ -15,7 +15,7 @@ from netsim.simulation.controlplane.swarm import SwarmCluster
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
 from netsim.simulation.dataplane.setup.topology import Topology
-from tests.helpers import scenario_from
+from tests.helpers import load_scenario_text
 
 #: Constants, so that what follows is arithmetic: a hundred requests a second of 8 ms each on each of two nodes.
 TWO = """netsim: 1
@@ -34,7 +34,7 @@ load:
 
 
 def run(tmp_path: Path, text: str, plan: list[tuple[int, DataPlaneCommand]]) -> RunRecord:
-    scenario = scenario_from(text, tmp_path)
+    scenario = load_scenario_text(text, tmp_path)
     plane = DataPlane(Topology(scenario, build_model(scenario), 1, 1, keep_requests=True))
     for at, change in plan:
         while plane.advance(at) < at:

@@ -11,7 +11,7 @@ from scipy.stats import chisquare
 from netsim.network.build import build_model
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RunRecord
 from netsim.simulation.dataplane.engine import simulate
-from tests.helpers import S, run, scenario_from
+from tests.helpers import SECOND_PS, load_scenario_text, simulate_with_log
 
 TEXT = """
 netsim: 1
@@ -45,7 +45,7 @@ def record(
         more=more,
         connection=connection,
     )
-    scenario = scenario_from(text, folder)
+    scenario = load_scenario_text(text, folder)
     return simulate(scenario, build_model(scenario), seed, 0, keep_requests=True)
 
 
@@ -83,7 +83,7 @@ def test_tasks_of_a_service_with_a_virtual_address(tmp_path: Path) -> None:
             "more": "",
             "connection": "new",
         }
-        scenario = scenario_from(text.format(target=target, **words), tmp_path)
+        scenario = load_scenario_text(text.format(target=target, **words), tmp_path)
         counts[target] = served(simulate(scenario, build_model(scenario), 1, 0))
     assert counts["rr"] == [399, 400, 400, 400, 400]
     assert counts["tasks.rr"] != counts["rr"]
@@ -100,7 +100,7 @@ def test_an_answer_is_kept_for_its_time_to_live(tmp_path: Path) -> None:
     eleventh asks again."""
     text = TEXT.replace("duration: 4s", "duration: 35m").replace("{rate}/s", "1/m")
     words = {"profile": "stock", "replicas": 5, "target": "rr", "connection": "new"}
-    scenario = scenario_from(text.format(more=", dns: {cache: true}", **words), tmp_path)
+    scenario = load_scenario_text(text.format(more=", dns: {cache: true}", **words), tmp_path)
     log = simulate(scenario, build_model(scenario), 1, 0, keep_requests=True).workloads["asks"].log
     asked = [
         at // (60 * 10**12)
@@ -117,7 +117,7 @@ def test_an_answer_is_kept_for_its_time_to_live(tmp_path: Path) -> None:
 def test_a_new_connection_waits_for_its_name(tmp_path: Path) -> None:
     """One request at a time: the lookup's parts are what the profile says, and nothing queues."""
     found = record(tmp_path, rate=20, profile="stock").workloads["asks"].log
-    scenario = scenario_from(
+    scenario = load_scenario_text(
         TEXT.format(profile="stock", replicas=5, target="rr", rate=20, more="", connection="new"),
         tmp_path,
     )
@@ -141,10 +141,10 @@ def test_queries_that_race_each_other_are_asked_again_after_5_s_and_twice_at_mos
     text = TEXT.format(
         profile="race.yaml", replicas=5, target="rr", rate=100, more="", connection="new"
     )
-    scenario = scenario_from(text.replace("duration: 4s", "duration: 16s"), tmp_path)
+    scenario = load_scenario_text(text.replace("duration: 4s", "duration: 16s"), tmp_path)
     log = simulate(scenario, build_model(scenario), 1, 0, keep_requests=True).workloads["asks"].log
-    early = [i for i, at in enumerate(log.start_ps) if at < 5 * S]
-    took = [int(log.finish_ps[i] - log.start_ps[i]) // S for i in early]
+    early = [i for i, at in enumerate(log.start_ps) if at < 5 * SECOND_PS]
+    took = [int(log.finish_ps[i] - log.start_ps[i]) // SECOND_PS for i in early]
     fates = [REQUEST_OUTCOMES[log.outcome[i]] for i in early]
     once = sum(5 <= s < 6 and fate == "completed" for s, fate in zip(took, fates, strict=True))
     twice = sum(10 <= s < 11 and fate == "dns" for s, fate in zip(took, fates, strict=True))
@@ -180,10 +180,14 @@ def test_a_name_that_nobody_knows_on_an_internal_network(
     text = text.replace("{attachable: true}", "{attachable: true, internal: true}").replace(
         "4s", "12s"
     )
-    log = run(scenario_from(text, tmp_path, {"swarm.engine": engine})).workloads["asks"].log
+    log = (
+        simulate_with_log(load_scenario_text(text, tmp_path, {"swarm.engine": engine}))
+        .workloads["asks"]
+        .log
+    )
     ended = log.outcome >= 0
     assert {REQUEST_OUTCOMES[f] for f in log.outcome[ended]} == {"dns"}
-    assert set((log.finish_ps - log.start_ps)[ended] // S) == {waits_s}
+    assert set((log.finish_ps - log.start_ps)[ended] // SECOND_PS) == {waits_s}
 
 
 def test_names_of_the_outside_take_a_round_trip(tmp_path: Path) -> None:

@@ -19,7 +19,7 @@ from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
 from netsim.simulation.dataplane.setup.topology import Topology
-from tests.helpers import S, scenario_from
+from tests.helpers import SECOND_PS, load_scenario_text
 
 TEXT = """
 netsim: 1
@@ -37,7 +37,7 @@ GONE, ENDED = CommandKind.SANDBOX_REMOVED, CommandKind.TASK_EXITED
 
 
 def set_up(text: str, folder: Path, changes: Sequence[DataPlaneCommand] = ()) -> DataPlane:
-    scenario = scenario_from(text, folder)
+    scenario = load_scenario_text(text, folder)
     found = DataPlane(Topology(scenario, build_model(scenario), 1, 0, keep_requests=True))
     found.apply(changes)
     return found
@@ -48,7 +48,9 @@ def asked(
 ) -> tuple[RequestLog, Counter[str]]:
     """What users get whose proxy calls three tasks so, one of which goes away."""
     plane = set_up(
-        TEXT.replace("CALL", call), folder, [DataPlaneCommand(what, "app.1", round(at_s * S))]
+        TEXT.replace("CALL", call),
+        folder,
+        [DataPlaneCommand(what, "app.1", round(at_s * SECOND_PS))],
     )
     log = run_to_completion(plane).workloads["users"].log
     return log, Counter(REQUEST_OUTCOMES[fate] for fate in log.outcome if fate)
@@ -58,7 +60,7 @@ def test_an_address_where_a_request_failed_is_left_out(tmp_path: Path) -> None:
     nginx = "tasks.app, discovery: once, timeout: 2s, retries: {try_all_backends: true, retry_on: no-response}, passive_check: {fail_timeout: 3s}"
     log, failed = asked(nginx, tmp_path, GONE)
     assert not failed
-    late = log.start_ps[log.finish_ps - log.start_ps > S] / S
+    late = log.start_ps[log.finish_ps - log.start_ps > SECOND_PS] / SECOND_PS
     first = late[late < 8]
     assert len(first) == pytest.approx(
         20 / 3 + 1, abs=1.1
@@ -72,14 +74,18 @@ def test_an_address_where_none_came_about_is_asked_again(tmp_path: Path) -> None
     log, failed = asked(haproxy, tmp_path, ENDED)
     assert failed["reset"] == 1
     assert failed["refused"] == pytest.approx(80 / 3, abs=1)
-    took = (log.finish_ps - log.start_ps)[log.outcome == REQUEST_OUTCOMES.index("refused")] / S
+    took = (log.finish_ps - log.start_ps)[
+        log.outcome == REQUEST_OUTCOMES.index("refused")
+    ] / SECOND_PS
     assert took == pytest.approx(3.02, abs=0.03)
 
 
 def test_a_dial_has_a_time_of_its_own(tmp_path: Path) -> None:
     log, failed = asked("tasks.app, connect_timeout: 3s, connection: new", tmp_path, GONE)
     assert failed["timeout"] == pytest.approx(80 / 3, abs=8)
-    took = (log.finish_ps - log.start_ps)[log.outcome == REQUEST_OUTCOMES.index("timeout")] / S
+    took = (log.finish_ps - log.start_ps)[
+        log.outcome == REQUEST_OUTCOMES.index("timeout")
+    ] / SECOND_PS
     assert np.median(took) == pytest.approx(3.01, abs=0.02)
 
 
@@ -97,7 +103,7 @@ def tasks_asked(takes: str, folder: Path) -> Counter[str]:
 def test_glibc_takes_the_address_most_like_its_own(tmp_path: Path) -> None:
     assert min(tasks_asked("any", tmp_path).values()) > 20
     nearest = tasks_asked("nearest", tmp_path)
-    model = build_model(scenario_from(TEXT.replace("CALL", "app"), tmp_path))
+    model = build_model(load_scenario_text(TEXT.replace("CALL", "app"), tmp_path))
     number = {
         name: int.from_bytes(map(int, task.addresses["net"].split(".")))
         for name, task in model.tasks.items()
@@ -133,7 +139,7 @@ load:
   behind: {from: outside, to: "collector:514", rate: {constant: 5/s}, datagram: 300B, start: 9s}
 operations: [{at: 3s, scale: {collector: 1}}]
 """
-    scenario = scenario_from(text, tmp_path)
+    scenario = load_scenario_text(text, tmp_path)
     record = simulate_with_control_plane(
         DataPlane, scenario, build_model(scenario), 1, 0, keep_requests=True
     )
@@ -154,7 +160,7 @@ services: {crawler: {networks: [jobs]}}
 load: {fetch: {from: crawler, to: outside, rate: {constant: 1500/s}, connection: new}}
 """
     log = run_to_completion(set_up(text, tmp_path)).workloads["fetch"].log
-    took = (log.finish_ps - log.start_ps) / S
+    took = (log.finish_ps - log.start_ps) / SECOND_PS
     assert took[0] == pytest.approx(3, abs=0.02)  # the name, the handshake, the answer
     assert took[-1] == pytest.approx(
         3 + 951 / 1500, abs=0.15

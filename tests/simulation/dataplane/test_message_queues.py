@@ -15,7 +15,7 @@ from netsim.scenario.problems import ScenarioError
 from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
 from netsim.simulation.dataplane.engine import DataPlane
 from netsim.simulation.dataplane.engine import simulate as plain_run
-from tests.helpers import run, scenario_from
+from tests.helpers import load_scenario_text, simulate_with_log
 
 TEXT = """
 netsim: 1
@@ -42,7 +42,7 @@ def waiting(rate: float, service_s: float, servers: int) -> float:
 
 
 def with_faults(text: str, folder: Path) -> RunRecord:
-    scenario = scenario_from(text, folder)
+    scenario = load_scenario_text(text, folder)
     return simulate_with_control_plane(DataPlane, scenario, build_model(scenario), 1, 0)
 
 
@@ -58,7 +58,7 @@ def conserved(record: RunRecord) -> bool:
 
 def test_a_queue_is_that_of_theory(tmp_path: Path) -> None:
     """Fifteen thousand busy periods leave a spread of 2 % (one standard deviation)."""
-    record = run_brief(scenario_from(TEXT, tmp_path), 0)
+    record = run_brief(load_scenario_text(TEXT, tmp_path), 0)
     found = record.queues["orders"]
     wanted = waiting(160, 0.02, 4)
     assert found.depth_mean == pytest.approx(wanted, rel=0.08)
@@ -72,7 +72,7 @@ def test_a_queue_is_that_of_theory(tmp_path: Path) -> None:
 @pytest.mark.slow
 def test_the_depth_of_a_queue_within_two_percent(tmp_path: Path) -> None:
     """Thirty times as long: what chance leaves is 0.4 % (one standard deviation)."""
-    scenario = scenario_from(TEXT.replace("400s", "3000s"), tmp_path)
+    scenario = load_scenario_text(TEXT.replace("400s", "3000s"), tmp_path)
     found = [run_brief(scenario, k).queues["orders"].depth_mean for k in range(4)]
     assert sum(found) / len(found) == pytest.approx(waiting(160, 0.02, 4), rel=0.02)
 
@@ -80,7 +80,7 @@ def test_the_depth_of_a_queue_within_two_percent(tmp_path: Path) -> None:
 def test_several_brokers_have_a_part_each(tmp_path: Path) -> None:
     """Nothing is lost or done twice, and the same work is done as with one."""
     text = FULL.replace("broker: {", "broker: {replicas: 3, ").replace("300/s", "150/s")
-    record = run(scenario_from(text, tmp_path))
+    record = simulate_with_log(load_scenario_text(text, tmp_path))
     found = record.queues["orders"]
     assert conserved(record)
     assert found.published == pytest.approx(150 * 20, abs=2)
@@ -98,7 +98,7 @@ FULL = (
 def test_a_full_queue(full: str, tmp_path: Path) -> None:
     """300 messages a second for four workers that do 200."""
     text = FULL.replace("{at: broker}", f"{{at: broker, size: 100, overflow: {full}}}")
-    record = run(scenario_from(text, tmp_path))
+    record = simulate_with_log(load_scenario_text(text, tmp_path))
     found, users = record.queues["orders"], record.workloads["users"]
     assert found.depth_max == 100
     assert found.depth_mean == pytest.approx(100, abs=3)

@@ -18,7 +18,7 @@ from netsim.network.path.network_choices import candidate_networks
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog, RunRecord
 from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
 from netsim.simulation.dataplane.engine import DataPlane
-from tests.helpers import S, scenario_from
+from tests.helpers import SECOND_PS, load_scenario_text
 
 MOVING = """netsim: 1
 duration: 3s
@@ -51,7 +51,7 @@ CONNECT_KK, CONNECT_OV, LEAVE_KK, LEAVE_MM, LEAVE_OW = 0.5, 1.0, 1.5, 2.0, 2.5
 @cache
 def ran(text: str = MOVING) -> RunRecord:
     with TemporaryDirectory() as folder:
-        scenario = scenario_from(text, Path(folder))
+        scenario = load_scenario_text(text, Path(folder))
         return simulate_with_control_plane(
             DataPlane, scenario, build_model(scenario), 3, 0, keep_requests=True
         )
@@ -65,7 +65,7 @@ def wrong(name: str) -> dict[float, set[str]]:
     """What failed, by the last half second before it."""
     found = log(name)
     bad = found.outcome != 0
-    halves = np.floor(found.start_ps[bad] / S * 2) / 2
+    halves = np.floor(found.start_ps[bad] / SECOND_PS * 2) / 2
     return {
         float(half): {REQUEST_OUTCOMES[fate] for fate in found.outcome[bad][halves == half]}
         for half in np.unique(halves)
@@ -98,7 +98,7 @@ def test_a_name_is_unknown_when_its_last_network_is_gone() -> None:
 
 def test_the_ways_of_a_pair_are_all_networks_that_it_ever_uses() -> None:
     with TemporaryDirectory() as folder:
-        model = build_model(scenario_from(MOVING, Path(folder)))
+        model = build_model(load_scenario_text(MOVING, Path(folder)))
     assert candidate_networks(model, "box", "far") == ("ov", "ow")
     assert candidate_networks(model, "box", "near") == ("kk", "mm")
     assert candidate_networks(model, "box", "outside") == ("mm", "kk", "docker_gwbridge")
@@ -109,12 +109,12 @@ def test_a_network_that_is_joined_with_a_lower_gateway_priority_takes_no_default
     """``docker network connect --gw-priority -1`` (Docker 28): kk does not come before mm any more, so the port stays."""
     prior = MOVING.replace(" connect: {box: kk}", " connect: {box: {kk: {gw_priority: -1}}}")
     found = ran(prior).workloads["port_kept"].log
-    failed = found.start_ps[found.outcome != 0] / S
+    failed = found.start_ps[found.outcome != 0] / SECOND_PS
     assert len(failed) == 5 and (failed >= LEAVE_MM).all(), (
         "the five connections of the pool, when mm goes"
     )
     with TemporaryDirectory() as folder:
-        model = build_model(scenario_from(prior, Path(folder)))
+        model = build_model(load_scenario_text(prior, Path(folder)))
     assert candidate_networks(model, "outside", "box:8080") == ("mm", "docker_gwbridge")
 
 
@@ -132,7 +132,7 @@ LAST = LAST.replace("  box:", "  alone: {node: m-1, networks: [mm], ports: ['808
 def test_a_port_without_a_network_is_refused_until_there_is_one_again() -> None:
     found = ran(LAST).workloads
     new, kept = found["port_new"].log, found["port_kept"].log
-    at = new.start_ps / S
+    at = new.start_ps / SECOND_PS
     assert {REQUEST_OUTCOMES[f] for f in new.outcome[(at > 1) & (at < 2)]} == {"refused"}
     assert not new.outcome[(at < 0.99) | (at > 2)].any()
     names = [REQUEST_OUTCOMES[f] for f in kept.outcome]

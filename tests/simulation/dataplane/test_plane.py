@@ -16,7 +16,7 @@ from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
 from netsim.simulation.dataplane.setup.topology import Topology
 from netsim.simulation.dataplane.tables import NEVER
-from tests.helpers import S, scenario_from
+from tests.helpers import SECOND_PS, load_scenario_text
 
 TEXT = """
 netsim: 1
@@ -33,7 +33,7 @@ load:
 
 
 def plane(folder: Path) -> DataPlane:
-    scenario = scenario_from(TEXT, folder)
+    scenario = load_scenario_text(TEXT, folder)
     world = Topology(scenario, build_model(scenario), 1, 0, keep_requests=True)
     return DataPlane(world)
 
@@ -41,8 +41,8 @@ def plane(folder: Path) -> DataPlane:
 def test_steps_do_not_show_in_the_record(tmp_path: Path) -> None:
     whole = run_to_completion(plane(tmp_path))
     stepped = plane(tmp_path)
-    assert stepped.now_ps == -S // 10
-    for at in range(-S // 10, 3 * S // 10, 7 * 10**9 + 13):
+    assert stepped.now_ps == -SECOND_PS // 10
+    for at in range(-SECOND_PS // 10, 3 * SECOND_PS // 10, 7 * 10**9 + 13):
         assert stepped.advance(at) == at == stepped.now_ps
     record = run_to_completion(stepped)
     one, other = whole.workloads["users"].log, record.workloads["users"].log
@@ -55,24 +55,24 @@ def test_steps_do_not_show_in_the_record(tmp_path: Path) -> None:
 
 def test_who_is_looked_at_often_can_be_stopped(tmp_path: Path) -> None:
     """Steps of a millisecond have too few events to be asked in the middle of one."""
-    scenario, told = scenario_from(TEXT, tmp_path), list[int]()
+    scenario, told = load_scenario_text(TEXT, tmp_path), list[int]()
 
     def progress(now_ps: int) -> bool:
         told.append(now_ps)
-        return now_ps >= S // 20
+        return now_ps >= SECOND_PS // 20
 
     running = DataPlane(Topology(scenario, build_model(scenario), 1, 0), progress)
-    for at in range(-S // 10, S // 10, 10**9):
+    for at in range(-SECOND_PS // 10, SECOND_PS // 10, 10**9):
         running.advance(at)
     assert running.stopped
-    assert running.now_ps == S // 20 == told[-1]
+    assert running.now_ps == SECOND_PS // 20 == told[-1]
 
 
 def test_slices_are_looked_for_once_each(tmp_path: Path) -> None:
     """All stations are gone through when a slice is over, so no event after the measured period may ask for one."""
     running = plane(tmp_path)
     ends = []
-    for at in range(-S // 10, 5 * S // 10, 10**9):
+    for at in range(-SECOND_PS // 10, 5 * SECOND_PS // 10, 10**9):
         running.advance(at)
         ends.append(int(running.memory.run.slice_end_ps))
     slices = -(-running.topology.scenario.duration // running.topology.slice_ps)
@@ -93,7 +93,7 @@ def counters(running: DataPlane) -> dict[str, int]:
 
 def test_counters_add_up(tmp_path: Path) -> None:
     running = plane(tmp_path)
-    running.advance(S // 5)
+    running.advance(SECOND_PS // 5)
     counted = counters(running)
     assert (
         counted["started"]
@@ -102,7 +102,7 @@ def test_counters_add_up(tmp_path: Path) -> None:
     assert counted["completed"] > 40
     assert counted["failed"] > 0
     log = run_to_completion(running).workloads["users"].log
-    ended = (log.finish_ps >= 0) & (log.finish_ps < S // 5)
+    ended = (log.finish_ps >= 0) & (log.finish_ps < SECOND_PS // 5)
     assert counted["completed"] == int((ended & (log.outcome == 0)).sum())
     assert counted["failed"] == int((ended & (log.outcome > 0)).sum())
 
@@ -128,11 +128,11 @@ def test_changes_are_taken_up_in_the_order_of_their_times(
     )
     running.apply(
         [
-            DataPlaneCommand(CommandKind.CPU_STEAL, "past", -S),
+            DataPlaneCommand(CommandKind.CPU_STEAL, "past", -SECOND_PS),
             DataPlaneCommand(CommandKind.BACKEND_WEIGHT, "row", 30),
         ]
     )
-    assert taken == [(-S // 10, "past"), (-S // 10, "row")]
+    assert taken == [(-SECOND_PS // 10, "past"), (-SECOND_PS // 10, "row")]
     running.advance(40)
     assert taken[2:] == [(20, "a"), (30, "c"), (30, "d")]
     assert running.now_ps == 40

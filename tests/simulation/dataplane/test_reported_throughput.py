@@ -15,10 +15,10 @@ from netsim.results.records.run_record import REQUEST_OUTCOMES, RunRecord
 from netsim.scenario import Scenario
 from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
 from netsim.simulation.dataplane.engine import DataPlane
-from tests.helpers import ROOT, scenario_from
+from tests.helpers import REPO_ROOT, load_scenario_text
 
 REPORTS: dict[str, dict[str, Any]] = yaml.safe_load(
-    (ROOT / "tests/data/dataplane/reports.yaml").read_text()
+    (REPO_ROOT / "tests/data/dataplane/reports.yaml").read_text()
 )
 CASES = [
     pytest.param(name, variant, id=f"{name}-{variant}")
@@ -36,7 +36,7 @@ def written(name: str, variant: str, folder: Path) -> Scenario:
     text = each.sub(
         lambda m: "".join(m[1] + m[3].replace("{k}", str(k + 1)) for k in range(int(m[2]))), text
     )
-    return scenario_from(f"netsim: 1\n{text}", folder)
+    return load_scenario_text(f"netsim: 1\n{text}", folder)
 
 
 def failed(record: RunRecord, load: str) -> dict[str, float]:

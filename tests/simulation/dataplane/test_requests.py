@@ -13,7 +13,7 @@ import numpy as np
 import pytest
 
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RunRecord
-from tests.helpers import S, run, scenario_from
+from tests.helpers import SECOND_PS, load_scenario_text, simulate_with_log
 
 HEAD = """
 netsim: 1
@@ -49,7 +49,7 @@ def same(a: RunRecord, b: RunRecord, workload: str = "users") -> bool:
 
 
 def test_every_picosecond_has_a_name(tmp_path: Path) -> None:
-    record = run(scenario_from(head() + WEB, tmp_path)).workloads["users"].log
+    record = simulate_with_log(load_scenario_text(head() + WEB, tmp_path)).workloads["users"].log
     assert len(record.start_ps) > 400
     for start, finish, fate, split in zip(
         record.start_ps, record.finish_ps, record.outcome, record.split, strict=True
@@ -61,7 +61,7 @@ def test_every_picosecond_has_a_name(tmp_path: Path) -> None:
 
 
 def test_conservation_at_every_station(tmp_path: Path) -> None:
-    record = run(scenario_from(head() + WEB, tmp_path))
+    record = simulate_with_log(load_scenario_text(head() + WEB, tmp_path))
     for station in record.resources.values():
         assert station.arrived == station.served + station.dropped + station.in_progress, (
             station.name
@@ -71,18 +71,20 @@ def test_conservation_at_every_station(tmp_path: Path) -> None:
 
 
 def test_same_seed_same_run_and_replications_differ(tmp_path: Path) -> None:
-    scenario = scenario_from(head() + WEB, tmp_path)
-    first = run(scenario)
-    assert same(first, run(scenario))
-    assert not same(first, run(scenario, replication=1))
-    assert not same(first, run(scenario, seed=2))
+    scenario = load_scenario_text(head() + WEB, tmp_path)
+    first = simulate_with_log(scenario)
+    assert same(first, simulate_with_log(scenario))
+    assert not same(first, simulate_with_log(scenario, replication=1))
+    assert not same(first, simulate_with_log(scenario, seed=2))
 
 
 def test_an_unrelated_service_changes_nobody_elses_draws(tmp_path: Path) -> None:
     other = "  other: {networks: [net], work: {cpu: 1ms}}\nload:\n  more: {from: other, to: other, rate: 5/s}\n"
-    alone = run(scenario_from(head(nodes=1) + WEB, tmp_path)).workloads["users"].log
+    alone = (
+        simulate_with_log(load_scenario_text(head(nodes=1) + WEB, tmp_path)).workloads["users"].log
+    )
     text = (head(nodes=1) + WEB).replace("load:\n", other)
-    both = run(scenario_from(text, tmp_path)).workloads["users"].log
+    both = simulate_with_log(load_scenario_text(text, tmp_path)).workloads["users"].log
     assert np.array_equal(alone.start_ps, both.start_ps)
     work = [split["app.work"] for split in alone.split]
     assert work == [split["app.work"] for split in both.split]
@@ -92,13 +94,25 @@ def test_handshake_costs_a_round_trip_to_outside(tmp_path: Path) -> None:
     text = head(nodes=1, profile="zero.yaml") + WEB.replace("200/s", "{constant: 20/s}").replace(
         "{pool: 20}", "{0}"
     )
-    new = run(scenario_from(text.replace("{0}", "new"), tmp_path)).workloads["users"].log
-    tls = (
-        run(scenario_from(text.replace("{0}", "{pool: 1000, requests: 1, tls: true}"), tmp_path))
+    new = (
+        simulate_with_log(load_scenario_text(text.replace("{0}", "new"), tmp_path))
         .workloads["users"]
         .log
     )
-    kept = run(scenario_from(text.replace("{0}", "{pool: 1}"), tmp_path)).workloads["users"].log
+    tls = (
+        simulate_with_log(
+            load_scenario_text(
+                text.replace("{0}", "{pool: 1000, requests: 1, tls: true}"), tmp_path
+            )
+        )
+        .workloads["users"]
+        .log
+    )
+    kept = (
+        simulate_with_log(load_scenario_text(text.replace("{0}", "{pool: 1}"), tmp_path))
+        .workloads["users"]
+        .log
+    )
     rtt = 10 * 10**9
 
     def network(record: object, at: int) -> float:
@@ -118,7 +132,7 @@ def test_large_replies_take_a_round_trip_per_doubling(tmp_path: Path) -> None:
     for kib in (12, 30, 80, 180):
         text = head(nodes=1, profile="zero.yaml") + WEB.replace("200/s", "{constant: 10/s}")
         text = text.replace("{pool: 20}", "new").replace("12KiB", f"{kib}KiB")
-        record = run(scenario_from(text, tmp_path)).workloads["users"].log
+        record = simulate_with_log(load_scenario_text(text, tmp_path)).workloads["users"].log
         split = record.split[5]
         found.append(
             round(
@@ -147,17 +161,22 @@ def test_timeouts_are_counted_and_retried(tmp_path: Path) -> None:
         .replace("timeout: 2s", "timeout: 50ms")
         .replace("200/s", "20/s")
     )
-    failed = fates(run(scenario_from(head() + slow, tmp_path)))
+    failed = fates(simulate_with_log(load_scenario_text(head() + slow, tmp_path)))
     assert failed["timeout"] > 10
     assert failed["completed"] > 1
     again = slow.replace(
         "timeout: 50ms", "timeout: 50ms, retries: {max: 3, backoff: 10ms, jitter: 0.5}"
     )
-    assert fates(run(scenario_from(head() + again, tmp_path)))["timeout"] < failed["timeout"]
+    assert (
+        fates(simulate_with_log(load_scenario_text(head() + again, tmp_path)))["timeout"]
+        < failed["timeout"]
+    )
 
 
 def test_no_backend(tmp_path: Path) -> None:
-    record = run(scenario_from(head() + WEB.replace("replicas: 2", "replicas: 0"), tmp_path))
+    record = simulate_with_log(
+        load_scenario_text(head() + WEB.replace("replicas: 2", "replicas: 0"), tmp_path)
+    )
     assert set(fates(record)) == {"no_backend"}
 
 
@@ -184,7 +203,7 @@ nodes: {{m: {{role: manager, cores: 8}}}}
 services: {{web: {{ports: ["80:80"], work: {{workers: 1, backlog: {backlog}, cpu: 0s, io_wait: 60s}}}}}}
 load: {{users: {{from: outside, to: "web:80", users: 12, think_time: 1ms, connection: new, timeout: 900ms}}}}
 """
-    found = fates(run(scenario_from(text, tmp_path)))
+    found = fates(simulate_with_log(load_scenario_text(text, tmp_path)))
     held = held_by_the_kernel(backlog)
     assert found == {"timeout": held, "backlog_full": 12 - held}
 
@@ -198,21 +217,23 @@ def test_a_full_listen_queue_drops_the_syn(tmp_path: Path) -> None:
         .replace("rate: 200/s", "rate: 60/s")
         .replace("timeout: 2s", "timeout: 6s")
     )
-    record = run(scenario_from(text, tmp_path))
+    record = simulate_with_log(load_scenario_text(text, tmp_path))
     assert fates(record).get("backlog_full", 0) > 0
     waits = [
         split["syn.retry"] for split in record.workloads["users"].log.split if "syn.retry" in split
     ]
     assert waits
-    assert all(min(abs(w - k * S) for k in (1, 3, 7)) < S // 20 for w in waits)
+    assert all(min(abs(w - k * SECOND_PS) for k in (1, 3, 7)) < SECOND_PS // 20 for w in waits)
 
 
 def test_blocking_holds_a_worker_during_calls(tmp_path: Path) -> None:
     base = WEB.replace("workers: 4", "workers: 4, blocking: {0}").replace("mean: 1ms", "mean: 10ms")
     busy = {}
     for word in ("true", "false"):
-        record = run(
-            scenario_from(head() + base.replace("{0}", word).replace("200/s", "40/s"), tmp_path)
+        record = simulate_with_log(
+            load_scenario_text(
+                head() + base.replace("{0}", word).replace("200/s", "40/s"), tmp_path
+            )
         )
         busy[word] = record.resources["web.1/workers"].busy_ps
     assert busy["false"] < busy["true"] / 2
@@ -224,10 +245,10 @@ def test_parallel_calls_take_as_long_as_the_slowest(tmp_path: Path) -> None:
         .replace("lognormal: {mean: 1ms, cv: 1}", "constant: 20ms")
         .replace("200/s", "{constant: 5/s}")
     )
-    one = run(scenario_from(base, tmp_path)).workloads["users"].log
+    one = simulate_with_log(load_scenario_text(base, tmp_path)).workloads["users"].log
     two = (
-        run(
-            scenario_from(
+        simulate_with_log(
+            load_scenario_text(
                 base.replace("to: db, count: 2", "to: db, count: 2, parallel: true"), tmp_path
             )
         )

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.helpers import run, scenario_from
+from tests.helpers import load_scenario_text, simulate_with_log
 
 TEXT = """netsim: 1
 duration: 1s
@@ -29,7 +29,7 @@ def test_one_flow_stays_on_one_queue_and_many_spread(
     encrypted: str, pool: int, queues: int, tmp_path: Path
 ) -> None:
     text = TEXT.replace("ENCRYPTED", encrypted).replace("POOL", str(pool))
-    stations = run(scenario_from(text, tmp_path)).resources
+    stations = simulate_with_log(load_scenario_text(text, tmp_path)).resources
     for node in ("m-1", "m-2"):
         arrived = [stations[f"{node}/eth0.rx{queue}"].arrived for queue in range(4)]
         assert sum(count > 0 for count in arrived) == queues

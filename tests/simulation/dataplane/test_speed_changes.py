@@ -11,7 +11,7 @@ from netsim.results.records.run_record import RunRecord
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand, LinkState
 from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
 from netsim.simulation.dataplane.setup.topology import Topology
-from tests.helpers import S, scenario_from
+from tests.helpers import SECOND_PS, load_scenario_text
 
 #: Nothing costs anything but the work of 1 s, or the wire: 10 MB at 80 Mbit/s are 1 s, too.
 ONE_REQUEST = """netsim: 1
@@ -33,20 +33,20 @@ def finish_s(
 ) -> tuple[float, RunRecord]:
     """How long the first request takes, which starts after 1 s. Changes are told from there on."""
     text = ONE_REQUEST.replace("WORK", work).replace("SIZE", size)
-    scenario = scenario_from(text, tmp_path)
+    scenario = load_scenario_text(text, tmp_path)
     plane = DataPlane(Topology(scenario, build_model(scenario), 1, 0, keep_requests=True))
     plane.apply(changes)
     record = run_to_completion(plane)
     log = record.workloads["users"].log
     assert log.outcome[0] == 0
     assert sum(log.split[0].values()) == log.finish_ps[0] - log.start_ps[0]
-    return float(log.finish_ps[0] - log.start_ps[0]) / S, record
+    return float(log.finish_ps[0] - log.start_ps[0]) / SECOND_PS, record
 
 
 def steal(at_s: float, millionths: int) -> DataPlaneCommand:
     """So long after the work has begun."""
     return DataPlaneCommand(
-        CommandKind.CPU_STEAL, "node-1", at_ps=round((1.03 + at_s) * S), value=millionths
+        CommandKind.CPU_STEAL, "node-1", at_ps=round((1.03 + at_s) * SECOND_PS), value=millionths
     )
 
 
@@ -54,7 +54,7 @@ def rate(at_s: float, rate_bps: int | None) -> DataPlaneCommand:
     return DataPlaneCommand(
         CommandKind.LINK_STATE,
         "node-1",
-        at_ps=round((1 + at_s) * S),
+        at_ps=round((1 + at_s) * SECOND_PS),
         link=LinkState(rate_bps=rate_bps),
     )
 

@@ -10,7 +10,7 @@ from netsim.network.build import build_model
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from netsim.simulation.dataplane.engine import DataPlane, SampleArray
 from netsim.simulation.dataplane.setup.topology import Topology
-from tests.helpers import S, scenario_from
+from tests.helpers import SECOND_PS, load_scenario_text
 
 TEXT = """netsim: 1
 duration: 4s
@@ -28,22 +28,22 @@ load:
 
 #: Three works of dockerd, too, the last of which the run's end cuts short.
 CHANGES = [
-    DataPlaneCommand(CommandKind.DOCKERD_WORK, "w-1", S, value=3 * S // 10),
-    DataPlaneCommand(CommandKind.DOCKERD_WORK, "w-1", S, value=2 * S // 10),
-    DataPlaneCommand(CommandKind.TASK_EXITED, "job.1", 2 * S),
-    DataPlaneCommand(CommandKind.DOCKERD_WORK, "w-1", 38 * S // 10, value=S),
+    DataPlaneCommand(CommandKind.DOCKERD_WORK, "w-1", SECOND_PS, value=3 * SECOND_PS // 10),
+    DataPlaneCommand(CommandKind.DOCKERD_WORK, "w-1", SECOND_PS, value=2 * SECOND_PS // 10),
+    DataPlaneCommand(CommandKind.TASK_EXITED, "job.1", 2 * SECOND_PS),
+    DataPlaneCommand(CommandKind.DOCKERD_WORK, "w-1", 38 * SECOND_PS // 10, value=SECOND_PS),
 ]
 
 
 def looks(text: str, folder: Path, *at_ms: int, works: bool = False) -> list[SampleArray]:
-    scenario = scenario_from(text, folder)
+    scenario = load_scenario_text(text, folder)
     plane = DataPlane(Topology(scenario, build_model(scenario), 1, 0))
     plane.apply(
         [change for change in CHANGES if works or change.kind is not CommandKind.DOCKERD_WORK]
     )
     found = []
     for at in at_ms:
-        plane.advance(at * S // 1000)
+        plane.advance(at * SECOND_PS // 1000)
         found.append(plane.sample_cpu_usage())
     return found
 
@@ -53,11 +53,11 @@ def test_threads_that_compute_have_what_requests_leave(tmp_path: Path) -> None:
     a tenth."""
     early, start, end, late = looks(TEXT, tmp_path, -500, 0, 2000, 4000)
     assert early[1, 0] == start[1, 0] == 0  # busy time is that of the measured period
-    assert 0.4 * S < early[1, 1] < 0.8 * S < start[1, 1] < 1.5 * S
-    assert end[1, 0] == pytest.approx(4 * S, rel=1e-3)
-    assert (end[1, 1] - start[1, 1]) / S == pytest.approx(2 * 1.2, rel=0.1)
+    assert 0.4 * SECOND_PS < early[1, 1] < 0.8 * SECOND_PS < start[1, 1] < 1.5 * SECOND_PS
+    assert end[1, 0] == pytest.approx(4 * SECOND_PS, rel=1e-3)
+    assert (end[1, 1] - start[1, 1]) / SECOND_PS == pytest.approx(2 * 1.2, rel=0.1)
     assert late[1, 1] == end[1, 1]
-    assert (late[1, 0] - end[1, 0]) / S == pytest.approx(2 * 0.8, rel=0.15)
+    assert (late[1, 0] - end[1, 0]) / SECOND_PS == pytest.approx(2 * 0.8, rel=0.15)
     assert (late[0] < 1e4).all()
 
 
@@ -71,23 +71,25 @@ def test_threads_that_want_a_core_are_counted(tmp_path: Path) -> None:
 def test_threads_that_compute_begin_on_cores_of_their_own(tmp_path: Path) -> None:
     """Whatever requests do there at that moment: else one core would have both, and the other be idle."""
     for seed in range(12):
-        scenario = scenario_from(TEXT, tmp_path)
+        scenario = load_scenario_text(TEXT, tmp_path)
         world = Topology(scenario, build_model(scenario), seed, 0)
         world.servers["job.1"].starts_later = True
         plane = DataPlane(world)
-        plane.apply([DataPlaneCommand(CommandKind.TASK_LISTENING, "job.1", S)])
-        plane.advance(S)
+        plane.apply([DataPlaneCommand(CommandKind.TASK_LISTENING, "job.1", SECOND_PS)])
+        plane.advance(SECOND_PS)
         before = plane.sample_cpu_usage()
-        plane.advance(3 * S)
-        assert plane.sample_cpu_usage()[1, 0] - before[1, 0] == pytest.approx(4 * S, rel=1e-2)
+        plane.advance(3 * SECOND_PS)
+        assert plane.sample_cpu_usage()[1, 0] - before[1, 0] == pytest.approx(
+            4 * SECOND_PS, rel=1e-2
+        )
 
 
 def test_what_dockerd_has_is_none_of_the_loads(tmp_path: Path) -> None:
     """Nor are its threads among those that requests want a core for."""
     one, both, end = looks(TEXT, tmp_path, 900, 3000, 4000, works=True)
     assert one[1, 2] == 0
-    assert both[1, 2] == S // 2
-    assert S // 2 + 0.1 * S < end[1, 2] <= S // 2 + 0.2 * S
+    assert both[1, 2] == SECOND_PS // 2
+    assert SECOND_PS // 2 + 0.1 * SECOND_PS < end[1, 2] <= SECOND_PS // 2 + 0.2 * SECOND_PS
     text = TEXT.replace("rate: {poisson: 200/s}", "users: 100").replace("workers: 16", "workers: 7")
     (full,) = looks(text, tmp_path, 1050, works=True)
     assert full[1, 3] == 7

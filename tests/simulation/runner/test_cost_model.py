@@ -25,16 +25,16 @@ from netsim.simulation.runner.workload_size import (
     estimate_workload_size,
     load_unit_costs,
 )
-from tests.helpers import ROOT
+from tests.helpers import REPO_ROOT
 
 #: Scenarios whose event count the estimate misses by more than a third. They are dominated by
 #: keepalive probes, or their transfers and responses are cut short.
 UNPREDICTABLE = {"idle-900s", "offload-ladder", "saturated-uplink", "cloud-burst"}
 BASELINES = [
     path
-    for path in sorted((ROOT / "tests/data/baselines").glob("*.json"))
+    for path in sorted((REPO_ROOT / "tests/data/baselines").glob("*.json"))
     if path.stem not in UNPREDICTABLE
-    and (ROOT / "scenarios" / f"{path.stem}.yaml").exists()
+    and (REPO_ROOT / "scenarios" / f"{path.stem}.yaml").exists()
     and json.loads(path.read_text())["workloads"]
 ]
 RACK_CRASH = "{at: 1s, crash: rack=b}"
@@ -98,7 +98,7 @@ def estimate_fast_cost(text: str) -> RunCost:
 @pytest.mark.parametrize("baseline", BASELINES, ids=lambda path: path.stem)
 def test_event_estimate_is_within_a_third_of_recorded_run(baseline: Path) -> None:
     size = estimate_workload_size(
-        build_model(netsim.load(ROOT / "scenarios" / f"{baseline.stem}.yaml"))
+        build_model(netsim.load(REPO_ROOT / "scenarios" / f"{baseline.stem}.yaml"))
     )
     assert size["event"] == pytest.approx(json.loads(baseline.read_text())["events"], rel=1 / 3)
 

@@ -22,14 +22,17 @@ from netsim.analysis.loading import loads
 from netsim.core.errors import EngineError
 from netsim.core.process_pool import create_process_pool
 from netsim.simulation.runner.executor import WorkerDiedError, WorkerPool
-from tests.helpers import ROOT, S
+from tests.helpers import REPO_ROOT, SECOND_PS
 
-SCENARIO = ROOT / "scenarios" / "single-host-bridge.yaml"
+SCENARIO = REPO_ROOT / "scenarios" / "single-host-bridge.yaml"
 
 
 def simulate_to_json(jobs: int, engine: str, on_progress: Callable[[float], None]) -> str:
     scenario = netsim.load(SCENARIO).model_copy(
-        update={"duration": S // 4 if engine == "fast" else S // 20, "warmup": S // 20}
+        update={
+            "duration": SECOND_PS // 4 if engine == "fast" else SECOND_PS // 20,
+            "warmup": SECOND_PS // 20,
+        }
     )
     data = netsim.run(
         scenario,
@@ -133,7 +136,7 @@ def test_ctrl_c_exits_with_130_and_leaves_no_processes(tmp_path: Path) -> None:
         "-m",
         "netsim",
         "run",
-        str(ROOT / "scenarios" / "quickstart.yaml"),
+        str(REPO_ROOT / "scenarios" / "quickstart.yaml"),
         "--engine",
         "reference",
         "--runs",

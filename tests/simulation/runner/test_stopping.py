@@ -12,7 +12,7 @@ from netsim.analysis.loading import loads
 from netsim.results.records.run_record import RunRecord
 from netsim.simulation.runner import run as runner
 from netsim.simulation.runner import stopping
-from tests.helpers import ROOT, S
+from tests.helpers import REPO_ROOT, SECOND_PS
 from tests.results.fake_results import SCENARIO_TEXT, make_run_record
 
 
@@ -87,8 +87,8 @@ def test_precision_out_of_range_is_rejected(precision: float) -> None:
 
 
 def test_sequential_stopping_does_not_depend_on_number_of_jobs() -> None:
-    scenario = netsim.load(ROOT / "scenarios" / "single-host-bridge.yaml")
-    scenario = scenario.model_copy(update={"duration": S // 2, "warmup": S // 10})
+    scenario = netsim.load(REPO_ROOT / "scenarios" / "single-host-bridge.yaml")
+    scenario = scenario.model_copy(update={"duration": SECOND_PS // 2, "warmup": SECOND_PS // 10})
 
     def simulate_to_json(jobs: int) -> str:
         data = netsim.run(

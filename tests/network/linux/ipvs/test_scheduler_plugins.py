@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from tests.helpers import INSTALLED
+from tests.helpers import NETSIM_IMPORT_DIR
 
 COMPILABLE_PLUGIN = '''
 """Send every third connection to the newest destination and the others to the oldest."""
@@ -99,7 +99,7 @@ def results(tmp_path_factory: pytest.TempPathFactory) -> dict[tuple[str, str], d
         input=json.dumps([SCENARIO, SCHEDULER_ENGINE_PAIRS]),
         capture_output=True,
         text=True,
-        env={**os.environ, "PYTHONPATH": os.pathsep.join([str(folder), INSTALLED])},
+        env={**os.environ, "PYTHONPATH": os.pathsep.join([str(folder), NETSIM_IMPORT_DIR])},
         check=False,
     )
     assert process.returncode == 0, process.stderr

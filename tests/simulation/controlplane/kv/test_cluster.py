@@ -16,7 +16,7 @@ from netsim.simulation.controlplane.simulate import build_swarm, simulate_contro
 from netsim.simulation.coupling.fixed_point import simulate_with_control_plane as loaded
 from netsim.simulation.dataplane.commands import NEVER_PS, CommandKind
 from netsim.simulation.dataplane.engine import DataPlane
-from tests.helpers import S, scenario_from
+from tests.helpers import SECOND_PS, load_scenario_text
 from tests.simulation.controlplane.swarms import samples
 
 TEXT = """netsim: 1
@@ -38,7 +38,7 @@ KINDS = ("consul", "etcd", "zookeeper")
 def runs(
     tmp_path: Path, kind: str, rest: str, duration: str = "70s", count: int = 25
 ) -> list[RunRecord]:
-    scenario = scenario_from(
+    scenario = load_scenario_text(
         TEXT.format(kind=kind, rest=rest, hosts=4, duration=duration), tmp_path
     )
     model = build_model(scenario)
@@ -123,7 +123,7 @@ def test_the_first_packets_to_a_new_address_wait_for_its_lookup(tmp_path: Path, 
         "web: {node: host-1, networks: [shop]}",
         'web: {node: host-1, networks: [shop], ports: ["8080:80"], work: {workers: 500}, calls: [{to: late, connection: new}]}',
     )
-    scenario = scenario_from(text, tmp_path)
+    scenario = load_scenario_text(text, tmp_path)
     model = build_model(scenario)
     log = loaded(DataPlane, scenario, model, seed, 0, keep_requests=True).workloads["users"].log
     start, took = log.start_ps / 1e12, (log.finish_ps - log.start_ps) / 1e12
@@ -142,7 +142,7 @@ def test_containers_need_no_attachable_overlay_and_no_balancer_has_an_address(
     tmp_path: Path,
 ) -> None:
     model = build_model(
-        scenario_from(TEXT.format(kind="etcd", rest="", hosts=2, duration="9s"), tmp_path)
+        load_scenario_text(TEXT.format(kind="etcd", rest="", hosts=2, duration="9s"), tmp_path)
     )
     plan = model.networks["shop"]
     assert not plan.load_balancer_ips
@@ -201,18 +201,20 @@ def test_names_are_heard_when_the_watch_is_begun_anew(tmp_path: Path) -> None:
 operations: [{at: 40s, connect: {late: shop}}]"""
     world = build_swarm(
         build_model(
-            scenario_from(TEXT.format(kind="etcd", rest=rest, hosts=4, duration="70s"), tmp_path)
+            load_scenario_text(
+                TEXT.format(kind="etcd", rest=rest, hosts=4, duration="70s"), tmp_path
+            )
         ),
         1,
         0,
     )
-    world.env.run(until=60 * S)
+    world.env.run(until=60 * SECOND_PS)
     (change,) = [
         c
         for c in world.journal.commands
         if c.kind == CommandKind.DNS_RECORD_ADD and c.subject == "late"
     ]
-    heard = [change.times_ps[world.underlay.index[f"host-{k}"]] / S for k in (1, 2, 3, 4)]
+    heard = [change.times_ps[world.underlay.index[f"host-{k}"]] / SECOND_PS for k in (1, 2, 3, 4)]
     assert heard == pytest.approx([50, 40.25, 50, 50], abs=0.05)
     assert world.failovers.records[-1].milestones_s["recovered_s"] == pytest.approx(
         10, abs=0.3
@@ -241,8 +243,10 @@ def test_a_dead_hosts_address_is_not_reached_elsewhere(
     more = ", {at: 20s, kill_daemon: host-3, for: 1s}" if restarted else ""
     rest = DEAD.replace("{more}", more).replace("{{", "{").replace("}}", "}")
     text = TEXT.format(kind="etcd", rest=rest, hosts=4, duration="80s")
-    world = build_swarm(build_model(scenario_from(fixed(text) if asked else text, tmp_path)), 1, 0)
-    world.env.run(until=75 * S)
+    world = build_swarm(
+        build_model(load_scenario_text(fixed(text) if asked else text, tmp_path)), 1, 0
+    )
+    world.env.run(until=75 * SECOND_PS)
     (change,) = [
         c
         for c in world.journal.commands
@@ -260,7 +264,7 @@ def test_an_address_is_asked_for_only_when_it_is_free(tmp_path: Path) -> None:
     rest = DEAD.replace("{more}", "").replace("{{", "{").replace("}}", "}")
     text = fixed(TEXT.format(kind="etcd", rest=rest, hosts=4, duration="80s"))
     with pytest.raises(ScenarioError, match="ipv4_address|connect"):
-        scenario_from(text.replace("at: 10s, disconnect", "at: 20s, disconnect"), tmp_path)
+        load_scenario_text(text.replace("at: 10s, disconnect", "at: 20s, disconnect"), tmp_path)
 
 
 def test_a_dead_hosts_containers_keep_name_and_address(tmp_path: Path) -> None:
@@ -268,12 +272,14 @@ def test_a_dead_hosts_containers_keep_name_and_address(tmp_path: Path) -> None:
     rest = "faults: [{at: 5s, crash: host-1}]"
     world = build_swarm(
         build_model(
-            scenario_from(TEXT.format(kind="etcd", rest=rest, hosts=2, duration="80s"), tmp_path)
+            load_scenario_text(
+                TEXT.format(kind="etcd", rest=rest, hosts=2, duration="80s"), tmp_path
+            )
         ),
         1,
         0,
     )
-    world.env.run(until=75 * S)
+    world.env.run(until=75 * SECOND_PS)
     (found,) = evaluate_outcomes(world)
     assert found.cause.code == "endpoints_stay"
     assert {"gossip_removed_s", "recovered_s"} <= found.missed_milestones
@@ -294,7 +300,7 @@ def test_after_a_power_cut_an_overlays_container_stays_exited(tmp_path: Path) ->
     }
     for faults, expected in cases.items():
         text = always.format(kind="etcd", rest=f"faults: [{faults}]", hosts=4, duration="60s")
-        scenario = scenario_from(text, tmp_path)
+        scenario = load_scenario_text(text, tmp_path)
         record = simulate_control_plane(scenario, build_model(scenario), 1, 0)
         assert [line["what"] for line in record.timeline if line["who"] == "web"] == expected
 
@@ -302,6 +308,6 @@ def test_after_a_power_cut_an_overlays_container_stays_exited(tmp_path: Path) ->
 @pytest.mark.parametrize("kind", ["zookeeper", "etcd", "consul"])
 def test_check_lists_store_failures_that_are_not_simulated(kind: str, tmp_path: Path) -> None:
     text = TEXT.format(kind=kind, rest="", hosts=2, duration="9s")
-    limits = check_limits(build_model(scenario_from(text, tmp_path), audit=True))
+    limits = check_limits(build_model(load_scenario_text(text, tmp_path), audit=True))
     (limit,) = (limit for limit in limits if limit.id == "not-modelled.store")
     assert limit.detail.params == {"kind": kind}
