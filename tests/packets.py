@@ -60,11 +60,11 @@ class PacketHarness:
         """Schedule a packet's arrival at the first hop of a path."""
         run, route = self.memory.run, self.memory.run.packet_streams[path_index].route_id
         self.sent += 1
-        skb_id = SKB_HANDLERS.new_skb(
+        skb_id = SKB_HANDLERS.create_skb(
             run, route, size_bytes, self.sent, flow_hash, PacketKind.STREAM, path_index, 0, 0, 0
         )
         self.memory.run.skbs[skb_id].last_packet_at_ps = at_ps
-        SKB_HANDLERS.onward(run, skb_id, at_ps)
+        SKB_HANDLERS.forward_skb(run, skb_id, at_ps)
 
     def run(self, until_ps: int) -> None:
         """Process all events before the given time."""
