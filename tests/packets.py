@@ -61,7 +61,13 @@ class PacketHarness:
         run, route = self.memory.run, self.memory.run.packet_streams[path_index].route_id
         self.sent += 1
         skb_id = SKB_HANDLERS.create_skb(
-            run, route, size_bytes, self.sent, flow_hash, PacketKind.STREAM, path_index, 0, 0, 0
+            run,
+            route,
+            self.sent,
+            flow_hash,
+            PacketKind.STREAM,
+            path_index,
+            payload_bytes=size_bytes,
         )
         self.memory.run.skbs[skb_id].last_packet_at_ps = at_ps
         SKB_HANDLERS.forward_skb(run, skb_id, at_ps)
