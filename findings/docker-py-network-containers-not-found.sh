@@ -1,11 +1,15 @@
 #!/bin/sh
-# docker 7.1.0 (PyPI), Docker's own Python client, with the engine's own answers (20.10 to 29 alike).
-# Expected: `network.containers` is the list of a network's containers on this node.
-# Instead: on a Swarm node it raises NotFound for every overlay network that carries a service. The engine lists
-#   the network's load balancer among its `Containers`, under the id `lb-NETWORK` (`ingress-sbox` for ingress),
-#   and denies that such a container exists when asked for it; the package asks for each id in turn.
-#   So one cannot get even the real containers. `network.attrs["Containers"]` has them.
-# Hurts: whoever lists who is on an overlay: it works on bridges, and on overlays until the first service comes.
+# docker 7.1.0 (PyPI) is the official Docker client for Python. This script replays real Docker
+# Engine responses, which are the same from 20.10 to 29.
+#
+# Expected: `network.containers` lists the network's containers on this node.
+# Actual: On a Swarm node it raises NotFound for every overlay network that has a service. Docker
+#   Engine lists the network's load balancer under `Containers` with the ID `lb-NETWORK`
+#   (`ingress-sbox` for ingress), but reports no such container when that ID is inspected. The
+#   package inspects every ID, so even the real containers cannot be listed. They are available in
+#   `network.attrs["Containers"]`.
+# Impact: Code that lists the members of a network works on bridge networks, and on an overlay
+#   network only until the first service is attached.
 set -eu
 dir=$(mktemp -d)
 trap 'rm -rf "$dir"' EXIT
@@ -20,7 +24,7 @@ from threading import Thread
 import docker
 
 WEB = "1c89f0a0c36f"
-ANSWERS = {  # what the engine says, less the fields that play no part
+ANSWERS = {  # Docker Engine responses, without the irrelevant fields.
     "/networks/back": {
         "Name": "back",
         "Id": "66x7qy31f1tx",
@@ -61,5 +65,5 @@ except docker.errors.NotFound as error:
     print("network.containers raises NotFound:", error.explanation)
     assert error.explanation == "No such container: lb-back"
 else:
-    raise SystemExit("no longer so")
+    raise SystemExit("The problem no longer reproduces: network.containers did not raise NotFound")
 PY

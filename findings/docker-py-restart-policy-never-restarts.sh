@@ -1,12 +1,14 @@
 #!/bin/sh
-# docker 7.1.0 (PyPI), Docker's own Python client.
-# Expected: RestartPolicy(max_attempts=5) restarts a service's tasks up to 5 times. Everywhere else in Swarm a
-#   policy without a condition means `any`: `docker service create --restart-max-attempts 5`, a stack file's
-#   `restart_policy: {max_attempts: 5}`, and the engine itself for a service without any policy.
-# Instead: the class fills in Condition "none" and sends it (its reference does name this default). The first
-#   crash of a task is its last, and the number of attempts is never looked at. Giving a policy makes the
-#   service less durable than giving none.
-# Hurts: whoever deploys services from Python: replicas vanish one by one, with no error.
+# docker 7.1.0 (PyPI) is the official Docker client for Python.
+#
+# Expected: RestartPolicy(max_attempts=5) restarts a service's tasks up to 5 times. Everywhere else
+#   in Swarm, the default condition is `any`: in `docker service create --restart-max-attempts 5`,
+#   in a stack file's `restart_policy: {max_attempts: 5}`, and in Docker Engine for a service
+#   without a policy.
+# Actual: The class sends Condition "none" (its reference does document this default). A crashed
+#   task is never restarted and the number of attempts is ignored, so a service with this policy is
+#   less resilient than one without any.
+# Impact: Services deployed from Python lose their replicas one by one, with no error.
 set -eu
 dir=$(mktemp -d)
 trap 'rm -rf "$dir"' EXIT

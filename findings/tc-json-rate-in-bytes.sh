@@ -1,9 +1,12 @@
 #!/bin/sh
-# tc of iproute2 6.1.0 (Debian bookworm), reads the kernel's traffic shapers; `-j` prints JSON.
-# Expected: the same numbers as in the text, or the unit beside them: a link that is shaped to `rate 8Mbit`.
-# Instead: `"rate": 1000000`. It is in bytes per second, while all that tc takes and prints as text is in bits.
-#   With classes (htb) `-j` changes nothing: the text comes, with exit code 0.
-# Hurts: whoever reads the speed of shaped links by program takes them for eight times slower than they are.
+# tc from iproute2 6.1.0 (Debian bookworm) shows the kernel's traffic shapers. `-j` selects JSON
+# output.
+#
+# Expected: For a link shaped to `rate 8Mbit`, the JSON has the same number as the text output, or
+#   states its unit.
+# Actual: The JSON has `"rate": 1000000`, in bytes per second, although tc's input and text output
+#   use bits. For classes (htb), `-j` has no effect: tc prints text and exits with code 0.
+# Impact: A program that reads the rate of shaped links underestimates it by a factor of eight.
 set -eu
 dir=$(mktemp -d)
 trap 'rm -rf "$dir"' EXIT
