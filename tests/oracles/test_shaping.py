@@ -129,7 +129,7 @@ def test_shared_buffer_occupancy_follows_dynamic_threshold(alpha: float, busy: i
         ports.run(2)
     share = alpha * memory / (1 + busy * alpha)
     for name in names[:busy]:
-        assert ports.get_link(name).sent_bytes == pytest.approx(share, abs=(1 + alpha) * frame)
+        assert ports.get_link(name).backlog_bytes == pytest.approx(share, abs=(1 + alpha) * frame)
     ports.send(2, frame, path_index=10)
     ports.run(3)
     assert ports.count_drops(10) == 0  # Space remains for a port with an empty queue.
