@@ -4,10 +4,10 @@
 # benchmarks/published.py simulates them and prints the table in docs/validation.md.
 ratios:
   "GRAFT, throughput (40G, kernel 4.4)":
-  - {fitted: true, what: "1 flows, send: nat / host", of: graft-nat-send-1, to: graft-host-send-1, metric: goodput_bps, published: 0.5004}
-  - {fitted: true, what: "1 flows, send: vxlan / host", of: graft-vxlan-send-1, to: graft-host-send-1, metric: goodput_bps, published: 0.4434}
-  - {fitted: true, what: "1 flows, recv: nat / host", of: graft-nat-recv-1, to: graft-host-recv-1, metric: goodput_bps, published: 0.4895}
-  - {fitted: true, what: "1 flows, recv: vxlan / host", of: graft-vxlan-recv-1, to: graft-host-recv-1, metric: goodput_bps, published: 0.4556}
+  - {fitted: true, what: "1 flow, send: nat / host", of: graft-nat-send-1, to: graft-host-send-1, metric: goodput_bps, published: 0.5004}
+  - {fitted: true, what: "1 flow, send: vxlan / host", of: graft-vxlan-send-1, to: graft-host-send-1, metric: goodput_bps, published: 0.4434}
+  - {fitted: true, what: "1 flow, recv: nat / host", of: graft-nat-recv-1, to: graft-host-recv-1, metric: goodput_bps, published: 0.4895}
+  - {fitted: true, what: "1 flow, recv: vxlan / host", of: graft-vxlan-recv-1, to: graft-host-recv-1, metric: goodput_bps, published: 0.4556}
   - {fitted: true, what: "2 flows, send: nat / host", of: graft-nat-send-2, to: graft-host-send-2, metric: goodput_bps, published: 0.6955}
   - {fitted: true, what: "2 flows, send: vxlan / host", of: graft-vxlan-send-2, to: graft-host-send-2, metric: goodput_bps, published: 0.6418}
   - {fitted: true, what: "2 flows, recv: nat / host", of: graft-nat-recv-2, to: graft-host-recv-2, metric: goodput_bps, published: 0.8149}

@@ -1,7 +1,7 @@
 # Problems that users reported on GitHub, written as scenarios. `ends` has the expected outcome of
 # each fault and operation: its state, and the messages (code and parameters) in its cause.
 health-kills-slow-start:
-  asks: "The process needs 40 s until it answers; the health check allows 3 failures, one every 5 s. Does an update ever end?"
+  asks: "A process takes 40 s to start, but its health check allows only 3 failures at 5 s intervals. Does an update ever finish?"
   source: "moby#26498"
   ends:
     - [not_recovered, {cause.slow_startup: {unhealthy_after_s: 15, startup_s: 40}}]
@@ -24,7 +24,7 @@ health-kills-slow-start:
     operations:
       - {at: 10s, update: {api: {image: {name: "api:2", start: 40s, stop: 1s}}}}
 full-cluster-start-first:
-  asks: "Two workers whose cores are all reserved; an update with start-first. Does it ever get on?"
+  asks: "All CPUs on both workers are reserved. Can a start-first update make progress?"
   source: "moby#36699, #25069"
   ends:
     - [not_recovered, {cause.needs_resources: {cpus: 2}}]
@@ -45,7 +45,7 @@ full-cluster-start-first:
     operations:
       - {at: 10s, update: {api: {image: {name: "api:2"}}}}
 managers-replaced:
-  asks: "Three new managers are added, then the three old machines are switched off without being demoted. Then a worker dies."
+  asks: "Three managers are added, and the three old ones are powered off without being demoted. Then a worker crashes."
   source: "moby#26491"
   ends:
     - [recovered, {}]
@@ -72,7 +72,7 @@ managers-replaced:
       - {at: 40s, crash: old-3}
       - {at: 60s, crash: worker-1}
 fix-demote-first:
-  asks: "Three new managers are added, then the three old machines are switched off without being demoted. Then a worker dies."
+  asks: "The fix for managers-replaced: the old managers are demoted before they are powered off."
   ends:
     - [recovered, {}]
     - [recovered, {}]
@@ -101,7 +101,7 @@ fix-demote-first:
       - {at: 40s, crash: old-3}
       - {at: 60s, crash: worker-1}
 scale-beyond-subnet:
-  asks: "Seven small workers; a service on a default overlay is scaled to 300. How many run, and why not all?"
+  asks: "A service on a default overlay network is scaled to 300 replicas on seven small workers. How many tasks run, and what blocks the rest?"
   source: "moby#26702"
   ends:
     - [not_recovered, {cause.tasks_without_address: {tasks: 55}, cause.no_address: {addresses: 254}}]
@@ -119,7 +119,7 @@ scale-beyond-subnet:
     expect:
       - failover.replaced < 120s
 frozen-vm:
-  asks: "A virtual machine stands still for 25 s (snapshot, live migration). Do the managers take it for dead and start its tasks elsewhere?"
+  asks: "A VM freezes for 25 s (snapshot, live migration). Do the managers mark it as down and reschedule its tasks?"
   source: "moby#38321, #36311"
   ends:
     - [recovered, {}]
@@ -137,7 +137,7 @@ frozen-vm:
     faults:
       - {at: 10s, steal: worker-1, share: 1, for: 25s}
 memory-reserved:
-  asks: "Three nodes of 8 GiB, six tasks that reserve 3 GiB each. One node dies. Is there room for its two?"
+  asks: "Three nodes with 8 GiB each run six tasks that reserve 3 GiB each. If a node crashes, can its two tasks be rescheduled?"
   source: "moby#25069, #31555"
   ends:
     - [not_recovered, {cause.tasks_not_replaced: {missing: 2}, cause.needs_resources: {cpus: null}}]
@@ -152,7 +152,7 @@ memory-reserved:
     faults:
       - {at: 10s, crash: node-3}
 reboot-on-failure:
-  asks: "One node; the service is restarted on failure only. The node reboots in good order. Is the service there afterwards?"
+  asks: "A service on a single node has the restart condition on-failure. Does it come back after a clean reboot?"
   source: "offen/docker-volume-backup#327"
   ends:
     - [not_recovered, {cause.not_restarted: {succeeded: true}}]
@@ -174,7 +174,7 @@ reboot-on-failure:
     faults:
       - {at: 10s, reboot: node-1}
 autolock:
-  asks: "The swarm is locked, and its three managers lose power together for a minute. Nobody is there to type the key."
+  asks: "All three managers of a swarm with autolock lose power for a minute, and nobody enters the unlock key."
   ends:
     - [degraded, {cause.rejoin_error: {error: locked}}]
     - [degraded, {cause.rejoin_error: {error: locked}}]
@@ -196,7 +196,7 @@ autolock:
       - {at: 10s, crash: manager-3, for: 60s}
       - {at: 150s, crash: worker-1}
 one-replica-big-image:
-  asks: "One replica, a new image of 2 GB, the default order. Is the service away while the node pulls?"
+  asks: "A single replica is updated to a 2 GB image in the default order. Is the service down while the node pulls the image?"
   ends:
     - [recovered, {}]
   scenario: |
@@ -219,7 +219,7 @@ one-replica-big-image:
     operations:
       - {at: 10s, update: {portal: {image: {name: "portal:2", size: 2GB, stop: 1s}}}}
 fix-start-first:
-  asks: "One replica, a new image of 2 GB, the default order. Is the service away while the node pulls?"
+  asks: "The fix for one-replica-big-image: the update order is start-first."
   ends:
     - [recovered, {}]
   scenario: |
@@ -243,7 +243,7 @@ fix-start-first:
     operations:
       - {at: 10s, update: {portal: {image: {name: "portal:2", size: 2GB, stop: 1s}}}}
 long-requests-update:
-  asks: "Requests of a minute, two replicas, a rolling update with the default grace of 10 s. Are the open requests lost?"
+  asks: "Two replicas serve requests that take a minute. Does a rolling update with the default grace period of 10 s drop requests in flight?"
   ends:
     - [recovered, {cause.drops_requests: {service: slow}, cause.grace_period: {grace_period_s: 10}}]
   scenario: |
@@ -266,7 +266,7 @@ long-requests-update:
     operations:
       - {at: 20s, update: {slow: {image: {name: "slow:2", stop: 60s}}}}
 fix-grace:
-  asks: "Requests of a minute, two replicas, a rolling update with the default grace of 10 s. Are the open requests lost?"
+  asks: "The fix for long-requests-update: the stop grace period is 90 s."
   ends:
     - [recovered, {}]
   scenario: |
@@ -290,7 +290,7 @@ fix-grace:
     operations:
       - {at: 20s, update: {slow: {image: {name: "slow:2", stop: 60s}}}}
 drain-after-drain:
-  asks: "Two workers are patched one after the other: drain, come back, then the other. All replicas are on the second by then."
+  asks: "Two workers are drained in turn for patching. By the time the second is drained, it runs all replicas."
   ends:
     - [recovered, {}]
     - [recovered, {}]
@@ -317,7 +317,7 @@ drain-after-drain:
       - {at: 60s, activate: worker-1}
       - {at: 90s, drain: worker-2}
 fix-update-between:
-  asks: "Two workers are patched one after the other: drain, come back, then the other. All replicas are on the second by then."
+  asks: "The fix for drain-after-drain: an update between the two drains rebalances the replicas."
   ends:
     - [recovered, {}]
     - [recovered, {}]
