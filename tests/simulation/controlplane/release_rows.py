@@ -1,8 +1,10 @@
-"""What was measured on several releases of Docker Engine, and what is simulated by ``swarm.engine`` alone, row by row.
+"""Measured and simulated timings of several Docker Engine releases, side by side.
 
-``PYTHONPATH=tests:sim python tests/simulation/controlplane/release_rows.py`` prints the table of docs/validation.md. The machine of these trials is told by what a start took
-there, which was measured, and by how much other work it had, which is fitted to the killed tasks, for all releases together; where a trial's load was written
-down, by that in proportion.
+Run `python -m tests.simulation.controlplane.release_comparison` to print the table in
+docs/validation.md. The simulations differ only in `swarm.engine`. The lab host is described by the
+measured CPU time of a container start and by its background load, which is fitted to the
+killed-task trials of all releases together. If a trial recorded its load average, the background
+load is scaled in proportion.
 """
 
 from __future__ import annotations
@@ -14,273 +16,381 @@ from functools import cache, partial
 
 import numpy as np
 
+from netsim.core.time_units import PS_PER_S
 from netsim.scenario.engine_versions import get_engine_value
 from netsim.simulation.dataplane.commands import NEVER_PS, CommandKind
-from tests.simulation.controlplane.swarms import ONE_MACHINE, Lab, samples, swarm, text
-from tests.simulation.controlplane.test_truth import DATA
+from tests.simulation.controlplane.measurements import SWARM_DATA_DIR
+from tests.simulation.controlplane.swarms import (
+    SINGLE_HOST_LAB_YAML,
+    LabMachine,
+    sample_milestone,
+    scenario_yaml,
+    swarm_from_yaml,
+)
 
-S = 10**12
-MEASURED = ("20.10", "28.5", "29.7")
-#: Processor time of a start there, in that of the shipped table: least squares over the 35 trials of 20 starts, beside 0.3 of a core that daemons
-#: took all the while to answer who watched them (`start_work`).
-START_WORK = 1.9
-OTHER_WORK = 5.0
-#: The same as health checks were tried, fitted to the two trials with a start_interval of 2 s, which no row has.
-OTHER_WORK_BESIDE_CHECKS = 8.5
-#: Replications for each trial whose load is known.
-FEW = 3
-TRIALS = [json.loads(line) for line in (DATA / "releases.jsonl").open()][1:]
-#: The engines' own NetworkDB and memberlist by a clock that costs nothing, so of many trials.
-CODE = [json.loads(line) for line in (DATA / "networkdb.jsonl").open()][1:]
+MEASURED_RELEASES = ("20.10", "28.5", "29.7")
+#: CPU time of a container start on the lab host, relative to the default. Least-squares fit to 35
+#: trials of 20 starts, allowing for 0.3 cores spent on answering the monitor (`fit_start_cpu`).
+START_CPU_FACTOR = 1.9
+BACKGROUND_THREADS = 5.0
+#: Background load during the health check trials. Fitted to the two trials with a start_interval of
+#: 2 s, which no comparison uses.
+HEALTH_TRIAL_BACKGROUND_THREADS = 8.5
+#: Number of simulated runs for each trial with a recorded load average.
+RUNS_PER_TRIAL = 3
+TRIALS = [
+    json.loads(format_table_row) for format_table_row in (SWARM_DATA_DIR / "releases.jsonl").open()
+][1:]
+#: Trials of each release's NetworkDB and memberlist code under a virtual clock.
+NETWORKDB_TRIALS = [
+    json.loads(format_table_row) for format_table_row in (SWARM_DATA_DIR / "networkdb.jsonl").open()
+][1:]
 
 
-def on(engine: str, rest: str, duration: str) -> str:
-    return text(ONE_MACHINE.replace("20.10", engine) + rest, duration=duration)
+def release_scenario_yaml(engine: str, body: str, duration: str) -> str:
+    """Return the lab scenario for one Docker Engine release, followed by `body`."""
+    return scenario_yaml(SINGLE_HOST_LAB_YAML.replace("20.10", engine) + body, duration=duration)
 
 
-def trials(case: str, engine: str) -> list[dict]:  # type: ignore[type-arg]
+def select_trials(case: str, engine: str) -> list[dict]:  # type: ignore[type-arg]
+    """Return the recorded trials of one test case on one release."""
     return [row for row in TRIALS if (row["case"], row["engine"]) == (case, engine)]
 
 
-def real(case: str, engine: str, number: str) -> list:  # type: ignore[type-arg]
-    return [row[number] for row in trials(case, engine)]
+def measured_values(case: str, engine: str, field: str) -> list:  # type: ignore[type-arg]
+    """Return one field of every recorded trial of a test case on one release."""
+    return [row[field] for row in select_trials(case, engine)]
 
 
-def names_back_of_all(case: str, engine: str) -> list[list[float]]:
-    """Of swarms and of the engines' own code, when each node had all names again; a trial whose tasks were replaced first is none."""
-    code = [row["names_back_s"] for row in CODE if (row["case"], row["engine"]) == (case, engine)]
-    return real(case, engine, "names_back_s") + code
+def measured_dns_recovery_s(case: str, engine: str) -> list[list[float]]:
+    """Return each node's DNS recovery time for each real-swarm and NetworkDB-only trial."""
+    networkdb_only = [
+        row["names_back_s"]
+        for row in NETWORKDB_TRIALS
+        if (row["case"], row["engine"]) == (case, engine)
+    ]
+    return measured_values(case, engine, "names_back_s") + networkdb_only
 
 
 @cache
-def names_back(engine: str, fault: str, dark_s: int, count: int) -> np.ndarray:
-    """When each node knew all names again that it had lost (s after the network was back); a row for each replication."""
-    scenario = on(engine, f"faults: [{{at: 1s, {fault}, for: {dark_s}s}}]\n", f"{dark_s + 75}s")
-    found = []
-    for number in range(count):
-        world = swarm(scenario, replication=number)
-        world.env.run(until=world.scenario.duration)
-        first = [
-            c
-            for c in world.journal.commands
-            if c.kind == CommandKind.BACKEND_ADD and c.subject.count(".") == 1
+def simulate_dns_recovery_s(engine: str, fault: str, outage_s: int, count: int) -> np.ndarray:
+    """Return the seconds from network repair to complete DNS records, as (run, node)."""
+    scenario = release_scenario_yaml(
+        engine, f"faults: [{{at: 1s, {fault}, for: {outage_s}s}}]\n", f"{outage_s + 75}s"
+    )
+    recovery_s = []
+    for run in range(count):
+        cluster = swarm_from_yaml(scenario, replication=run)
+        cluster.env.run(until=cluster.scenario.duration)
+        initial_task_adds = [
+            command
+            for command in cluster.journal.commands
+            if command.kind == CommandKind.BACKEND_ADD and command.subject.count(".") == 1
         ]
-        known = np.zeros(len(world.scenario.node_names()))  # of who lost none
-        times = np.array([known, *(np.where(c.times_ps == NEVER_PS, 0, c.times_ps) for c in first)])
-        found.append(np.maximum(0, times.max(axis=0) / S - 1 - dark_s))
-    return np.array(found)
-
-
-def stops(engine: str, count: int) -> tuple[list[float], list[float]]:
-    """How long before the end of a process that takes 2 s after SIGTERM its row goes, and how long after a SIGKILL (s)."""
-    scenario = on(engine, "operations: [{at: 1s, scale: {web: 9}}]\n", "12s")
-    scenario = scenario.replace("dnsrr}", "dnsrr, image: {shutdown_time: 2s}}")
-    early, late = [], []
-    for number in range(count):
-        world = swarm(scenario, replication=number)
-        world.env.run(until=12 * S)
-        (gone,) = (c for c in world.journal.commands if c.kind == CommandKind.TASK_EXITED)
-        (weight,) = (c for c in world.journal.commands if c.kind == CommandKind.BACKEND_WEIGHT)
-        early += [(gone.at_ps - at) / S for at in weight.times_ps]
-        world = swarm(
-            on(engine, "faults: [{at: 1s, kill_task: web.3}]\n", "5s"), replication=number
+        never_lost = np.zeros(len(cluster.scenario.node_names()))  # Nodes that lost no record.
+        times = np.array(
+            [
+                never_lost,
+                *(
+                    np.where(command.times_ps == NEVER_PS, 0, command.times_ps)
+                    for command in initial_task_adds
+                ),
+            ]
         )
-        world.env.run(until=5 * S)
-        (removed,) = (c for c in world.journal.commands if c.kind == CommandKind.BACKEND_REMOVE)
-        late += [at / S - 1 for at in removed.times_ps]
-    return early, late
+        recovery_s.append(np.maximum(0, times.max(axis=0) / PS_PER_S - 1 - outage_s))
+    return np.array(recovery_s)
+
+
+def simulate_backend_removal_s(engine: str, count: int) -> tuple[list[float], list[float]]:
+    """Return two lists of backend removal times in seconds, with one value per run and node.
+
+    The first is the lead over the exit of a process that needs 2 s after SIGTERM. The second is the
+    delay after a SIGKILL.
+    """
+    scenario = release_scenario_yaml(engine, "operations: [{at: 1s, scale: {web: 9}}]\n", "12s")
+    scenario = scenario.replace("dnsrr}", "dnsrr, image: {shutdown_time: 2s}}")
+    before_exit_s, after_kill_s = [], []
+    for run in range(count):
+        cluster = swarm_from_yaml(scenario, replication=run)
+        cluster.env.run(until=12 * PS_PER_S)
+        (gone,) = (
+            command
+            for command in cluster.journal.commands
+            if command.kind == CommandKind.TASK_EXITED
+        )
+        (weight,) = (
+            command
+            for command in cluster.journal.commands
+            if command.kind == CommandKind.BACKEND_WEIGHT
+        )
+        before_exit_s += [(gone.at_ps - at) / PS_PER_S for at in weight.times_ps]
+        cluster = swarm_from_yaml(
+            release_scenario_yaml(engine, "faults: [{at: 1s, kill_task: web.3}]\n", "5s"),
+            replication=run,
+        )
+        cluster.env.run(until=5 * PS_PER_S)
+        (removed,) = (
+            command
+            for command in cluster.journal.commands
+            if command.kind == CommandKind.BACKEND_REMOVE
+        )
+        after_kill_s += [at / PS_PER_S - 1 for at in removed.times_ps]
+    return before_exit_s, after_kill_s
 
 
 @cache
-def start_work() -> tuple[float, float]:
-    """Processor time of a start as twenty were made at once, in that of the shipped table, and how much of a core answered who watched them."""
-    rows = [row for engine in MEASURED for row in trials("scale", engine)]
+def fit_start_cpu() -> tuple[float, float]:
+    """Return the fitted container start cost, relative to the default, and the monitor's cores."""
+    rows = [row for engine in MEASURED_RELEASES for row in select_trials("scale", engine)]
     starts = [20 * float(get_engine_value("start_work_s", row["engine"])) for row in rows]
-    found, *_ = np.linalg.lstsq(
+    coefficients, *_ = np.linalg.lstsq(
         np.array([starts, [row["replaced_s"] for row in rows]]).T,
         np.array([row["core_s"] for row in rows]),
         rcond=None,
     )
-    return float(found[0]), float(found[1])
+    return float(coefficients[0]), float(coefficients[1])
 
 
-def as_busy(case: str, event: str, engine: str) -> float:
-    """The median over trials, each with as much other work as its machine had load; of a cut node, from down on."""
-    found, scenario = [], on(engine, event, "90s")
-    usual = np.median([row["load"] for release in MEASURED for row in trials("kill_task", release)])
-    for number, row in enumerate(trials(case, engine)):
-        lab = Lab(float(OTHER_WORK * row["load"] / usual), START_WORK, FEW * number)
-        took = np.array(samples(scenario, "replaced_s", FEW, lab=lab))
-        since = samples(scenario, "node_down_s", FEW, lab=lab) if case == "cut" else 0.0
-        found.extend(took - since)
-    return float(np.median(found))
+def simulate_median_at_trial_load_s(case: str, event: str, engine: str) -> float:
+    """Return the median replacement time, with background load scaled to each trial's load.
+
+    For a disconnected node, the time is counted from when the node is marked down.
+    """
+    times_s, scenario = [], release_scenario_yaml(engine, event, "90s")
+    typical_load = np.median(
+        [
+            row["load"]
+            for release in MEASURED_RELEASES
+            for row in select_trials("kill_task", release)
+        ]
+    )
+    for trial, row in enumerate(select_trials(case, engine)):
+        lab = LabMachine(
+            float(BACKGROUND_THREADS * row["load"] / typical_load),
+            START_CPU_FACTOR,
+            RUNS_PER_TRIAL * trial,
+        )
+        replaced_s = np.array(sample_milestone(scenario, "replaced_s", RUNS_PER_TRIAL, lab=lab))
+        down_s = (
+            sample_milestone(scenario, "node_down_s", RUNS_PER_TRIAL, lab=lab)
+            if case == "cut"
+            else 0.0
+        )
+        times_s.extend(replaced_s - down_s)
+    return float(np.median(times_s))
 
 
-CUT = "faults: [{at: 1s, link_down: worker-2}]\n"
-KILL = "faults: [{at: 1s, kill_task: random(web)}]\n"
-DRAIN = "operations: [{at: 1s, drain: worker-2}]\n"
-MORE = "operations: [{at: 1s, scale: {web: 30}}]\n"
-UPDATE = "operations: [{at: 1s, update: {web: {image: two}}}]\n"
-UPDATED = "dnsrr, stop_grace_period: 1s, update_config: {parallelism: 2, delay: 3s}}"
+LINK_DOWN_YAML = "faults: [{at: 1s, link_down: worker-2}]\n"
+KILL_TASK_YAML = "faults: [{at: 1s, kill_task: random(web)}]\n"
+DRAIN_YAML = "operations: [{at: 1s, drain: worker-2}]\n"
+SCALE_UP_YAML = "operations: [{at: 1s, scale: {web: 30}}]\n"
+UPDATE_YAML = "operations: [{at: 1s, update: {web: {image: two}}}]\n"
+UPDATE_SETTINGS_YAML = "dnsrr, stop_grace_period: 1s, update_config: {parallelism: 2, delay: 3s}}"
 
 
-def took(event: str, number: str, duration: str, count: int, engine: str, words: str = "") -> float:
-    scenario = on(engine, event, duration)
-    if words:
-        scenario = scenario.replace("dnsrr}", words)
-    if event == UPDATE:
+def simulate_median_s(
+    event: str, milestone: str, duration: str, count: int, engine: str, settings: str = ""
+) -> float:
+    """Return the median time from an event to a milestone on the lab host."""
+    scenario = release_scenario_yaml(engine, event, duration)
+    if settings:
+        scenario = scenario.replace("dnsrr}", settings)
+    if event == UPDATE_YAML:
         scenario = scenario.replace("replicas: 10", "replicas: 6")
-    other_work = OTHER_WORK_BESIDE_CHECKS if "healthcheck" in words else OTHER_WORK
-    return float(np.median(samples(scenario, number, count, lab=Lab(other_work, START_WORK))))
+    background_threads = (
+        HEALTH_TRIAL_BACKGROUND_THREADS if "healthcheck" in settings else BACKGROUND_THREADS
+    )
+    return float(
+        np.median(
+            sample_milestone(
+                scenario, milestone, count, lab=LabMachine(background_threads, START_CPU_FACTOR)
+            )
+        )
+    )
 
 
-def elected(engine: str) -> float:
-    rest = f"swarm: {{engine: '{engine}'}}\nfaults: [{{at: 1s, link_down: leader}}]\n"
-    return float(np.median(samples(text(rest, workers=1, duration="60s"), "leader_elected_s", 40)))
+def simulate_median_election_s(engine: str) -> float:
+    body = f"swarm: {{engine: '{engine}'}}\nfaults: [{{at: 1s, link_down: leader}}]\n"
+    return float(
+        np.median(
+            sample_milestone(scenario_yaml(body, workers=1, duration="60s"), "leader_elected_s", 40)
+        )
+    )
 
 
-def checked(period_s: int, engine: str) -> float:
-    words = f"dnsrr, healthcheck: {{interval: 20s, start_period: {period_s}s}}}}"
-    return took("operations: [{at: 1s, scale: {web: 11}}]\n", "replaced_s", "40s", 5, engine, words)
+def simulate_median_healthy_start_s(start_period_s: int, engine: str) -> float:
+    settings = f"dnsrr, healthcheck: {{interval: 20s, start_period: {start_period_s}s}}}}"
+    return simulate_median_s(
+        "operations: [{at: 1s, scale: {web: 11}}]\n", "replaced_s", "40s", 5, engine, settings
+    )
 
 
-def running(period_s: int, engine: str) -> list[float]:
-    """Of all releases that treat a start period alike, since there is one trial of each."""
-    alike = [
+def measured_healthy_start_s(start_period_s: int, engine: str) -> list[float]:
+    """Pool the releases with the same start period behavior, since each has only one trial."""
+    similar_releases = [
         other
-        for other in MEASURED
+        for other in MEASURED_RELEASES
         if get_engine_value("start_interval", other) == get_engine_value("start_interval", engine)
-        or not period_s
+        or not start_period_s
     ]
-    rows = [row for other in alike for row in trials("health", other)]
+    rows = [row for other in similar_releases for row in select_trials("health", other)]
     return [
         row["running_s"]
         for row in rows
-        if (row["start_period_s"], row["start_interval_s"]) == (period_s, None)
+        if (row["start_period_s"], row["start_interval_s"]) == (start_period_s, None)
     ]
 
 
-def last_name(
-    case: str, fault: str, dark_s: int
+def dns_recovery_sources(
+    case: str, fault: str, outage_s: int
 ) -> tuple[Callable[[str], list[float]], Callable[[str], float]]:
+    """Return the measured and simulated sources for the DNS recovery time of the last node."""
     return (
         lambda engine: [
-            max(times) for times in names_back_of_all(case, engine) if None not in times
+            max(times) for times in measured_dns_recovery_s(case, engine) if None not in times
         ],
-        lambda engine: float(np.median(names_back(engine, fault, dark_s, 24).max(axis=1))),
+        lambda engine: float(
+            np.median(simulate_dns_recovery_s(engine, fault, outage_s, 24).max(axis=1))
+        ),
     )
 
 
 @dataclass(frozen=True)
-class Row:
-    """One behaviour: what each release did (its trials), and the simulated median."""
+class ReleaseComparison:
+    """One row of the table: a label, and the trials and simulated median by release."""
 
-    what: str
+    label: str
     measured: Callable[[str], list[float]]
     simulated: Callable[[str], float]
 
-    def holds(self, engine: str) -> bool:
-        """Whether the simulated median is within a tenth of the measured one, or inside the measured spread."""
-        found, told = self.measured(engine), self.simulated(engine)
-        return min(found) <= told <= max(found) or abs(told / np.median(found) - 1) <= 0.1
+    def is_within_tolerance(self, engine: str) -> bool:
+        """Return whether the simulated median is in the measured range or 10% of its median."""
+        measured, simulated = self.measured(engine), self.simulated(engine)
+        return (
+            min(measured) <= simulated <= max(measured)
+            or abs(simulated / np.median(measured) - 1) <= 0.1
+        )
 
 
-def numbers(case: str, name: str) -> Callable[[str], list[float]]:
-    return lambda engine: [float(x) for x in np.array(real(case, engine, name)).ravel()]
+def measured_source(case: str, name: str) -> Callable[[str], list[float]]:
+    """Return a function that lists all measured values of a field for a release."""
+    return lambda engine: [float(x) for x in np.array(measured_values(case, engine, name)).ravel()]
 
 
-ROWS = {
-    "blip": Row(
-        "a cable is out for 8 s: the last node has all names again (s)",
-        *last_name("blip8", "cut: worker-2", 8),
+COMPARISONS = {
+    "blip": ReleaseComparison(
+        "DNS recovery on the last node after an 8 s link failure",
+        *dns_recovery_sources("blip8", "cut: worker-2", 8),
     ),
-    "switch40": Row(
-        "the switch is dark for 40 s: the same", *last_name("switch40", "switch_down: true", 40)
+    "switch40": ReleaseComparison(
+        "DNS recovery after a 40 s switch failure",
+        *dns_recovery_sources("switch40", "switch_down: true", 40),
     ),
-    "switch10": Row(
-        "the switch is dark for 10 s: the same", *last_name("switch10", "switch_down: true", 10)
+    "switch10": ReleaseComparison(
+        "DNS recovery after a 10 s switch failure",
+        *dns_recovery_sources("switch10", "switch_down: true", 10),
     ),
-    "start": Row(
-        "a start takes (core s; simulated with 20.10: what was measured)",
-        numbers("start", "core_s"),
+    "start": ReleaseComparison(
+        "CPU time of a container start (calibrated on 20.10)",
+        measured_source("start", "core_s"),
         lambda engine: (
-            float(np.median(real("start", "20.10", "core_s")))
+            float(np.median(measured_values("start", "20.10", "core_s")))
             * float(
                 get_engine_value("start_work_s", engine) / get_engine_value("start_work_s", "20.10")
             )
         ),
     ),
-    "scale": Row(
-        "20 more replicas run", numbers("scale", "replaced_s"), partial(as_busy, "scale", MORE)
+    "scale": ReleaseComparison(
+        "Scale up by 20 replicas",
+        measured_source("scale", "replaced_s"),
+        partial(simulate_median_at_trial_load_s, "scale", SCALE_UP_YAML),
     ),
-    "kill": Row(
-        "a killed task is replaced",
-        numbers("kill_task", "replaced_s"),
-        partial(took, KILL, "replaced_s", "20s", 60),
+    "kill": ReleaseComparison(
+        "Replace a killed task",
+        measured_source("kill_task", "replaced_s"),
+        partial(simulate_median_s, KILL_TASK_YAML, "replaced_s", "20s", 60),
     ),
-    "check": Row(
-        "a task with a health check every 20 s runs", partial(running, 0), partial(checked, 0)
+    "check": ReleaseComparison(
+        "Start a task with a 20 s health check interval",
+        partial(measured_healthy_start_s, 0),
+        partial(simulate_median_healthy_start_s, 0),
     ),
-    "start period": Row("the same with a start period", partial(running, 60), partial(checked, 60)),
-    "down": Row(
-        "a cut node is down", numbers("cut", "down_s"), partial(took, CUT, "node_down_s", "40s", 20)
+    "start period": ReleaseComparison(
+        "Start a task with a health check start period",
+        partial(measured_healthy_start_s, 60),
+        partial(simulate_median_healthy_start_s, 60),
     ),
-    "cut": Row(
-        "its tasks run elsewhere, after that",
-        numbers("cut", "replaced_s"),
-        partial(as_busy, "cut", CUT),
+    "down": ReleaseComparison(
+        "Mark a disconnected node down",
+        measured_source("cut", "down_s"),
+        partial(simulate_median_s, LINK_DOWN_YAML, "node_down_s", "40s", 20),
     ),
-    "rows": Row(
-        "its names are gone",
-        numbers("cut", "rows_gone_s"),
-        partial(took, CUT, "gossip_removed_s", "40s", 20),
+    "cut": ReleaseComparison(
+        "Reschedule the tasks of a node that is marked down",
+        measured_source("cut", "replaced_s"),
+        partial(simulate_median_at_trial_load_s, "cut", LINK_DOWN_YAML),
     ),
-    "leader": Row("a cut leader has a successor", numbers("leader", "elected_s"), elected),
-    "drain": Row(
-        "a node is drained",
-        numbers("drain", "replaced_s"),
-        partial(took, DRAIN, "replaced_s", "40s", 20),
+    "rows": ReleaseComparison(
+        "Remove the DNS records of a disconnected node",
+        measured_source("cut", "rows_gone_s"),
+        partial(simulate_median_s, LINK_DOWN_YAML, "gossip_removed_s", "40s", 20),
     ),
-    "update": Row(
-        "six replicas are updated, two at a time",
-        numbers("update", "replaced_s"),
-        lambda engine: took(UPDATE, "replaced_s", "70s", 20, engine, UPDATED),
+    "leader": ReleaseComparison(
+        "Replace a disconnected leader",
+        measured_source("leader", "elected_s"),
+        simulate_median_election_s,
     ),
-    "stop": Row(
-        "a name goes before the end of a process that takes 2 s",
-        numbers("stop", "row_gone_before_end_s"),
-        lambda engine: float(np.median(stops(engine, 4)[0])),
+    "drain": ReleaseComparison(
+        "Drain a node",
+        measured_source("drain", "replaced_s"),
+        partial(simulate_median_s, DRAIN_YAML, "replaced_s", "40s", 20),
     ),
-    "killed": Row(
-        "a name goes after SIGKILL",
-        numbers("killed", "row_gone_s"),
-        lambda engine: float(np.median(stops(engine, 4)[1])),
+    "update": ReleaseComparison(
+        "Update six replicas, two at a time",
+        measured_source("update", "replaced_s"),
+        lambda engine: simulate_median_s(
+            UPDATE_YAML, "replaced_s", "70s", 20, engine, UPDATE_SETTINGS_YAML
+        ),
+    ),
+    "stop": ReleaseComparison(
+        "Lead of DNS removal over the exit of a process that stops in 2 s",
+        measured_source("stop", "row_gone_before_end_s"),
+        lambda engine: float(np.median(simulate_backend_removal_s(engine, 4)[0])),
+    ),
+    "killed": ReleaseComparison(
+        "DNS removal after SIGKILL",
+        measured_source("killed", "row_gone_s"),
+        lambda engine: float(np.median(simulate_backend_removal_s(engine, 4)[1])),
     ),
 }
 
 
-def line(row: Row) -> str:
-    """Of the table: median (least to most, trials) and what is simulated, for each release."""
+def format_table_row(row: ReleaseComparison) -> str:
+    """Format "median (min to max, trials): simulated" for each release as a Markdown row."""
     cells = []
-    for engine in MEASURED:
-        found = row.measured(engine)
-        if found:
-            digits = 2 if max(found) < 2 else 1
-            median, least, most = (
-                f"{x:.{digits}f}" for x in (np.median(found), min(found), max(found))
+    for engine in MEASURED_RELEASES:
+        values = row.measured(engine)
+        if values:
+            digits = 2 if max(values) < 2 else 1
+            median, minimum, maximum = (
+                f"{x:.{digits}f}" for x in (np.median(values), min(values), max(values))
             )
-            off = "" if row.holds(engine) else " (off)"
+            flag = "" if row.is_within_tolerance(engine) else " (outside tolerance)"
             cells.append(
-                f"{median} ({least} to {most}, {len(found)}): {row.simulated(engine):.{digits}f}{off}"
+                f"{median} ({minimum} to {maximum}, "
+                f"{len(values)}): {row.simulated(engine):.{digits}f}{flag}"
             )
         else:
             cells.append("not measured")
-    return f"| {row.what} | {' | '.join(cells)} |"
+    return f"| {row.label} | {' | '.join(cells)} |"
 
 
 if __name__ == "__main__":
     import sys
 
-    print(f"| what, s | {' | '.join(MEASURED)} |\n|---|{'---|' * len(MEASURED)}")
-    for name in sys.argv[1:] or ROWS:
-        print(line(ROWS[name]), flush=True)
+    print(
+        f"| Measurement (s) | {' | '.join(MEASURED_RELEASES)} |\n"
+        f"|---|{'---|' * len(MEASURED_RELEASES)}"
+    )
+    for name in sys.argv[1:] or COMPARISONS:
+        print(format_table_row(COMPARISONS[name]), flush=True)

@@ -1,4 +1,4 @@
-"""Small swarms for tests, and what their replications say."""
+"""Helpers that build small swarms without load and read results from their runs."""
 
 from __future__ import annotations
 
@@ -11,6 +11,7 @@ from unittest.mock import patch
 import numpy as np
 
 from netsim.analysis.loading import loads
+from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from netsim.network.model.swarm_constants import (
     DockerdBehavior,
@@ -22,11 +23,11 @@ from netsim.results.records.run_record import RunRecord
 from netsim.simulation.controlplane.simulate import build_swarm, simulate_control_plane
 from netsim.simulation.controlplane.swarm import SwarmCluster
 
-S = 10**12
-Found = TypeVar("Found")
-#: Numbers that gossip tells. All others are the same to the last digit without it, and it takes most of a simulation's time.
-BY_GOSSIP = ("gossip_removed_s", "recovered_s")
-HEAD = """
+ValueT = TypeVar("ValueT")
+#: Milestones that depend on gossip. The others are identical without gossip, which takes most of
+#: the simulation time.
+GOSSIP_MILESTONES = ("gossip_removed_s", "recovered_s")
+HEADER_YAML = """
 netsim: 1
 name: lab
 duration: {duration}
@@ -35,8 +36,8 @@ nodes:
   manager: {{count: {managers}, role: manager, cores: 2}}
   worker: {{count: {workers}, cores: 2}}
 """
-#: The machine on which the real swarm ran: two cores for all of its nodes, and the engine.
-ONE_MACHINE = """
+#: The lab that the measurements come from: five Docker 20.10 daemons on one two-core host.
+SINGLE_HOST_LAB_YAML = """
 swarm: {engine: "20.10"}
 hypervisors: {lab: {cores: 2, nodes: [manager-1, manager-2, manager-3, worker-1, worker-2]}}
 networks: {shop: {}}
@@ -45,107 +46,131 @@ services:
 """
 
 
-def text(
-    rest: str, managers: int = 3, workers: int = 2, duration: str = "40s", warmup: str = "20s"
+def scenario_yaml(
+    body: str, managers: int = 3, workers: int = 2, duration: str = "40s", warmup: str = "20s"
 ) -> str:
-    """A scenario without load."""
-    return HEAD.format(managers=managers, workers=workers, duration=duration, warmup=warmup) + rest
+    """Return a scenario with two-core `manager` and `worker` nodes, followed by `body`."""
+    return (
+        HEADER_YAML.format(managers=managers, workers=workers, duration=duration, warmup=warmup)
+        + body
+    )
 
 
 @cache
-def records(scenario: str, count: int, seed: int = 1) -> list[RunRecord]:
-    """So many replications from begin to end."""
+def simulate_runs(scenario: str, count: int, seed: int = 1) -> list[RunRecord]:
+    """Simulate the control plane of a YAML scenario `count` times, each for its full duration."""
     model = build_model(loads(scenario))
     return [simulate_control_plane(model.scenario, model, seed, k) for k in range(count)]
 
 
 @dataclass(frozen=True)
-class Lab:
-    """The machine of a series of trials. ``other_work``: threads of others on average, None for as many as shipped; ``start_work``: processor
-    time that a container's start takes there, in that of the shipped table; ``first``: the first replication, as each trial met other luck."""
+class LabMachine:
+    """The state of the lab host during one series of measurements.
 
-    other_work: float | None = None
-    start_work: float = 1.0
-    first: int = 0
+    Attributes:
+        background_threads: Mean number of unrelated busy threads; None keeps the default.
+        start_cpu_factor: CPU time of a container start, relative to the default.
+        first_run: Index of the first run, so that separate series use separate random streams.
+    """
 
-    def table(self) -> SwarmTable:
+    background_threads: float | None = None
+    start_cpu_factor: float = 1.0
+    first_run: int = 0
+
+    def build_swarm_table(self) -> SwarmTable:
+        """Return the Swarm constants with this host's background load."""
         table = swarm_table()
         return (
-            table if self.other_work is None else replace(table, background_threads=self.other_work)
+            table
+            if self.background_threads is None
+            else replace(table, background_threads=self.background_threads)
         )
 
-    def engine(self, release: str) -> DockerdBehavior:
-        found = dockerd_behavior(release)
-        return replace(found, start_work_ps=round(self.start_work * found.start_work_ps))
+    def build_dockerd_behavior(self, release: str) -> DockerdBehavior:
+        """Return the behavior of a Docker release with this host's container start cost."""
+        behavior = dockerd_behavior(release)
+        return replace(
+            behavior, start_work_ps=round(self.start_cpu_factor * behavior.start_work_ps)
+        )
 
 
-def worlds(scenario: str, count: int, lab: Lab = Lab(), gossip: bool = True) -> list[SwarmCluster]:  # noqa: B008
-    """So many replications as far as somebody has asked of them (see `until`), on the machine of a series."""
-    return _worlds(scenario, count, lab, gossip)
+def build_swarms(
+    scenario: str, count: int, lab: LabMachine = LabMachine(), *, gossip: bool = True
+) -> list[SwarmCluster]:  # noqa: B008
+    """Return one cluster for each of `count` runs.
+
+    The clusters are cached, so an earlier call may already have advanced their clocks.
+    """
+    return _build_cached_swarms(scenario, count, lab, gossip=gossip)
 
 
 @lru_cache(maxsize=4)
-def _worlds(scenario: str, count: int, lab: Lab, gossip: bool) -> list[SwarmCluster]:
-    model, table = build_model(loads(scenario)), lab.table()
+def _build_cached_swarms(
+    scenario: str, count: int, lab: LabMachine, *, gossip: bool
+) -> list[SwarmCluster]:
+    model, table = build_model(loads(scenario)), lab.build_swarm_table()
     with (
         patch("netsim.simulation.controlplane.swarm.swarm_table", lambda: table),
-        patch("netsim.simulation.controlplane.context.dockerd_behavior", lab.engine),
+        patch(
+            "netsim.simulation.controlplane.context.dockerd_behavior", lab.build_dockerd_behavior
+        ),
     ):
-        found = [build_swarm(model, 1, lab.first + k) for k in range(count)]
-    return found if gossip else [silent(world) for world in found]
+        clusters = [build_swarm(model, 1, lab.first_run + k) for k in range(count)]
+    return clusters if gossip else [disable_gossip(cluster) for cluster in clusters]
 
 
-def view(world: SwarmCluster) -> np.ndarray:
-    """What each node (row) thinks of each other one."""
-    return world.members.get_beliefs(np.arange(len(world.store.nodes)))["state"].T
+def get_member_states(cluster: SwarmCluster) -> np.ndarray:
+    """Return the gossip state that each node (row) holds for each member (column)."""
+    return cluster.members.get_beliefs(np.arange(len(cluster.store.nodes)))["state"].T
 
 
-def silent(world: SwarmCluster) -> SwarmCluster:
-    """The same without gossip: it counts as awake already, so nothing begins it."""
-    world.membership.is_running = True
-    return world
+def disable_gossip(cluster: SwarmCluster) -> SwarmCluster:
+    """Mark the gossip loop as running so that it never starts, and return the cluster."""
+    cluster.membership.is_running = True
+    return cluster
 
 
-def until(world: SwarmCluster, told: Callable[[], Found | None]) -> Found | None:
-    """What is told as soon as there is something to tell; None if a run ends without."""
-    end_ps = world.scenario.duration
-    while (found := told()) is None and world.env.now < end_ps:
-        world.env.run(until=min(world.env.now + S, end_ps))
-    return found
+def run_until_found(cluster: SwarmCluster, probe: Callable[[], ValueT | None]) -> ValueT | None:
+    """Advance in 1 s steps until `probe` returns a value; return None if the run ends first."""
+    end_ps = cluster.scenario.duration
+    while (value := probe()) is None and cluster.env.now < end_ps:
+        cluster.env.run(until=min(cluster.env.now + PS_PER_S, end_ps))
+    return value
 
 
-def number_of(world: SwarmCluster, number: str, fault: int) -> float | None:
-    """One of a fault. The first time counts, so nothing that would come later changes it."""
-    marks = world.failovers.records
-    return until(
-        world, lambda: marks[fault].milestones_s.get(number) if len(marks) > fault else None
+def run_until_milestone(cluster: SwarmCluster, milestone: str, fault: int) -> float | None:
+    """Return the seconds from fault number `fault` to a milestone, or None if it never occurs."""
+    failovers = cluster.failovers.records
+    return run_until_found(
+        cluster,
+        lambda: failovers[fault].milestones_s.get(milestone) if len(failovers) > fault else None,
     )
 
 
-def seen(world: SwarmCluster, what: str, after_s: float = -1e9) -> float | None:
-    """When a word stands in the timeline for the first time after a moment (s)."""
+def run_until_event(cluster: SwarmCluster, event: str, after_s: float = -1e9) -> float | None:
+    """Return the time in seconds of the first such timeline event after `after_s`, or None."""
 
-    def told() -> float | None:
-        times = (float(str(row["t_s"])) for row in world.timeline if row["what"] == what)
+    def find_event_time_s() -> float | None:
+        times = (float(str(row["t_s"])) for row in cluster.timeline if row["what"] == event)
         return next((at for at in times if at > after_s), None)
 
-    return until(world, told)
+    return run_until_found(cluster, find_event_time_s)
 
 
-def samples(
+def sample_milestone(
     scenario: str,
-    number: str,
+    milestone: str,
     count: int,
     fault: int = 0,
-    lab: Lab = Lab(),  # noqa: B008
+    lab: LabMachine = LabMachine(),  # noqa: B008
 ) -> list[float]:
-    """One number of one fault on the machine of a series; every replication must have it, and goes on until it does."""
-    runs = worlds(scenario, count, lab, number in BY_GOSSIP)
-    found = [number_of(world, number, fault) for world in runs]
-    assert None not in found, found
-    return [x for x in found if x is not None]
+    """Return the seconds from a fault to a milestone in `count` runs, which must all reach it."""
+    clusters = build_swarms(scenario, count, lab, gossip=milestone in GOSSIP_MILESTONES)
+    times_s = [run_until_milestone(cluster, milestone, fault) for cluster in clusters]
+    assert None not in times_s, times_s
+    return [time_s for time_s in times_s if time_s is not None]
 
 
-def swarm(scenario: str, seed: int = 1, replication: int = 0) -> SwarmCluster:
-    """A swarm before its clock starts."""
+def swarm_from_yaml(scenario: str, seed: int = 1, replication: int = 0) -> SwarmCluster:
+    """Build a cluster from a YAML scenario without starting its clock."""
     return build_swarm(build_model(loads(scenario)), seed, replication)

@@ -1,4 +1,7 @@
-"""What it costs a node to come to an overlay on which services are, beside what real engines took (``tests/data/lab/attach.jsonl``)."""
+"""Tests for the cost of attaching a node to an overlay network that has many services.
+
+The measurements of real engines are in tests/data/lab/attach.jsonl.
+"""
 
 from __future__ import annotations
 
@@ -8,17 +11,22 @@ from pathlib import Path
 import numpy as np
 import pytest
 
+from netsim.core.time_units import PS_PER_S
 from netsim.network.model.swarm_constants import swarm_table
 from netsim.scenario.engine_versions import get_engine_value
-from tests.simulation.controlplane.swarms import samples, swarm
+from tests.simulation.controlplane.swarms import sample_milestone, swarm_from_yaml
 
-S = 10**12
-SERVICES = 60
-ROWS = [
+SERVICE_COUNT = 60
+TRIALS = [
     json.loads(line)
     for line in (Path(__file__).parents[2] / "data" / "lab" / "attach.jsonl").open()
 ][1:]
-CROWDED = f"""
+APPS_YAML = "".join(
+    f"  app-{k}: {{networks: [shared], endpoint_mode: MODE, "
+    "placement: {constraints: [node.role == manager]}}\n"
+    for k in range(SERVICE_COUNT)
+)
+CROWDED_YAML = f"""
 netsim: 1
 name: crowded
 duration: 20s
@@ -30,82 +38,94 @@ nodes:
 networks: {{shared: {{subnet: 10.20.0.0/20}}}}
 services:
   late: {{replicas: 0, networks: [shared], placement: {{constraints: [node.role == worker]}}}}
-{"".join(f"  app-{k}: {{networks: [shared], endpoint_mode: MODE, placement: {{constraints: [node.role == manager]}}}}{chr(10)}" for k in range(SERVICES))}
+{APPS_YAML}
 operations: [{{at: 1s, scale: {{late: 1}}}}]
 """
 
 
-def core_s(engine: str, case: str, **words: object) -> float:
-    found = [
+def median_cpu_s(engine: str, case: str, **filters: object) -> float:
+    """Return the median CPU time of the trials whose fields match `filters`."""
+    cpu_s = [
         row["core_s"]
-        for row in ROWS
-        if (row["case"], row["engine"]) == (case, engine) and words.items() <= row.items()
+        for row in TRIALS
+        if (row["case"], row["engine"]) == (case, engine) and filters.items() <= row.items()
     ]
-    return float(np.median(found))
+    return float(np.median(cpu_s))
 
 
-def crowded(engine: str, mode: str = "vip") -> str:
-    return CROWDED.replace("ENGINE", engine).replace("MODE", mode)
+def crowded_network_yaml(engine: str, mode: str = "vip") -> str:
+    return CROWDED_YAML.replace("ENGINE", engine).replace("MODE", mode)
 
 
 @pytest.mark.parametrize("engine", ["20.10", "28.5"])
-def test_the_values_are_those_of_real_engines(engine: str) -> None:
-    first, second = (core_s(engine, "attach", services=0, task=task) for task in (1, 2))
+def test_attachment_cpu_costs_match_real_engines(engine: str) -> None:
+    first, second = (median_cpu_s(engine, "attach", services=0, task=task) for task in (1, 2))
     assert get_engine_value("network_work_s", engine) == pytest.approx(first - second, rel=0.1)
-    many = core_s(engine, "attach", services=300, task=1) - core_s(
+    crowded_cost_s = median_cpu_s(engine, "attach", services=300, task=1) - median_cpu_s(
         engine, "attach", services=300, task=2
     )
-    endpoint = (many - first + second) / 300
-    assert 0 < endpoint < 0.002
+    endpoint_cost_s = (crowded_cost_s - first + second) / 300
+    assert 0 < endpoint_cost_s < 0.002
     assert get_engine_value("service_work_s", engine) == pytest.approx(
-        core_s(engine, "mark") + endpoint, rel=0.05
+        median_cpu_s(engine, "mark") + endpoint_cost_s, rel=0.05
     )
 
 
-def test_a_network_adds_as_much_to_a_start() -> None:
-    """Of what a replica takes with a network, the share that it does not without one; the machine was another than that of the starts."""
-    shares = []
+def test_network_share_of_start_cost_matches_measurement() -> None:
+    """Compare fractions, because these trials ran on a different host than the start trials."""
+    costs_s = []
     for engine in ("20.10", "28.5"):
         used = {
-            there: sum(
+            has_network: sum(
                 sum(row["core_s"][1:])
-                for row in ROWS
-                if (row["case"], row["engine"]) == ("grow", engine) and row["network"] is there
+                for row in TRIALS
+                if (row["case"], row["engine"]) == ("grow", engine)
+                and row["network"] is has_network
             )
-            for there in (True, False)
+            for has_network in (True, False)
         }
-        shares.append((1 - used[False] / used[True]) * get_engine_value("start_work_s", engine))
-    assert swarm_table().attach_work_ps / S == pytest.approx(np.mean(shares), rel=0.2)
+        costs_s.append((1 - used[False] / used[True]) * get_engine_value("start_work_s", engine))
+    assert swarm_table().attach_work_ps / PS_PER_S == pytest.approx(np.mean(costs_s), rel=0.2)
 
 
-def test_a_node_that_is_new_on_a_network_learns_its_services_one_after_the_other() -> None:
-    """On 20.10 seconds go by until a new task can call all of them; since 24.0 it is a tenth."""
-    whole = {}
+def test_newly_attached_node_programs_services_sequentially() -> None:
+    """On 20.10 it takes seconds until a new task can call all services; since 24.0, a tenth."""
+    median_s = {}
     for engine in ("20.10", "29.7"):
-        least = SERVICES * get_engine_value("service_work_s", engine)
-        took = [
+        expected_s = SERVICE_COUNT * get_engine_value("service_work_s", engine)
+        delays_s = [
             b - a
             for a, b in zip(
-                *(samples(crowded(engine), name, 3) for name in ("replaced_s", "recovered_s")),
+                *(
+                    sample_milestone(crowded_network_yaml(engine), name, 3)
+                    for name in ("replaced_s", "recovered_s")
+                ),
                 strict=True,
             )
         ]
-        assert all(0.5 * least < one < 1.5 * least + 0.5 for one in took), (engine, took, least)
-        whole[engine] = np.median(took)
-    assert whole["20.10"] > 5 * whole["29.7"]
+        assert all(0.5 * expected_s < delay_s < 1.5 * expected_s + 0.5 for delay_s in delays_s), (
+            engine,
+            delays_s,
+            expected_s,
+        )
+        median_s[engine] = np.median(delays_s)
+    assert median_s["20.10"] > 5 * median_s["29.7"]
 
 
-def test_names_come_in_turn() -> None:
-    world = swarm(crowded("20.10"))
-    known = []
-    tasks = [world.store.services[f"app-{k}"].tasks[0] for k in range(SERVICES)]
+def test_backends_appear_gradually_on_newly_attached_node() -> None:
+    cluster = swarm_from_yaml(crowded_network_yaml("20.10"))
+    backend_counts = []
+    tasks = [cluster.store.services[f"app-{k}"].tasks[0] for k in range(SERVICE_COUNT)]
     for second in (1, 4, 6, 19):
-        world.env.run(until=second * S)
-        known.append(sum(world.views.has_backend(1, task) for task in tasks))
-    assert known[0] == known[3] == SERVICES
-    assert 0 < known[1] < known[2] < SERVICES
+        cluster.env.run(until=second * PS_PER_S)
+        backend_counts.append(sum(cluster.views.has_backend(1, task) for task in tasks))
+    assert backend_counts[0] == backend_counts[3] == SERVICE_COUNT
+    assert 0 < backend_counts[1] < backend_counts[2] < SERVICE_COUNT
 
 
-def test_services_without_a_virtual_address_need_no_rules() -> None:
-    found = [samples(crowded("20.10", "dnsrr"), name, 3) for name in ("replaced_s", "recovered_s")]
-    assert np.median(found[1]) - np.median(found[0]) < 0.5
+def test_dnsrr_services_add_no_attachment_delay() -> None:
+    times_s = [
+        sample_milestone(crowded_network_yaml("20.10", "dnsrr"), name, 3)
+        for name in ("replaced_s", "recovered_s")
+    ]
+    assert np.median(times_s[1]) - np.median(times_s[0]) < 0.5

@@ -1,4 +1,4 @@
-"""Who notices, and when: heartbeats, elections, gossip, against the rules they follow. Fixed seeds."""
+"""Tests for failure detection by heartbeats, Raft elections and gossip, with fixed seeds."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from unittest.mock import patch
 import numpy as np
 import pytest
 
+from netsim.core.time_units import PS_PER_S
 from netsim.network.model.gossip_load import push_pull_interval_ps
 from netsim.network.model.swarm_constants import swarm_table
 from netsim.simulation.controlplane.gossip.broadcasts import compute_retransmit_limit
@@ -15,175 +16,207 @@ from netsim.simulation.controlplane.gossip.suspicion import (
     compute_timeout_ps,
     compute_timeout_range_ps,
 )
-from tests.simulation.controlplane.swarms import records, samples, swarm, text, view, worlds
+from tests.simulation.controlplane.swarms import (
+    build_swarms,
+    get_member_states,
+    sample_milestone,
+    scenario_yaml,
+    simulate_runs,
+    swarm_from_yaml,
+)
 
-S = 10**12
-SERVICE = "services: {web: {replicas: 6}}\n"
-
-
-def test_heartbeats_are_missed_after_two_to_three_periods() -> None:
-    down = samples(text("faults: [{at: 3s, crash: worker-2}]"), "node_down_s", 30)
-    assert min(down) > 8.9
-    assert max(down) < 16.7
-    # Mean 12.5 s; the spread of phase (5 s) and period gives 1.6 s, so 4 standard errors are 1.2 s.
-    assert np.mean(down) == pytest.approx(12.5, abs=1.2)
+SERVICE_YAML = "services: {web: {replicas: 6}}\n"
 
 
-def test_another_heartbeat_period_scales_detection() -> None:
-    scenario = text("swarm: {dispatcher_heartbeat: 1s}\nfaults: [{at: 3s, crash: worker-2}]")
-    down = samples(scenario, "node_down_s", 20)
-    # Each period is 0.5 to 1.5 s, and 3 of it end 2 to 3 of it after the crash; the manager looks a little later.
-    assert min(down) > 1.0
-    assert max(down) < 4.6
+def test_crashed_node_is_marked_down_after_two_to_three_heartbeat_periods() -> None:
+    down_s = sample_milestone(
+        scenario_yaml("faults: [{at: 3s, crash: worker-2}]"), "node_down_s", 30
+    )
+    assert min(down_s) > 8.9
+    assert max(down_s) < 16.7
+    # The random phase and period give a deviation of 1.6 s, so four standard errors are 1.2 s.
+    assert np.mean(down_s) == pytest.approx(12.5, abs=1.2)
 
 
-@pytest.mark.parametrize("at", [0, 10, 75])
-def test_a_crash_is_noticed_as_soon_in_the_first_period_as_later(at: int) -> None:
-    """With heartbeats every 30 s, give or take half a second: 60 to 91 s after it, whenever it is (moby#38321)."""
-    scenario = text(
-        f"swarm: {{dispatcher_heartbeat: 30s}}\nfaults: [{{at: {at}s, crash: worker-2}}]",
+def test_detection_time_scales_with_heartbeat_period() -> None:
+    scenario = scenario_yaml(
+        "swarm: {dispatcher_heartbeat: 1s}\nfaults: [{at: 3s, crash: worker-2}]"
+    )
+    down_s = sample_milestone(scenario, "node_down_s", 20)
+    # A period is 0.5 to 1.5 s. The deadline is 2 to 3 periods after the crash, plus a short delay.
+    assert min(down_s) > 1.0
+    assert max(down_s) < 4.6
+
+
+@pytest.mark.parametrize("crash_s", [0, 10, 75])
+def test_detection_time_does_not_depend_on_time_of_crash(crash_s: int) -> None:
+    """With a heartbeat period of 30 s +/- 0.5 s, detection takes 60 to 91 s (moby#38321)."""
+    scenario = scenario_yaml(
+        f"swarm: {{dispatcher_heartbeat: 30s}}\nfaults: [{{at: {crash_s}s, crash: worker-2}}]",
         duration="180s",
         warmup="1s",
     )
-    down = samples(scenario, "node_down_s", 20)
-    assert 59 < min(down) < 70
-    assert 81 < max(down) < 92
+    down_s = sample_milestone(scenario, "node_down_s", 20)
+    assert 59 < min(down_s) < 70
+    assert 81 < max(down_s) < 92
 
 
-def test_a_lost_leader_is_replaced_as_the_election_rule_says() -> None:
-    scenario = text("faults: [{at: 3s, crash: leader}]", workers=1)
-    elected = samples(scenario, "leader_elected_s", 100)
-    assert 11.5 < np.median(elected) < 13.0
-    assert min(elected) >= 8.0
-    assert np.mean(np.array(elected) <= 28.8) >= 0.98
-    # Votes ignored in lease: some first campaigns fail and a whole timeout follows.
-    assert max(elected) > 19.0
+@pytest.mark.slow
+def test_leader_election_time_follows_raft_timeouts() -> None:
+    scenario = scenario_yaml("faults: [{at: 3s, crash: leader}]", workers=1)
+    elected_s = sample_milestone(scenario, "leader_elected_s", 100)
+    assert 11.5 < np.median(elected_s) < 13.0
+    assert min(elected_s) >= 8.0
+    assert np.mean(np.array(elected_s) <= 28.8) >= 0.98
+    # Vote requests are ignored during the leader lease, so some elections need a second timeout.
+    assert max(elected_s) > 19.0
 
 
 @pytest.mark.parametrize(
-    ("members", "shortest"),
+    ("members", "expected_min_s"),
     [(2, 4.0), (10, 4.0), (20, 5.2), (50, 6.8), (100, 8.0), (200, 9.2), (500, 10.8), (1000, 12.0)],
 )
-def test_suspicion_table(members: int, shortest: float) -> None:
-    least, longest = compute_timeout_range_ps(4, 6, members, S)
-    assert least / S == pytest.approx(shortest, abs=0.01)
-    assert longest == 6 * least
+def test_suspicion_timeout_range_grows_with_cluster_size(
+    members: int, expected_min_s: float
+) -> None:
+    min_ps, max_ps = compute_timeout_range_ps(4, 6, members, PS_PER_S)
+    assert min_ps / PS_PER_S == pytest.approx(expected_min_s, abs=0.01)
+    assert max_ps == 6 * min_ps
 
 
-def test_confirmations_shorten_suspicion() -> None:
-    left = [compute_timeout_ps(4 * S, 24 * S, confirmations, 2) / S for confirmations in range(3)]
-    assert left == pytest.approx([24.0, 11.38, 4.0], abs=0.01)
-    assert compute_timeout_ps(4 * S, 24 * S, 0, 0) == 4 * S
+def test_confirmations_shorten_suspicion_timeout() -> None:
+    timeouts_s = [
+        compute_timeout_ps(4 * PS_PER_S, 24 * PS_PER_S, confirmations, 2) / PS_PER_S
+        for confirmations in range(3)
+    ]
+    assert timeouts_s == pytest.approx([24.0, 11.38, 4.0], abs=0.01)
+    assert compute_timeout_ps(4 * PS_PER_S, 24 * PS_PER_S, 0, 0) == 4 * PS_PER_S
 
 
 @pytest.mark.parametrize(
-    ("members", "times"), [(3, 4), (9, 4), (10, 8), (99, 8), (100, 12), (999, 12)]
+    ("members", "expected"), [(3, 4), (9, 4), (10, 8), (99, 8), (100, 12), (999, 12)]
 )
-def test_retransmissions(members: int, times: int) -> None:
-    assert compute_retransmit_limit(4, members) == times
+def test_retransmit_limit_grows_with_cluster_size(members: int, expected: int) -> None:
+    assert compute_retransmit_limit(4, members) == expected
 
 
-def test_gossip_drops_a_dead_node_in_5_to_9_s() -> None:
-    removed = samples(
-        text(SERVICE + "faults: [{at: 3s, crash: worker-2}]", workers=5), "gossip_removed_s", 40
+def test_gossip_removes_crashed_node_in_5_to_9_s() -> None:
+    removed_s = sample_milestone(
+        scenario_yaml(SERVICE_YAML + "faults: [{at: 3s, crash: worker-2}]", workers=5),
+        "gossip_removed_s",
+        40,
     )
-    assert 5.0 <= np.median(removed) <= 9.0
-    assert np.mean([5.0 <= x <= 9.0 for x in removed]) > 0.9
+    assert 5.0 <= np.median(removed_s) <= 9.0
+    assert np.mean([5.0 <= x <= 9.0 for x in removed_s]) > 0.9
 
 
-def test_gossip_rests_while_a_node_is_dead_and_takes_it_back() -> None:
-    """Once all who run agree on the dead nothing is simulated until it starts again; then everybody learns of it."""
-    world = swarm(text("faults: [{at: 3s, crash: worker-2, for: 600s}]", workers=5))
-    membership, dead = world.membership, world.underlay.index["worker-2"]
-    world.env.run(until=5 * S)
+def test_gossip_loop_sleeps_while_node_is_dead_and_readmits_it_on_return() -> None:
+    """Gossip is not simulated while all live members agree on the membership."""
+    cluster = swarm_from_yaml(
+        scenario_yaml("faults: [{at: 3s, crash: worker-2, for: 600s}]", workers=5)
+    )
+    membership, dead = cluster.membership, cluster.underlay.index["worker-2"]
+    cluster.env.run(until=5 * PS_PER_S)
     assert membership.is_running
-    world.env.run(until=120 * S)
+    cluster.env.run(until=120 * PS_PER_S)
     assert not membership.is_running
-    assert (np.delete(view(world)[:, dead], dead) != 0).all()
-    world.env.run(until=660 * S)
+    assert (np.delete(get_member_states(cluster)[:, dead], dead) != 0).all()
+    cluster.env.run(until=660 * PS_PER_S)
     assert not membership.is_running
-    assert (view(world) == 0).all()
+    assert (get_member_states(cluster) == 0).all()
 
 
-def test_gossip_takes_longer_in_a_large_swarm() -> None:
-    """An estimate says 11 to 13 s for 100 nodes; a real swarm of so many took 9.4 to 13.9, in the median 10.1
-    (`test_truth_large`). Of nine the median lies within 9.5 and 12 but once in some hundreds."""
-    removed = samples(
-        text("faults: [{at: 3s, crash: worker-2}]", workers=97), "gossip_removed_s", 9
+def test_gossip_removal_takes_about_10_s_with_100_nodes() -> None:
+    """A real 100-node swarm took 9.4 to 13.9 s (median 10.1 s); theory estimates 11 to 13 s.
+
+    The median of nine runs leaves the asserted range once in several hundred seeds.
+    """
+    removed_s = sample_milestone(
+        scenario_yaml("faults: [{at: 3s, crash: worker-2}]", workers=97), "gossip_removed_s", 9
     )
-    assert 9.5 < np.median(removed) < 12
+    assert 9.5 < np.median(removed_s) < 12
 
 
-def test_a_longer_heartbeat_notices_later_and_cries_wolf_less() -> None:
-    """A link that is dark for 12 s is a false alarm if three periods end within it; a death is noticed after 2 to 3 of its period, which
-    is anything within 0.5 s of what is set: 2.5 E[p^2] / E[p] in the mean, since more crashes fall into longer ones. Within 4 standard errors
-    (0.9, 0.3 and 0.3 of a period over the root of 15): one false alarm in 5,000."""
+def test_longer_heartbeat_period_detects_later_with_fewer_false_alarms() -> None:
+    """A 12 s link failure causes a false alarm if three heartbeat periods fit into it.
+
+    A crash is detected after 2 to 3 periods p, where p is within 0.5 s of the setting. The mean is
+    2.5 E[p^2] / E[p], because more crashes fall into longer periods. The tolerance is four standard
+    errors, which fails by chance once in 5,000 seeds.
+    """
     faults = "faults: [{at: 3s, link_down: worker-1, for: 12s}, {at: 30s, crash: worker-2}]"
-    alarms, noticed = [], []
+    alarms, detection_s = [], []
     for period in (1, 5, 8):
-        scenario = text(f"swarm: {{dispatcher_heartbeat: {period}s}}\n{faults}", duration="70s")
-        noticed.append(np.mean(samples(scenario, "node_down_s", 15, fault=1)))
-        runs = worlds(scenario, 15, gossip=False)
+        scenario = scenario_yaml(
+            f"swarm: {{dispatcher_heartbeat: {period}s}}\n{faults}", duration="70s"
+        )
+        detection_s.append(np.mean(sample_milestone(scenario, "node_down_s", 15, fault=1)))
+        clusters = build_swarms(scenario, 15, gossip=False)
         alarms.append(
-            sum("node_down_s" in world.failovers.records[0].milestones_s for world in runs)
+            sum("node_down_s" in cluster.failovers.records[0].milestones_s for cluster in clusters)
         )
     assert alarms[0] == 15 > alarms[1] > alarms[2] == 0
-    for period, mean, sd in zip((1, 5, 8), noticed, (0.9, 0.3, 0.3), strict=True):
+    for period, mean, sd in zip((1, 5, 8), detection_s, (0.9, 0.3, 0.3), strict=True):
         assert abs(mean / period - 2.5 * (1 + 1 / (12 * period**2))) < 4 * sd / 15**0.5
 
 
 @pytest.mark.slow
-def test_a_thousand_nodes_lose_a_rack() -> None:
-    """10,000 tasks; 40 nodes die together, and their tasks are replaced."""
+def test_tasks_of_lost_rack_are_replaced_in_1000_node_swarm() -> None:
+    """Forty nodes crash at once in a swarm with 10,000 tasks."""
     labels = ", ".join("abcdefghijklmnopqrstuvwxy")
-    scenario = text(
+    scenario = scenario_yaml(
         "swarm: {default_addr_pool_mask_length: 16}\nnetworks: {shop: {}}\n"
-        "services: {web: {replicas: 10000, networks: [shop], placement: {constraints: [node.role == worker]}}}\n"
+        "services: {web: {replicas: 10000, networks: [shop], "
+        "placement: {constraints: [node.role == worker]}}}\n"
         "faults: [{at: 5s, crash: rack=c}]",
         managers=5,
         workers=995,
         duration="60s",
     ).replace("count: 995, cores: 2", f"count: 995, cores: 8, labels: {{rack: [{labels}]}}")
-    (found,) = records(scenario, 1)
-    (row,) = found.failovers
-    removed, replaced = row["gossip_removed_s"], row["replaced_s"]
-    # Suspicion of 1,000 members takes at least 12 s.
-    assert isinstance(removed, float)
-    assert 12 < removed < 30
+    (result,) = simulate_runs(scenario, 1)
+    (row,) = result.failovers
+    removed_s, replaced = row["gossip_removed_s"], row["replaced_s"]
+    # The minimum suspicion timeout for 1,000 members is 12 s.
+    assert isinstance(removed_s, float)
+    assert 12 < removed_s < 30
     assert isinstance(replaced, float)
     assert 14 < replaced < 30
     # 40 nodes with 10 or 11 tasks each.
-    assert 400 <= sum(r["what"] == "running" for r in found.timeline) <= 440
+    assert 400 <= sum(r["what"] == "running" for r in result.timeline) <= 440
 
 
-def wrongly_buried(fault: str, spells: float = 100, seed: int = 1, **constants: int) -> int:
-    """How often a healthy member held another healthy one for dead, while 8 of 50 have bad links for 100 s, in spells of so
-    many seconds with 2 s between them."""
+def count_false_deaths(fault: str, episode_s: float = 100, seed: int = 1, **constants: int) -> int:
+    """Count how often a healthy member declares another healthy member dead.
+
+    Eight of 50 members have a link fault for 100 s, in episodes of `episode_s` that are 2 s apart.
+    """
     lines = []
     for k in range(1, 9):
         at = 1 + 0.37 * k
         while at < 100:
-            words = fault.replace("NODE", f"worker-{k}")
-            lines.append(f"  - {{at: {at:.2f}s, {words}, for: {spells}s}}\n")
-            at += spells + 2
+            fault_yaml = fault.replace("NODE", f"worker-{k}")
+            lines.append(f"  - {{at: {at:.2f}s, {fault_yaml}, for: {episode_s}s}}\n")
+            at += episode_s + 2
     table = replace(swarm_table(), **constants)  # type: ignore[arg-type]
     with patch("netsim.simulation.controlplane.swarm.swarm_table", lambda: table):
-        world = swarm(text("faults:\n" + "".join(lines), workers=47, duration="120s"), seed)
-    ill = {world.underlay.index[f"worker-{k}"] for k in range(1, 9)}
+        cluster = swarm_from_yaml(
+            scenario_yaml("faults:\n" + "".join(lines), workers=47, duration="120s"), seed
+        )
+    impaired = {cluster.underlay.index[f"worker-{k}"] for k in range(1, 9)}
     count = 0
 
-    def buried(observers: np.ndarray, node: int) -> None:
+    def on_member_dead(observers: np.ndarray, node: int) -> None:
         nonlocal count
-        count += 0 if node in ill else len(set(observers.tolist()) - ill)
+        count += 0 if node in impaired else len(set(observers.tolist()) - impaired)
 
-    with patch.object(world.membership, "on_member_dead", buried):
-        world.env.run(until=120 * S - 1)
+    with patch.object(cluster.membership, "on_member_dead", on_member_dead):
+        cluster.env.run(until=120 * PS_PER_S - 1)
     return count
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("fault", "spells", "times"),
+    ("fault", "episode_s", "min_factor"),
     [
         ("link: NODE, loss: 60%", 100, 50),
         ("flap: NODE, period: 4s", 100, 20),
@@ -191,50 +224,58 @@ def wrongly_buried(fault: str, spells: float = 100, seed: int = 1, **constants: 
     ],
     ids=["loss", "flap", "stalled"],
 )
-def test_suspicion_and_awareness_spare_the_healthy(fault: str, spells: float, times: int) -> None:
-    """More than 50 times fewer false deaths than by plain SWIM, in which a failed probe is a death (Das, Gupta, Motivala: SWIM,
-    sections 3 and 4.2; Lifeguard, arXiv 1707.00788). Links that lose, go dark now and then, or hold packets back, as a process does that
-    stands still now and then. Where a link is dark the few repetitions of a
-    suspicion are lost, and with them the gain; a process that stands still keeps them. Of a false death nearly all members
-    hear, so a single one more is 40 more: three seeds."""
-    found = sum(wrongly_buried(fault, spells, seed) for seed in (1, 2, 3))
-    plain = 3 * wrongly_buried(fault, spells, 1, awareness_max=1, suspicion_multiplier=0)
-    assert plain > 3000
-    assert plain > times * found
+def test_lifeguard_causes_far_fewer_false_deaths_than_plain_swim(
+    fault: str, episode_s: float, min_factor: int
+) -> None:
+    """Compare with plain SWIM, in which one failed probe declares a member dead.
+
+    The gain is smaller on flapping links, which also lose the few retransmissions of a suspicion.
+    Three seeds are summed because nearly every member hears of a false death, so a single one adds
+    about 40 to the count. Sources: Das, Gupta and Motivala, SWIM, sections 3 and 4.2; Lifeguard,
+    arXiv 1707.00788.
+    """
+    with_lifeguard = sum(count_false_deaths(fault, episode_s, seed) for seed in (1, 2, 3))
+    plain_swim = 3 * count_false_deaths(
+        fault, episode_s, 1, awareness_max=1, suspicion_multiplier=0
+    )
+    assert plain_swim > 3000
+    assert plain_swim > min_factor * with_lifeguard
 
 
 @pytest.mark.slow
-def test_the_shortest_suspicion_alone_spares_fewer() -> None:
-    """Packets held back for 8 s, with 2 s between: longer than the shortest suspicion of 50 members, 6.8 s."""
-    found = wrongly_buried("link: NODE, delay: 8s", 8)
-    suspicion = wrongly_buried(
+def test_fixed_suspicion_timeout_causes_more_false_deaths_than_lifeguard() -> None:
+    """Packets are delayed by 8 s, longer than the 6.8 s minimum timeout for 50 members."""
+    with_lifeguard = count_false_deaths("link: NODE, delay: 8s", 8)
+    fixed_timeout = count_false_deaths(
         "link: NODE, delay: 8s", 8, 1, awareness_max=1, suspicion_max_multiplier=1
     )
-    assert suspicion > 100
-    assert suspicion > 3 * found
+    assert fixed_timeout > 100
+    assert fixed_timeout > 3 * with_lifeguard
 
 
-def test_a_late_answer_counts_for_those_who_wait() -> None:
-    """A healthy asker gives its probe a second, an ill one up to eight (memberlist awareness.go ScaleTimeout)."""
-    world = swarm(text("faults: [{at: 1s, link: worker-1, delay: 750ms, for: 60s}]\n"))
-    members, score, slow = (
-        world.members,
-        world.members.nodes["awareness"],
-        world.underlay.index["worker-1"],
+def test_member_with_slow_link_raises_its_awareness_score_and_recovers() -> None:
+    """The score scales the probe timeout from 1 s up to 8 s (memberlist awareness.go)."""
+    cluster = swarm_from_yaml(
+        scenario_yaml("faults: [{at: 1s, link: worker-1, delay: 750ms, for: 60s}]\n")
     )
-    world.env.run(until=40 * S)
-    # A round trip to it takes 1.5 s both ways: nobody else gets an answer in time, and it learns that it is ill itself.
+    members, score, slow = (
+        cluster.members,
+        cluster.members.nodes["awareness"],
+        cluster.underlay.index["worker-1"],
+    )
+    cluster.env.run(until=40 * PS_PER_S)
+    # The 1.5 s round trip exceeds the probe timeout, so the slow member has to refute suspicions.
     assert score[slow] >= 1
     assert members.get_beliefs(slow)["incarnation"][slow] >= 1
     assert score.max() == score[slow]
-    world.env.run(until=100 * S)
-    world.membership.wake()
-    assert (view(world) == 0).all()
+    cluster.env.run(until=100 * PS_PER_S)
+    cluster.membership.wake()
+    assert (get_member_states(cluster) == 0).all()
     assert (score == 0).all()
 
 
 @pytest.mark.parametrize(
-    ("members", "interval"), [(5, 30), (32, 30), (33, 60), (64, 60), (65, 90), (128, 90)]
+    ("members", "interval_s"), [(5, 30), (32, 30), (33, 60), (64, 60), (65, 90), (128, 90)]
 )
-def test_full_exchanges_are_rarer_in_large_swarms(members: int, interval: int) -> None:
-    assert push_pull_interval_ps(30 * S, members) == interval * S
+def test_push_pull_interval_grows_with_cluster_size(members: int, interval_s: int) -> None:
+    assert push_pull_interval_ps(30 * PS_PER_S, members) == interval_s * PS_PER_S

@@ -1,4 +1,4 @@
-"""Orderly and disorderly ends: reboots, exit codes, locked managers, certificates, snapshots."""
+"""Tests for reboots, exit codes, locked managers, certificate expiry and Raft snapshots."""
 
 from __future__ import annotations
 
@@ -9,45 +9,50 @@ from netsim.results.records.run_record import RunRecord
 from netsim.scenario import ScenarioError
 from netsim.simulation.controlplane.faults.power import NodePower
 from tests.simulation.controlplane.messages import assert_contains_message
-from tests.simulation.controlplane.swarms import records, swarm
+from tests.simulation.controlplane.swarms import simulate_runs, swarm_from_yaml
 
-HEAD = "netsim: 1\nduration: {duration}\nwarmup: 1s\nnetworks: {{app: {{}}}}\n"
-
-
-def run(text: str, duration: str, count: int = 1) -> list[RunRecord]:
-    return records(HEAD.format(duration=duration) + text, count)
+HEADER_YAML = "netsim: 1\nduration: {duration}\nwarmup: 1s\nnetworks: {{app: {{}}}}\n"
 
 
-def told(record: RunRecord, what: str) -> list[str]:
-    return [str(line["who"]) for line in record.timeline if line["what"] == what]
+def simulate_scenario(text: str, duration: str, count: int = 1) -> list[RunRecord]:
+    return simulate_runs(HEADER_YAML.format(duration=duration) + text, count)
 
 
-REBOOT = """
+def list_event_subjects(record: RunRecord, event: str) -> list[str]:
+    return [str(line["who"]) for line in record.timeline if line["what"] == event]
+
+
+REBOOT_YAML = """
 nodes: {manager: {count: 3, role: manager, cores: 2}, worker: {count: 3, cores: 4}}
 services:
-  web: {replicas: 6, networks: [app], placement: {constraints: [node.role == worker]}, image: {shutdown_time: 1s}}
+  web: {replicas: 6, networks: [app], placement: {constraints: [node.role == worker]},
+    image: {shutdown_time: 1s}}
 faults: [{at: 10s, FAULT}]
 """
 
 
-def test_a_planned_reboot_leaves_gossip_in_order() -> None:
-    """A process that ends 1 s after SIGTERM, and gossip hears within some ticks that its node leaves; after a power cut it takes a
-    failed probe and a suspicion. Managers miss heartbeats in both cases."""
-    found = run(REBOOT.replace("FAULT", "reboot: worker-1"), "60s", 5)
-    for record in found:
+def test_reboot_is_detected_by_gossip_sooner_than_crash() -> None:
+    """A rebooting node announces that it leaves; a crash needs a failed probe and a suspicion.
+
+    The managers rely on missed heartbeats in both cases.
+    """
+    results = simulate_scenario(REBOOT_YAML.replace("FAULT", "reboot: worker-1"), "60s", 5)
+    for record in results:
         (row,) = record.failovers
         assert 1 < float(row["gossip_removed_s"] or 0) < 2.5
         assert 10 < float(row["node_down_s"] or 0) < 16.5
-        # The containers' stop, gossip, a boot of 30 s, and a session.
+        # Stopping the containers, leaving gossip, a 30 s boot and a new dispatcher session.
         assert 31 < float(row["node_back_s"] or 0) < 34
-        assert len(told(record, "complete")) == 2
-        assert not told(record, "failed")
-    for record in run(REBOOT.replace("FAULT", "crash: worker-1, for: 1ms"), "60s", 5):
+        assert len(list_event_subjects(record, "complete")) == 2
+        assert not list_event_subjects(record, "failed")
+    for record in simulate_scenario(
+        REBOOT_YAML.replace("FAULT", "crash: worker-1, for: 1ms"), "60s", 5
+    ):
         assert float(record.failovers[0]["gossip_removed_s"] or 0) > 4
-        assert len(told(record, "failed")) == 2
+        assert len(list_event_subjects(record, "failed")) == 2
 
 
-ALONE = """
+SINGLE_NODE_YAML = """
 nodes: {node: {role: manager, cores: 4}}
 services: {web: {networks: [app], IMAGE, restart_policy: {condition: CONDITION}}}
 faults: [{at: 10s, reboot: node-1}]
@@ -63,18 +68,22 @@ faults: [{at: 10s, reboot: node-1}]
         ("image: {shutdown_time: 1s}, stop_grace_period: 0s", "on-failure", "recovered"),
     ],
 )
-def test_exit_code_0_with_on_failure_stays_away(image: str, condition: str, state: str) -> None:
-    (record,) = run(ALONE.replace("IMAGE", image).replace("CONDITION", condition), "120s")
-    (found,) = record.outcomes
-    assert found.state == state
+def test_on_failure_policy_does_not_restart_task_that_exits_with_0(
+    image: str, condition: str, state: str
+) -> None:
+    (record,) = simulate_scenario(
+        SINGLE_NODE_YAML.replace("IMAGE", image).replace("CONDITION", condition), "120s"
+    )
+    (outcome,) = record.outcomes
+    assert outcome.state == state
     if state == "not_recovered":
-        assert found.cause is not None
-        assert found.cause.code == "exit_code"
-        assert_contains_message(found.cause, "cause.not_restarted", succeeded=True)
-        assert_contains_message(found.cause, "swarm.restart_policy", value="on-failure")
+        assert outcome.cause is not None
+        assert outcome.cause.code == "exit_code"
+        assert_contains_message(outcome.cause, "cause.not_restarted", succeeded=True)
+        assert_contains_message(outcome.cause, "swarm.restart_policy", value="on-failure")
 
 
-LOCKED = """
+AUTOLOCK_YAML = """
 swarm: {autolock: AUTOLOCK}
 nodes: {manager: {count: 3, role: manager, cores: 2}, worker: {count: 2, cores: 4}}
 services: {web: {replicas: 4, networks: [app], placement: {constraints: [node.role == worker]}}}
@@ -84,35 +93,38 @@ faults:
   - {at: 10s, crash: manager-3, for: 10s}
   - {at: 100s, crash: worker-1}
 """
-UNLOCK = "operations: [{at: 60s, unlock: manager-1}, {at: 61s, unlock: manager-3}]\n"
+UNLOCK_YAML = "operations: [{at: 60s, unlock: manager-1}, {at: 61s, unlock: manager-3}]\n"
 
 
-def test_locked_managers_wait_for_their_key() -> None:
-    (record,) = run(LOCKED.replace("AUTOLOCK", "true"), "160s")
+def test_restarted_managers_with_autolock_have_no_quorum_until_unlocked() -> None:
+    (record,) = simulate_scenario(AUTOLOCK_YAML.replace("AUTOLOCK", "true"), "160s")
     last = record.outcomes[-1]
     assert last.state == "not_recovered"
     assert last.cause is not None
     assert last.cause.code == "no_majority"
     assert_contains_message(last.cause, "cause.no_quorum", connected=0, total=3, locked=3)
-    for text in (LOCKED.replace("AUTOLOCK", "false"), LOCKED.replace("AUTOLOCK", "true") + UNLOCK):
-        (record,) = run(text, "160s")
+    for text in (
+        AUTOLOCK_YAML.replace("AUTOLOCK", "false"),
+        AUTOLOCK_YAML.replace("AUTOLOCK", "true") + UNLOCK_YAML,
+    ):
+        (record,) = simulate_scenario(text, "160s")
         assert record.outcomes[-1].state == "recovered"
 
 
-def test_a_single_locked_manager_is_missed_though_nothing_else_fails() -> None:
+def test_single_locked_manager_degrades_swarm() -> None:
     text = (
-        LOCKED.replace("AUTOLOCK", "true").partition("faults:")[0]
+        AUTOLOCK_YAML.replace("AUTOLOCK", "true").partition("faults:")[0]
         + "faults: [{at: 10s, reboot: manager-3}]\n"
     )
-    (record,) = run(text, "80s")
-    (found,) = record.outcomes
-    assert found.state == "degraded"
-    assert found.cause is not None
-    assert_contains_message(found.cause, "cause.not_rejoined", nodes=("manager-3",))
-    assert_contains_message(found.cause, "cause.rejoin_error", error="locked")
+    (record,) = simulate_scenario(text, "80s")
+    (outcome,) = record.outcomes
+    assert outcome.state == "degraded"
+    assert outcome.cause is not None
+    assert_contains_message(outcome.cause, "cause.not_rejoined", nodes=("manager-3",))
+    assert_contains_message(outcome.cause, "cause.rejoin_error", error="locked")
 
 
-EXPIRED = """
+CERT_EXPIRY_YAML = """
 swarm: {cert_expiry: EXPIRY}
 nodes: {manager: {role: manager, cores: 2}, worker: {count: 2, cores: 4}}
 services: {web: {mode: global, networks: [app]}}
@@ -120,36 +132,38 @@ faults: [{at: 10s, crash: worker-1, for: 61m}]
 """
 
 
-def test_a_node_whose_certificate_ended_meanwhile_is_kept_out() -> None:
-    (record,) = run(EXPIRED.replace("EXPIRY", "1h"), "64m")
-    assert told(record, "kept out") == ["worker-1"]
-    assert not told(record, "node ready")
-    (found,) = record.outcomes
-    assert found.state == "degraded"
-    assert found.cause is not None
-    assert found.cause.code == "kept_out"
-    assert_contains_message(found.cause, "cause.rejoin_error", error="expired")
-    (record,) = run(EXPIRED.replace("EXPIRY", "90d"), "64m")
-    assert told(record, "node ready") == ["worker-1"]
+def test_node_cannot_rejoin_after_its_certificate_expired() -> None:
+    (record,) = simulate_scenario(CERT_EXPIRY_YAML.replace("EXPIRY", "1h"), "64m")
+    assert list_event_subjects(record, "kept out") == ["worker-1"]
+    assert not list_event_subjects(record, "node ready")
+    (outcome,) = record.outcomes
+    assert outcome.state == "degraded"
+    assert outcome.cause is not None
+    assert outcome.cause.code == "kept_out"
+    assert_contains_message(outcome.cause, "cause.rejoin_error", error="expired")
+    (record,) = simulate_scenario(CERT_EXPIRY_YAML.replace("EXPIRY", "90d"), "64m")
+    assert list_event_subjects(record, "node ready") == ["worker-1"]
 
 
-def test_certificates_are_renewed_between_half_and_four_fifths_of_their_validity() -> None:
-    """With 10 h, backdated by 1 h: after 4.5 to 7.8 h, so one that ends now is at most so old."""
-    world = swarm(HEAD.format(duration="20s") + EXPIRED.replace("EXPIRY", "10h"))
-    left = [
-        (NodePower(world)._draw_certificate_expiry_ps(0) - world.env.now) / 3.6e15
+def test_certificate_is_renewed_between_50_and_80_percent_of_its_validity() -> None:
+    """A 10 h certificate, backdated by 1 h, is renewed after 4.5 to 7.8 h, so 2.2 h remain."""
+    cluster = swarm_from_yaml(
+        HEADER_YAML.format(duration="20s") + CERT_EXPIRY_YAML.replace("EXPIRY", "10h")
+    )
+    remaining_h = [
+        (NodePower(cluster)._draw_certificate_expiry_ps(0) - cluster.env.now) / 3.6e15
         for _ in range(2000)
     ]
-    assert 2.2 < min(left) < 2.6
-    assert 9.9 < max(left) < 10
+    assert 2.2 < min(remaining_h) < 2.6
+    assert 9.9 < max(remaining_h) < 10
 
 
-def test_a_validity_below_an_hour_is_refused() -> None:
+def test_certificate_validity_below_one_hour_is_rejected() -> None:
     with pytest.raises(ScenarioError, match="OUT_OF_RANGE swarm.cert_expiry"):
-        loads(HEAD.format(duration="1s") + EXPIRED.replace("EXPIRY", "59m"))
+        loads(HEADER_YAML.format(duration="1s") + CERT_EXPIRY_YAML.replace("EXPIRY", "59m"))
 
 
-SNAPSHOTS = """
+SNAPSHOTS_YAML = """
 swarm: {snapshot_interval: 1000, max_snapshots: 2, task_history_limit: LIMIT}
 nodes: {manager: {count: 3, role: manager, cores: 8}}
 services: {web: {replicas: 10, networks: [app], restart_policy: {max_attempts: ATTEMPTS}}}
@@ -157,34 +171,38 @@ services: {web: {replicas: 10, networks: [app], restart_policy: {max_attempts: A
 
 
 @pytest.mark.parametrize(
-    ("limit", "attempts", "kept"), [(5, 0, 50), (1, 0, 10), (0, 0, 10), (5, 2, 30)]
+    ("limit", "attempts", "expected_tasks"), [(5, 0, 50), (1, 0, 10), (0, 0, 10), (5, 2, 30)]
 )
-def test_a_snapshot_has_the_tasks_of_the_history(limit: int, attempts: int, kept: int) -> None:
-    """Each slot has had eight tasks. With max_attempts one more than these are kept, to know how often it was tried."""
-    text = HEAD.format(duration="1s") + SNAPSHOTS.replace("LIMIT", str(limit)).replace(
+def test_snapshot_contains_retained_task_history(
+    limit: int, attempts: int, expected_tasks: int
+) -> None:
+    """Each slot has had eight tasks. With max_attempts set, max_attempts + 1 are retained."""
+    text = HEADER_YAML.format(duration="1s") + SNAPSHOTS_YAML.replace("LIMIT", str(limit)).replace(
         "ATTEMPTS", str(attempts)
     )
-    world = swarm(text)
+    cluster = swarm_from_yaml(text)
     for slot in list(range(1, 11)) * 7:
-        world.tasks.create(world.store.services["web"], slot)
+        cluster.tasks.create(cluster.store.services["web"], slot)
     for _ in range(2000):
-        world.raft.snapshots.on_entry_committed()
-    found = [line["detail"] for line in world.timeline if line["what"] == "snapshot"]
-    assert len(found) == 2
-    assert_contains_message(found[0], "swarm.snapshot", tasks=kept, retained=2)
+        cluster.raft.snapshots.on_entry_committed()
+    snapshots = [line["detail"] for line in cluster.timeline if line["what"] == "snapshot"]
+    assert len(snapshots) == 2
+    assert_contains_message(snapshots[0], "swarm.snapshot", tasks=expected_tasks, retained=2)
 
 
-@pytest.mark.parametrize(("missed", "sent"), [(400, False), (2000, True)])
-def test_a_manager_that_missed_more_than_the_log_has_gets_the_store(
-    missed: int, sent: bool
+@pytest.mark.parametrize(("missed_entries", "expects_snapshot"), [(400, False), (2000, True)])
+def test_manager_receives_snapshot_only_if_it_missed_compacted_entries(
+    missed_entries: int, *, expects_snapshot: bool
 ) -> None:
-    """500 entries before a snapshot are kept, and there is one in any 1,000."""
-    text = HEAD.format(duration="1s") + SNAPSHOTS.replace("LIMIT", "5").replace("ATTEMPTS", "0")
-    world = swarm(text)
-    away = next(node for node in world.raft.peers if node != world.raft.leader)
-    NodePower(world).power_off(away)
-    for _ in range(missed):
-        world.raft.snapshots.on_entry_committed()
-    world.raft.on_daemon_start(away)
-    assert any(line["what"] == "snapshot sent" for line in world.timeline) == sent
-    assert world.raft.snapshots.is_caught_up(away) != sent
+    """A snapshot is taken every 1,000 entries, and the 500 entries before it are retained."""
+    text = HEADER_YAML.format(duration="1s") + SNAPSHOTS_YAML.replace("LIMIT", "5").replace(
+        "ATTEMPTS", "0"
+    )
+    cluster = swarm_from_yaml(text)
+    follower = next(node for node in cluster.raft.peers if node != cluster.raft.leader)
+    NodePower(cluster).power_off(follower)
+    for _ in range(missed_entries):
+        cluster.raft.snapshots.on_entry_committed()
+    cluster.raft.on_daemon_start(follower)
+    assert any(line["what"] == "snapshot sent" for line in cluster.timeline) == expects_snapshot
+    assert cluster.raft.snapshots.is_caught_up(follower) != expects_snapshot

@@ -1,9 +1,10 @@
-"""False deaths while processes stand still, as Lifeguard's authors measured them (arXiv 1707.00788): so many members at once
-handle no message for a while, run on for a moment, and stand still again. What they send meanwhile leaves when they run
-again, and so do they read what has come; nothing is lost, and their timers go on.
+"""Reproduces the false-positive experiment of the Lifeguard paper (arXiv 1707.00788).
 
-Compared are memberlist with and without what Lifeguard added: timeouts that follow the local health, and a suspicion that
-begins at six times its least and shrinks with confirmations. Without, a suspicion lasts the least, as in SWIM.
+Several members repeatedly stall and then run briefly. Their messages are delayed until they resume,
+nothing is lost, and their timers keep running.
+
+The test compares memberlist with and without Lifeguard, which scales timeouts by local health and
+starts each suspicion at six times the minimum timeout. Plain SWIM always uses the minimum.
 """
 
 from __future__ import annotations
@@ -16,54 +17,63 @@ import numpy as np
 import pytest
 import simpy
 
+from netsim.core.time_units import PS_PER_S
 from netsim.network.model.swarm_constants import swarm_table
-from tests.simulation.controlplane.swarms import swarm, text
+from tests.simulation.controlplane.swarms import scenario_yaml, swarm_from_yaml
 
-S = 10**12
-SWIM = {"suspicion_max_multiplier": 1, "awareness_max": 1}
+PLAIN_SWIM_CONSTANTS = {"suspicion_max_multiplier": 1, "awareness_max": 1}
 
 
-def false_deaths(count: int, stands_s: float, runs_s: float, **constants: int) -> int:
-    """How often a member held another for dead that never stood still, in 70 s among 40 of which so many do."""
+def count_false_deaths(stalled_count: int, stall_s: float, runs_s: float, **constants: int) -> int:
+    """Count death declarations of healthy members in 70 s, while some of 40 members stall."""
     table = replace(swarm_table(), **constants)  # type: ignore[arg-type]
     with patch("netsim.simulation.controlplane.swarm.swarm_table", lambda: table):
-        world = swarm(text("", workers=37, duration="90s"))
-    members, underlay, ill = world.members, world.underlay, np.arange(3, 3 + count)
-    found, probes = 0, members.nodes["probe"]
+        cluster = swarm_from_yaml(scenario_yaml("", workers=37, duration="90s"))
+    members, underlay, stalled = cluster.members, cluster.underlay, np.arange(3, 3 + stalled_count)
+    false_death_count, probes = 0, members.nodes["probe"]
 
-    def buried(observers: np.ndarray, node: int) -> None:
-        nonlocal found
-        found += len(observers) * (node not in ill)
+    def on_member_dead(observers: np.ndarray, node: int) -> None:
+        nonlocal false_death_count
+        false_death_count += len(observers) * (node not in stalled)
 
-    def stand() -> Generator[simpy.Event, object, None]:
-        yield world.env.timeout(20 * S)
+    def stall_repeatedly() -> Generator[simpy.Event, object, None]:
+        yield cluster.env.timeout(20 * PS_PER_S)
         while True:
-            begin, end = world.env.now, world.env.now + round(stands_s * S)
-            while world.env.now < end:
-                underlay.link_delay_ps[:, ill] = end - world.env.now
+            begin, end = cluster.env.now, cluster.env.now + round(stall_s * PS_PER_S)
+            while cluster.env.now < end:
+                underlay.link_delay_ps[:, stalled] = end - cluster.env.now
                 underlay.refresh()
-                # A probe on its way is judged at the end, and there is no other before.
-                asks = ill[(probes["target"][ill] >= 0) & (probes["deadline_ps"][ill] > begin)]
-                probes["deadline_ps"][asks] = np.maximum(probes["deadline_ps"][asks], end + 1)
-                world.membership.wake()
-                yield world.env.timeout(min(end - world.env.now, table.gossip_step_ps))
-            underlay.link_delay_ps[:, ill] = 0
+                # A stalled member evaluates its pending probe when it resumes, and starts no other.
+                probing = stalled[
+                    (probes["target"][stalled] >= 0) & (probes["deadline_ps"][stalled] > begin)
+                ]
+                probes["deadline_ps"][probing] = np.maximum(probes["deadline_ps"][probing], end + 1)
+                cluster.membership.wake()
+                yield cluster.env.timeout(min(end - cluster.env.now, table.gossip_step_ps))
+            underlay.link_delay_ps[:, stalled] = 0
             underlay.refresh()
-            yield world.env.timeout(round(runs_s * S))
+            yield cluster.env.timeout(round(runs_s * PS_PER_S))
 
-    world.env.process(stand())
-    with patch.object(world.membership, "on_member_dead", buried):
-        world.env.run(until=90 * S - 1)
-    return found
+    cluster.env.process(stall_repeatedly())
+    with patch.object(cluster.membership, "on_member_dead", on_member_dead):
+        cluster.env.run(until=90 * PS_PER_S - 1)
+    return false_death_count
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("multiplier", [5, 4], ids=["the paper's", "Docker's"])
-def test_lifeguard_spares_the_living_fifty_times_as_often(multiplier: int) -> None:
-    """More than 50 times, over stands of 8 and 16 s (as in the paper, with moments of 64 ms between), added up. Of a false
-    death nearly all members hear, or nobody does: the sums are of some tens of events."""
-    spells = ((6, 8.192, 0.064), (6, 16.384, 0.064))
-    plain = sum(false_deaths(*spell, suspicion_multiplier=multiplier, **SWIM) for spell in spells)
-    spared = sum(false_deaths(*spell, suspicion_multiplier=multiplier) for spell in spells)
-    assert plain > 200
-    assert plain > 50 * spared
+@pytest.mark.parametrize("multiplier", [5, 4], ids=["paper", "docker"])
+def test_lifeguard_reduces_false_deaths_more_than_50_fold(multiplier: int) -> None:
+    """Sum over stalls of 8 s and 16 s that are 64 ms apart, as in the paper.
+
+    Nearly every member hears of a false death, so the sums represent a few dozen events.
+    """
+    patterns = ((6, 8.192, 0.064), (6, 16.384, 0.064))
+    plain_swim = sum(
+        count_false_deaths(*pattern, suspicion_multiplier=multiplier, **PLAIN_SWIM_CONSTANTS)
+        for pattern in patterns
+    )
+    with_lifeguard = sum(
+        count_false_deaths(*pattern, suspicion_multiplier=multiplier) for pattern in patterns
+    )
+    assert plain_swim > 200
+    assert plain_swim > 50 * with_lifeguard

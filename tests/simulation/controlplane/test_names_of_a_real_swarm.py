@@ -1,8 +1,8 @@
-"""When a real swarm's DNS servers lose the addresses of what stops, ends or is cut off, against the same set-up simulated.
+"""Compares simulated DNS record removal with measurements of a real swarm.
 
-`tests/data/swarm/names.jsonl` says how it was recorded. A measured value lies outside the simulated 1 to 99 % range with a
-probability of 2 %; the number outside is held against the binomial at the 0.1 % level, as in `test_truth`. Values of one trial
-that hang together (nodes that hear of one row) count once, by the first and the last of them.
+tests/data/swarm/names.jsonl describes the recording. A measurement lies outside the simulated 1st
+to 99th percentile with a probability of 2%, and the number of outliers gets a binomial test at the
+0.1% level. Correlated values of one trial are reduced to the first and the last node.
 """
 
 from __future__ import annotations
@@ -16,162 +16,211 @@ import numpy as np
 import pytest
 from scipy.stats import binom
 
+from netsim.core.time_units import PS_PER_S
 from netsim.simulation.dataplane.commands import NEVER_PS, CommandKind, DataPlaneCommand
-from tests.helpers import SECOND_PS
-from tests.simulation.controlplane.swarms import swarm, text
+from tests.simulation.controlplane.swarms import scenario_yaml, swarm_from_yaml
 
-DATA = Path(__file__).parents[2] / "data" / "swarm" / "names.jsonl"
-COUNT = 80
-#: Names were asked for one after the other every 20 ms, four of them in some milliseconds.
+MEASUREMENTS_PATH = Path(__file__).parents[2] / "data" / "swarm" / "names.jsonl"
+RUN_COUNT = 80
+#: Resolution of the measurements: four names were queried in turn every 20 ms.
 POLL_S = 0.03
-FOUR = """
+FOUR_NODE_LAB_YAML = """
 swarm: {engine: "20.10"}
 hypervisors: {lab: {cores: 2, nodes: [manager-1, worker-1, worker-2, worker-3]}}
 networks: {net: {}}
 services:
   asker: {mode: global, networks: [net]}
-  rr: {replicas: 8, networks: [net], endpoint_mode: dnsrr, image: {name: bb, shutdown_time: 25ms}, restart_policy: {condition: none}}
-  vip: {replicas: 4, networks: [net], image: {name: bb, shutdown_time: 25ms}, restart_policy: {condition: none}}
+  rr: {replicas: 8, networks: [net], endpoint_mode: dnsrr, image: {name: bb, shutdown_time: 25ms},
+    restart_policy: {condition: none}}
+  vip: {replicas: 4, networks: [net], image: {name: bb, shutdown_time: 25ms},
+    restart_policy: {condition: none}}
 """
 
 
-def measured(case: str) -> list[dict[str, Any]]:
-    rows = [json.loads(line) for line in DATA.open()]
+def load_trials(case: str) -> list[dict[str, Any]]:
+    rows = [json.loads(line) for line in MEASUREMENTS_PATH.open()]
     return [row for row in rows if row.get("case") == case]
 
 
-def fits(real: list[float], simulated: list[float]) -> None:
+def assert_few_outliers(measurements: list[float], simulated: list[float]) -> None:
     low, high = np.percentile(simulated, [1, 99])
-    outside = sum(not low <= x <= high + POLL_S for x in real)
-    assert binom.sf(outside - 1, len(real), 0.02) > 0.001, (low, high, sorted(real))
+    outliers = sum(not low <= x <= high + POLL_S for x in measurements)
+    assert binom.sf(outliers - 1, len(measurements), 0.02) > 0.001, (
+        low,
+        high,
+        sorted(measurements),
+    )
 
 
 @cache
-def changes(event: str, duration: str, number: int) -> list[list[DataPlaneCommand]]:
-    """What the journals of so many replications say."""
-    found = []
-    for replication in range(number):
-        one = swarm(text(FOUR + event, managers=1, workers=3, duration=duration), 1, replication)
-        one.env.run(until=one.scenario.duration)
-        found.append(one.journal.commands)
-    return found
+def simulate_journals(event: str, duration: str, run_count: int) -> list[list[DataPlaneCommand]]:
+    """Return the data plane commands of each run."""
+    journals = []
+    for replication in range(run_count):
+        cluster = swarm_from_yaml(
+            scenario_yaml(FOUR_NODE_LAB_YAML + event, managers=1, workers=3, duration=duration),
+            1,
+            replication,
+        )
+        cluster.env.run(until=cluster.scenario.duration)
+        journals.append(cluster.journal.commands)
+    return journals
 
 
-def rows(change: DataPlaneCommand) -> list[float]:
-    """When each node heard of a row (s), the first of them its own."""
+def arrival_times_s(change: DataPlaneCommand) -> list[float]:
+    """Return the sorted times at which nodes applied a command; the originating node is first."""
     assert change.times_ps is not None
-    return sorted(float(at) / SECOND_PS for at in change.times_ps[change.times_ps < NEVER_PS])
+    return sorted(float(at) / PS_PER_S for at in change.times_ps[change.times_ps < NEVER_PS])
 
 
 @pytest.mark.slow
-def test_a_cut_off_nodes_addresses_go_with_its_burial() -> None:
+def test_dns_removal_after_link_failure_matches_measurement() -> None:
     event = "faults: [{at: 1s, link_down: worker-3, for: 30s}]\n"
     first, last = [], []
-    for journal in changes(event, "20s", COUNT):
+    for journal in simulate_journals(event, "20s", RUN_COUNT):
         times = [
             x - 1
-            for c in journal
-            if c.kind == CommandKind.BACKEND_REMOVE
-            for x in rows(c)
+            for command in journal
+            if command.kind == CommandKind.BACKEND_REMOVE
+            for x in arrival_times_s(command)
             if x < 16
         ]
         by_observer = sorted(times)
         first.append(by_observer[0])
         last.append(by_observer[-1])
-    real = [[x for lost in row["lost_s"].values() for x in lost] for row in measured("crash")]
-    assert len(real) == 4
-    fits([min(x) for x in real], first)
-    fits([max(x) for x in real], last)
+    trials = [[x for lost in row["lost_s"].values() for x in lost] for row in load_trials("crash")]
+    assert len(trials) == 4
+    assert_few_outliers([min(x) for x in trials], first)
+    assert_few_outliers([max(x) for x in trials], last)
 
 
 @pytest.mark.slow
-def test_a_stopped_tasks_address_goes_2_s_before_its_process() -> None:
+def test_dns_record_of_stopping_task_is_removed_2_s_before_exit() -> None:
     event = "operations: [{at: 1s, scale: {rr: 7, vip: 3}}]\n"
-    lag, ends = [], []
-    for journal in changes(event, "8s", COUNT):
-        gone = {
-            c.subject: c.at_ps / SECOND_PS for c in journal if c.kind == CommandKind.TASK_EXITED
+    spread_s, lead_s = [], []
+    for journal in simulate_journals(event, "8s", RUN_COUNT):
+        exit_s = {
+            command.subject: command.at_ps / PS_PER_S
+            for command in journal
+            if command.kind == CommandKind.TASK_EXITED
         }
         for change in journal:
             if change.kind == CommandKind.BACKEND_WEIGHT:
-                heard = rows(change)
-                lag.append(heard[-1] - heard[0])
-                ends.append(gone[change.subject] - heard[0])
-    real = measured("stop")
-    assert len(real) == 8
-    # From the command to the stop there are a client's start and managers on cores that others used, which is not asked here.
-    fits([max(row["lost_s"].values()) - min(row["lost_s"].values()) for row in real], lag)
-    drains = [row["ended_s"] - row["lost_s"][row["own"]] for row in real]
-    # The drain is a fixed sleep; what comes on top is SIGTERM's way to the process, and its next look at signals.
+                received_s = arrival_times_s(change)
+                spread_s.append(received_s[-1] - received_s[0])
+                lead_s.append(exit_s[change.subject] - received_s[0])
+    trials = load_trials("stop")
+    assert len(trials) == 8
+    # The delay from the CLI command to the stop depends on host load and is not compared.
+    assert_few_outliers(
+        [max(row["lost_s"].values()) - min(row["lost_s"].values()) for row in trials], spread_s
+    )
+    drains = [row["ended_s"] - row["lost_s"][row["own"]] for row in trials]
+    # The drain is a fixed sleep. Delivering and handling SIGTERM adds a little.
     assert min(drains) > 2 - POLL_S
     assert np.median(drains) < 2.1
-    assert min(ends) == pytest.approx(2.025)
-    assert max(ends) == pytest.approx(2.025)
+    assert min(lead_s) == pytest.approx(2.025)
+    assert max(lead_s) == pytest.approx(2.025)
 
 
 @pytest.mark.slow
-def test_a_killed_tasks_address_goes_everywhere_within_ticks_of_gossip() -> None:
-    """Its own node loses it early in all that dockerd does about the death of a process (a fitted share). How much later the
-    others lose it is gossip's alone."""
+def test_dns_removal_after_task_kill_matches_measurement() -> None:
+    """The local delay is a fitted fraction of dockerd's exit handling; the rest is gossip."""
     event = "faults: [{at: 1s, kill_task: rr.8}]\n"
-    own, lag = [], []
-    for journal in changes(event, "4s", COUNT):
-        (removed,) = (c for c in journal if c.kind == CommandKind.BACKEND_REMOVE)
-        heard = rows(removed)
-        own.append(heard[0] - 1)
-        lag.append(heard[-1] - heard[0])
-    real = measured("kill")
-    assert len(real) == 5
-    fits([row["lost_s"][row["own"]] for row in real], own)
-    fits([max(row["lost_s"].values()) - min(row["lost_s"].values()) for row in real], lag)
+    local_s, spread_s = [], []
+    for journal in simulate_journals(event, "4s", RUN_COUNT):
+        (removed,) = (command for command in journal if command.kind == CommandKind.BACKEND_REMOVE)
+        received_s = arrival_times_s(removed)
+        local_s.append(received_s[0] - 1)
+        spread_s.append(received_s[-1] - received_s[0])
+    trials = load_trials("kill")
+    assert len(trials) == 5
+    assert_few_outliers([row["lost_s"][row["own"]] for row in trials], local_s)
+    assert_few_outliers(
+        [max(row["lost_s"].values()) - min(row["lost_s"].values()) for row in trials], spread_s
+    )
 
 
-EMPTIED = "operations: [{at: 1s, scale: {vip: 0}}]\n"
+SCALE_TO_ZERO_YAML = "operations: [{at: 1s, scale: {vip: 0}}]\n"
 
 
 @pytest.mark.slow
 @pytest.mark.xfail(
     strict=True,
-    reason="the last of four rows took 0.25 and 0.29 s to all nodes, simulated at most 0.2: four stops at once in busy daemons",
+    reason="With four concurrent stops on busy daemons, "
+    "the last removal took 0.25 and 0.29 s to reach all nodes; the "
+    "simulation "
+    "takes at "
+    "most 0.2 s.",
 )
-def test_the_addresses_of_four_tasks_go_before_the_first_process_ends() -> None:
-    early = []
-    for journal in changes(EMPTIED, "8s", COUNT):
-        ended = [c.at_ps / SECOND_PS for c in journal if c.kind == CommandKind.TASK_EXITED]
-        early.append(
-            min(ended) - max(rows(c)[-1] for c in journal if c.kind == CommandKind.BACKEND_WEIGHT)
+def test_lead_of_dns_removal_over_first_exit_matches_measurement() -> None:
+    lead_s = []
+    for journal in simulate_journals(SCALE_TO_ZERO_YAML, "8s", RUN_COUNT):
+        exit_s = [
+            command.at_ps / PS_PER_S
+            for command in journal
+            if command.kind == CommandKind.TASK_EXITED
+        ]
+        lead_s.append(
+            min(exit_s)
+            - max(
+                arrival_times_s(command)[-1]
+                for command in journal
+                if command.kind == CommandKind.BACKEND_WEIGHT
+            )
         )
-    real = measured("zero")
-    assert len(real) == 2
-    fits([min(row["ended_s"]) - max(row["tasks_lost_s"].values()) for row in real], early)
+    trials = load_trials("zero")
+    assert len(trials) == 2
+    assert_few_outliers(
+        [min(row["ended_s"]) - max(row["tasks_lost_s"].values()) for row in trials], lead_s
+    )
 
 
 @pytest.mark.slow
-def test_a_virtual_address_keeps_its_name_until_the_last_task_has_ended() -> None:
-    """The name goes with the last row, on every node."""
-    late = []
-    for journal in changes(EMPTIED, "8s", COUNT):
-        ended = [c.at_ps / SECOND_PS for c in journal if c.kind == CommandKind.TASK_EXITED]
-        late.append(
-            max(rows(c)[-1] for c in journal if c.kind == CommandKind.BACKEND_REMOVE) - max(ended)
+def test_vip_name_is_removed_after_last_task_exits() -> None:
+    delay_s = []
+    for journal in simulate_journals(SCALE_TO_ZERO_YAML, "8s", RUN_COUNT):
+        exit_s = [
+            command.at_ps / PS_PER_S
+            for command in journal
+            if command.kind == CommandKind.TASK_EXITED
+        ]
+        delay_s.append(
+            max(
+                arrival_times_s(command)[-1]
+                for command in journal
+                if command.kind == CommandKind.BACKEND_REMOVE
+            )
+            - max(exit_s)
         )
-    real = measured("zero")
-    fits([max(row["name_lost_s"].values()) - max(row["ended_s"]) for row in real], late)
-    for row in real:
+    trials = load_trials("zero")
+    assert_few_outliers(
+        [max(row["name_lost_s"].values()) - max(row["ended_s"]) for row in trials], delay_s
+    )
+    for row in trials:
         assert min(row["name_lost_s"].values()) > max(row["ended_s"]) - POLL_S
 
 
-def test_an_address_that_nobody_has_is_silent_for_who_talked_to_it() -> None:
-    """The simulated answer is silence. A real container that has not sent there before gets EHOSTUNREACH as soon as ARP has
-    given up, within 3 s (docs/model.md says so)."""
-    real = measured("connect")
-    assert len(real) == 4
-    for row in real:
-        gone = max(row["lost_s"].values())
-        talking = [(took, end) for at, took, end in row["talking"] if at > gone]
-        assert len(talking) > 25
-        assert all(end == "timeout" and took > 9 for took, end in talking)
-        fresh = [(took, end) for at, took, end in row["fresh"] if at > gone]
-        assert len(fresh) > 10
-        assert all(end == "EHOSTUNREACH" and took < 3.2 for took, end in fresh)
-        assert fresh[0][0] > 2.9
+def test_measured_unused_address_times_out_only_for_clients_with_arp_entry() -> None:
+    """Check the recording behind the modeling assumption that unused addresses time out.
+
+    A real container that has not sent to the address before gets EHOSTUNREACH when ARP gives up
+    after 3 s (docs/model.md).
+    """
+    trials = load_trials("connect")
+    assert len(trials) == 4
+    for row in trials:
+        removed_s = max(row["lost_s"].values())
+        with_arp_entry = [
+            (duration_s, error) for at, duration_s, error in row["talking"] if at > removed_s
+        ]
+        assert len(with_arp_entry) > 25
+        assert all(error == "timeout" for _, error in with_arp_entry)
+        assert all(duration_s > 9 for duration_s, _ in with_arp_entry)
+        without_arp_entry = [
+            (duration_s, error) for at, duration_s, error in row["fresh"] if at > removed_s
+        ]
+        assert len(without_arp_entry) > 10
+        assert all(error == "EHOSTUNREACH" for _, error in without_arp_entry)
+        assert all(duration_s < 3.2 for duration_s, _ in without_arp_entry)
+        assert without_arp_entry[0][0] > 2.9

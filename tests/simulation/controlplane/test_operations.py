@@ -1,4 +1,4 @@
-"""Operations and faults of which more than one word counts."""
+"""Tests for operations and faults whose effect depends on a combination of options."""
 
 from __future__ import annotations
 
@@ -7,11 +7,12 @@ from typing import Any
 
 import pytest
 
+from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from netsim.simulation.controlplane.simulate import build_swarm
 from tests.helpers import load_scenario_text
 
-TEXT = """netsim: 1
+SCENARIO_YAML = """netsim: 1
 duration: 60s
 warmup: 0s
 nodes: {m: {role: manager, count: 3}, w: {count: 3}}
@@ -21,14 +22,14 @@ services: {web: {replicas: 4, networks: [net], update_config: {parallelism: 0}}}
 """
 
 
-def swarm(folder: Path, rest: str) -> Any:
-    found = build_swarm(build_model(load_scenario_text(TEXT % rest, folder)), 1, 0)
-    found.env.run(until=60 * 10**12)
-    return found
+def run_cluster(folder: Path, events: str) -> Any:
+    cluster = build_swarm(build_model(load_scenario_text(SCENARIO_YAML % events, folder)), 1, 0)
+    cluster.env.run(until=60 * PS_PER_S)
+    return cluster
 
 
 @pytest.mark.parametrize(
-    ("words", "count", "replaced"),
+    ("options", "count", "replaced"),
     [
         ("{replicas: 7}", 7, False),
         ("{replicas: 2}", 2, False),
@@ -36,28 +37,28 @@ def swarm(folder: Path, rest: str) -> Any:
         ("{image: web:2}", 4, True),
     ],
 )
-def test_a_new_count_in_an_update_scales_and_replaces_nothing(
-    tmp_path: Path, words: str, count: int, replaced: bool
+def test_update_replaces_tasks_only_if_more_than_replica_count_changes(
+    tmp_path: Path, options: str, count: int, *, replaced: bool
 ) -> None:
-    found = swarm(tmp_path, f"operations: [{{at: 5s, update: {{web: {words}}}}}]")
-    running = found.store.services["web"].running_tasks
+    cluster = run_cluster(tmp_path, f"operations: [{{at: 5s, update: {{web: {options}}}}}]")
+    running = cluster.store.services["web"].running_tasks
     assert len(running) == count
-    first = [task for task in running if task.id <= 4]
-    assert len(first) == (0 if replaced else min(4, count))
+    original_tasks = [task for task in running if task.id <= 4]
+    assert len(original_tasks) == (0 if replaced else min(4, count))
     assert {task.spec.image.name == "web:2" for task in running} == {replaced}
 
 
 @pytest.mark.parametrize(
-    ("words", "low", "high"),
+    ("options", "min_s", "max_s"),
     [("", 0.01, 0.2), (", delay: 2s", 2.0, 2.1), (", factor: 100", 0.1, 2)],
 )
-def test_a_slow_disk_makes_commits_late(
-    tmp_path: Path, words: str, low: float, high: float
+def test_slow_disks_on_quorum_delay_raft_commits(
+    tmp_path: Path, options: str, min_s: float, max_s: float
 ) -> None:
-    """Two of three disks are slow, so every majority has one: ten times 4 ms in the mean, 2 s more, or a hundred times 4 ms."""
-    faults = f"faults: [{{at: 1s, slow_disk: m-1{words}}}, {{at: 1s, slow_disk: m-2{words}}}]"
-    found = swarm(tmp_path, faults)
-    began = found.env.now
+    """Two of three disks are slow, so each 4 ms write takes 10x, 2 s more, or 100x as long."""
+    faults = f"faults: [{{at: 1s, slow_disk: m-1{options}}}, {{at: 1s, slow_disk: m-2{options}}}]"
+    cluster = run_cluster(tmp_path, faults)
+    start_ps = cluster.env.now
     for _ in range(50):
-        found.env.run(until=found.env.process(found.raft.commit()))
-    assert low < (found.env.now - began) / 50 / 1e12 < high
+        cluster.env.run(until=cluster.env.process(cluster.raft.commit()))
+    assert min_s < (cluster.env.now - start_ps) / 50 / PS_PER_S < max_s

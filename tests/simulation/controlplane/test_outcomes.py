@@ -1,4 +1,7 @@
-"""What becomes of faults and operations, and what stands in the way: the cause is right if the change that removes it mends it."""
+"""Tests for the recovery outcome of faults and operations and for its reported cause.
+
+A cause is confirmed by showing that the scenario recovers once the cause is removed.
+"""
 
 from __future__ import annotations
 
@@ -8,32 +11,34 @@ import netsim
 from netsim.analysis.loading import loads
 from netsim.results.records.run_record import RecoveryOutcome
 from tests.simulation.controlplane.messages import assert_contains_message
-from tests.simulation.controlplane.swarms import records
+from tests.simulation.controlplane.swarms import simulate_runs
 
-HEAD = (
+HEADER_YAML = (
     "netsim: 1\nduration: {duration}\nwarmup: 1s\nnetworks: {{shop: {{subnet: 10.5.0.0/{mask}}}}}\n"
 )
-QUICK = "image: {shutdown_time: 100ms}, restart_policy: {delay: 100ms}"
+FAST_RESTART_YAML = "image: {shutdown_time: 100ms}, restart_policy: {delay: 100ms}"
 
 
-def outcomes(text: str, duration: str = "60s", mask: int = 24) -> list[RecoveryOutcome]:
-    (record,) = records(HEAD.format(duration=duration, mask=mask) + text, 1)
+def simulate_outcomes(
+    text: str, duration: str = "60s", prefix_length: int = 24
+) -> list[RecoveryOutcome]:
+    (record,) = simulate_runs(HEADER_YAML.format(duration=duration, mask=prefix_length) + text, 1)
     return record.outcomes
 
 
-TWO_MANAGERS = """
+TWO_MANAGERS_YAML = """
 nodes: {manager: {role: manager, count: 2, cores: 4}, worker: {count: 2, cores: 4}}
 services:
   web: {replicas: 2, networks: [shop], placement: {constraints: [node.role == worker]}}
   redis: {networks: [shop], placement: {constraints: [node.role == manager]}}
 faults: [{at: 5s, crash: manager-1}]
 """
-PINNED = """
+PINNED_SERVICE_YAML = """
 nodes: {manager: {role: manager, cores: 4}, worker: {count: 4, cores: 4}}
 services: {db: {networks: [shop], placement: {constraints: [node.hostname == worker-4]}}}
 faults: [{at: 5s, crash: worker-4}]
 """
-NO_ROOM = """
+FULL_CLUSTER_YAML = """
 nodes: {manager: {role: manager, cores: 2}, worker: {count: 2, cores: 4}}
 services:
   api:
@@ -44,7 +49,7 @@ services:
     update_config: {order: start-first}
 operations: [{at: 5s, update: {api: {image: {name: "api:2"}}}}]
 """
-SLOW_START = """
+SLOW_START_YAML = """
 nodes: {node: {count: 3, role: manager, cores: 4}}
 services:
   api:
@@ -53,9 +58,10 @@ services:
     image: {name: "api:1", startup_time: 8s, shutdown_time: 100ms}
     healthcheck: {interval: 1s, retries: 3}
     restart_policy: {delay: 1s}
-operations: [{at: 5s, update: {api: {image: {name: "api:2", startup_time: 8s, shutdown_time: 100ms}}}}]
+operations: [{at: 5s, update: {api: {image: {name: "api:2", startup_time: 8s,
+  shutdown_time: 100ms}}}}]
 """
-PORT = """
+HOST_PORT_YAML = """
 nodes: {manager: {role: manager, cores: 2}, worker: {count: 2, cores: 4}}
 services:
   web:
@@ -65,24 +71,26 @@ services:
     update_config: {order: start-first}
 operations: [{at: 5s, update: {web: {image: {name: "web:2"}}}}]
 """
-SCALED = """
+SCALE_UP_YAML = """
 nodes: {manager: {role: manager, cores: 2}, worker: {count: 2, cores: 4}}
-services: {page: {replicas: 5, networks: [shop], placement: {constraints: [node.role == worker]}, QUICK}}
+services: {page: {replicas: 5, networks: [shop], placement: {constraints: [node.role == worker]},
+  QUICK}}
 operations: [{at: 5s, scale: {page: 40}}]
-""".replace("QUICK", QUICK)
-LOST_NODE = """
+""".replace("QUICK", FAST_RESTART_YAML)
+LOST_NODE_YAML = """
 nodes: {manager: {role: manager, cores: 4}, worker: {cores: 4}}
 services: {api: {replicas: 20, networks: [shop], QUICK}}
 faults: [{at: 5s, crash: worker-1}]
-""".replace("QUICK", QUICK)
-NOT_RESTARTED = """
+""".replace("QUICK", FAST_RESTART_YAML)
+NO_RESTART_YAML = """
 nodes: {manager: {role: manager, cores: 4}, worker: {cores: 4}}
 services: {api: {networks: [shop], restart_policy: {condition: none}}}
 faults: [{at: 5s, kill_task: api.1}]
 """
-NO_REGISTRY = """
+REGISTRY_DOWN_YAML = """
 nodes: {manager: {role: manager, cores: 4}, worker: {cores: 4}}
-services: {api: {networks: [shop], image: {name: "api:1", shutdown_time: 100ms}, restart_policy: {delay: 1s}}}
+services: {api: {networks: [shop], image: {name: "api:1", shutdown_time: 100ms},
+  restart_policy: {delay: 1s}}}
 operations: [{at: 6s, update: {api: {image: {name: "api:2", size: 1MB, shutdown_time: 100ms}}}}]
 faults: [{at: 5s, registry_down: true}]
 """
@@ -92,7 +100,7 @@ faults: [{at: 5s, registry_down: true}]
     ("scenario", "code", "where", "messages", "remedy"),
     [
         (
-            TWO_MANAGERS,
+            TWO_MANAGERS_YAML,
             "no_majority",
             "managers",
             {
@@ -102,21 +110,22 @@ faults: [{at: 5s, registry_down: true}]
             ("manager, count: 2", "manager, count: 3"),
         ),
         (
-            PINNED,
+            PINNED_SERVICE_YAML,
             "no_suitable_node",
             "db",
             {
                 "cause.no_available_node": {
                     "constraints": ("node.hostname == worker-4",),
                     "any_node_matches": True,
-                    "docker_error": "no suitable node (scheduling constraints not satisfied on 4 nodes; "
+                    "docker_error": "no suitable node "
+                    "(scheduling constraints not satisfied on 4 nodes; "
                     "1 node not available for new tasks)",
                 }
             },
             ("hostname == worker-4", "role == worker"),
         ),
         (
-            NO_ROOM,
+            FULL_CLUSTER_YAML,
             "no_room",
             "api",
             {
@@ -130,14 +139,14 @@ faults: [{at: 5s, registry_down: true}]
             ("worker: {count: 2", "worker: {count: 3"),
         ),
         (
-            SLOW_START,
+            SLOW_START_YAML,
             "unhealthy",
             "api",
             {"cause.slow_startup": {"unhealthy_after_s": 3, "startup_s": 8}},
             ("retries: 3", "retries: 3, start_period: 9s"),
         ),
         (
-            PORT,
+            HOST_PORT_YAML,
             "port_taken",
             "web",
             {
@@ -149,7 +158,7 @@ faults: [{at: 5s, registry_down: true}]
             ("order: start-first", "order: stop-first"),
         ),
         (
-            NOT_RESTARTED,
+            NO_RESTART_YAML,
             "exit_code",
             "api",
             {
@@ -159,7 +168,7 @@ faults: [{at: 5s, registry_down: true}]
             ("condition: none", "condition: on-failure"),
         ),
         (
-            NO_REGISTRY,
+            REGISTRY_DOWN_YAML,
             "no_image",
             "api",
             {"cause.no_image": {"image": "api:2"}},
@@ -167,66 +176,70 @@ faults: [{at: 5s, registry_down: true}]
         ),
     ],
 )
-def test_never_with_its_cause_and_mended_without_it(
+def test_unrecovered_outcome_names_cause_and_recovers_once_it_is_fixed(
     scenario: str,
     code: str,
     where: str,
     messages: dict[str, dict[str, object]],
     remedy: tuple[str, str],
 ) -> None:
-    found = outcomes(scenario)[-1]
-    assert found.state == "not_recovered"
-    assert found.cause is not None
-    assert (found.cause.code, found.cause.where) == (code, where)
+    outcome = simulate_outcomes(scenario)[-1]
+    assert outcome.state == "not_recovered"
+    assert outcome.cause is not None
+    assert (outcome.cause.code, outcome.cause.where) == (code, where)
     for message_code, params in messages.items():
-        assert_contains_message(found.cause, message_code, **params)
-    assert {"replaced_s", "recovered_s"} <= found.missed_milestones
+        assert_contains_message(outcome.cause, message_code, **params)
+    assert {"replaced_s", "recovered_s"} <= outcome.missed_milestones
     assert remedy[0] in scenario
-    mended = outcomes(scenario.replace(*remedy), duration="90s")[-1]
-    assert (mended.state, mended.cause) == ("recovered", None)
+    fixed = simulate_outcomes(scenario.replace(*remedy), duration="90s")[-1]
+    assert (fixed.state, fixed.cause) == ("recovered", None)
 
 
 @pytest.mark.parametrize(
     ("scenario", "tasks", "held_by_down_node"),
     [
-        # 30 addresses: a gateway, a virtual one, two balancers and 5 tasks, so 21 more find one; 35 are asked for.
-        (SCALED, 14, False),
-        # 24 are taken; 10 tasks are lost and keep theirs.
+        # Of 30 addresses, the gateway, VIP, two load balancers and 5 tasks leave 21 for 35 tasks.
+        (SCALE_UP_YAML, 14, False),
+        # 24 addresses are in use, and the 10 lost tasks keep theirs.
         (
-            LOST_NODE,
+            LOST_NODE_YAML,
             4,
             True,
         ),
     ],
 )
-def test_never_for_want_of_addresses(scenario: str, tasks: int, *, held_by_down_node: bool) -> None:
-    (found,) = outcomes(scenario, mask=27)
-    assert found.state == "not_recovered"
-    assert found.cause is not None
-    assert (found.cause.code, found.cause.where) == ("no_address", "shop")
-    assert_contains_message(found.cause, "cause.tasks_without_address", tasks=tasks)
+def test_exhausted_subnet_prevents_recovery(
+    scenario: str, tasks: int, *, held_by_down_node: bool
+) -> None:
+    (outcome,) = simulate_outcomes(scenario, prefix_length=27)
+    assert outcome.state == "not_recovered"
+    assert outcome.cause is not None
+    assert (outcome.cause.code, outcome.cause.where) == ("no_address", "shop")
+    assert_contains_message(outcome.cause, "cause.tasks_without_address", tasks=tasks)
     assert_contains_message(
-        found.cause, "cause.no_address", addresses=30, held_by_down_node=held_by_down_node
+        outcome.cause, "cause.no_address", addresses=30, held_by_down_node=held_by_down_node
     )
-    (mended,) = outcomes(scenario, mask=26)
-    assert (mended.state, mended.cause) == ("recovered", None)
+    (fixed,) = simulate_outcomes(scenario, prefix_length=26)
+    assert (fixed.state, fixed.cause) == ("recovered", None)
 
 
-def test_the_timeline_says_each_cause_once_for_a_service() -> None:
-    (record,) = records(HEAD.format(duration="60s", mask=27) + SCALED, 1)
+def test_timeline_reports_each_cause_once_per_service() -> None:
+    (record,) = simulate_runs(HEADER_YAML.format(duration="60s", mask=27) + SCALE_UP_YAML, 1)
     pending = [line for line in record.timeline if line["what"] == "pending"]
     assert [(line["who"], line["detail"].code) for line in pending] == [
         ("page", "cause.no_address")
     ]
-    (record,) = records(HEAD.format(duration="60s", mask=24) + TWO_MANAGERS, 1)
+    (record,) = simulate_runs(HEADER_YAML.format(duration="60s", mask=24) + TWO_MANAGERS_YAML, 1)
     (line,) = [line for line in record.timeline if line["what"] == "no majority"]
     assert line["t_s"] == 5
     assert_contains_message(line["detail"], "cause.no_quorum", connected=1, total=2)
 
 
-MANAGERS_REPLACED = """
-nodes: {old: {count: 3, role: manager, cores: 2}, new: {count: 3, cores: 2}, worker: {count: 3, cores: 4}}
-services: {web: {replicas: 6, networks: [shop], placement: {constraints: ["node.hostname != new-1", "node.hostname != new-2", "node.hostname != new-3", "node.role == worker"]}}}
+MANAGERS_REPLACED_YAML = """
+nodes: {old: {count: 3, role: manager, cores: 2}, new: {count: 3, cores: 2},
+  worker: {count: 3, cores: 4}}
+services: {web: {replicas: 6, networks: [shop], placement: {constraints: ["node.hostname != new-1",
+  "node.hostname != new-2", "node.hostname != new-3", "node.role == worker"]}}}
 operations:
   - {at: 1s, promote: new-1}
   - {at: 2s, promote: new-2}
@@ -239,9 +252,9 @@ faults:
 """
 
 
-def test_a_lost_majority_is_felt_by_who_comes_later() -> None:
-    """Half of six managers are gone: nothing lacks until a worker dies."""
-    first, second, third, worker = outcomes(MANAGERS_REPLACED, duration="90s")
+def test_lost_quorum_degrades_swarm_and_blocks_recovery_from_later_faults() -> None:
+    """With three of six managers down, no task is missing until a worker crashes."""
+    first, second, third, worker = simulate_outcomes(MANAGERS_REPLACED_YAML, duration="90s")
     assert (first.state, second.state) == ("recovered", "recovered")
     assert third.state == "degraded"
     assert third.cause is not None
@@ -254,26 +267,35 @@ def test_a_lost_majority_is_felt_by_who_comes_later() -> None:
     assert_contains_message(worker.cause, "cause.tasks_not_replaced", missing=2, desired=6)
     assert_contains_message(worker.cause, "cause.no_quorum", connected=3, total=6)
     demoted = "".join(f"  - {{at: {k + 3}s, demote: old-{k}}}\n" for k in (1, 2, 3))
-    mended = outcomes(MANAGERS_REPLACED.replace("faults:", f"{demoted}faults:"), duration="90s")
-    assert [found.state for found in mended] == ["recovered"] * 4
+    fixed = simulate_outcomes(
+        MANAGERS_REPLACED_YAML.replace("faults:", f"{demoted}faults:"), duration="90s"
+    )
+    assert [outcome.state for outcome in fixed] == ["recovered"] * 4
 
 
-FAULTS = """
+SINGLE_FAULT_YAML = """
 nodes: {{manager: {{role: manager, count: 3, cores: 4}}, worker: {{count: 2, cores: 4}}}}
-services: {{web: {{replicas: 3, networks: [shop], placement: {{constraints: [node.role == worker]}}}}}}
+services: {{web: {{replicas: 3, networks: [shop],
+  placement: {{constraints: [node.role == worker]}}}}}}
 faults: [{{at: 5s, {fault}}}]
 """
 
 
-def test_a_node_that_is_back_before_anybody_missed_it_has_recovered() -> None:
-    (found,) = outcomes(FAULTS.format(fault="link_down: worker-1, for: 2s"), duration="30s")
-    assert (found.state, found.cause, found.missed_milestones) == ("recovered", None, frozenset())
+def test_link_failure_that_ends_before_detection_counts_as_recovered() -> None:
+    (outcome,) = simulate_outcomes(
+        SINGLE_FAULT_YAML.format(fault="link_down: worker-1, for: 2s"), duration="30s"
+    )
+    assert (outcome.state, outcome.cause, outcome.missed_milestones) == (
+        "recovered",
+        None,
+        frozenset(),
+    )
 
 
-def test_what_a_later_event_leaves_open_is_not_the_earlier_ones() -> None:
-    """Nobody had missed the node as an update began, which is under way as the run ends."""
-    text = FAULTS.format(fault="link_down: worker-1, for: 2s")
-    first, second = outcomes(
+def test_unfinished_later_update_does_not_affect_earlier_outcome() -> None:
+    """The link failure goes undetected, and the update is still running when the run ends."""
+    text = SINGLE_FAULT_YAML.format(fault="link_down: worker-1, for: 2s")
+    first, second = simulate_outcomes(
         text + "operations: [{at: 10s, update: {web: {image: two}}}]\n", duration="20s"
     )
     assert (first.state, first.missed_milestones) == ("recovered", frozenset())
@@ -282,66 +304,72 @@ def test_what_a_later_event_leaves_open_is_not_the_earlier_ones() -> None:
     assert second.cause.code == "run_ended"
 
 
-def test_a_fault_that_lasts_leaves_the_swarm_with_less() -> None:
+def test_permanent_impairment_leaves_swarm_degraded() -> None:
     for fault in ("steal: worker-1, share: 50%", "link: worker-1, loss: 1%"):
-        (found,) = outcomes(FAULTS.format(fault=fault), duration="30s")
-        assert found.state == "degraded"
-        assert found.cause is not None
-        assert (found.cause.code, found.cause.where) == ("fault_lasts", "worker-1")
-        (found,) = outcomes(FAULTS.format(fault=f"{fault}, for: 10s"), duration="30s")
-        assert (found.state, found.cause) == ("recovered", None)
+        (outcome,) = simulate_outcomes(SINGLE_FAULT_YAML.format(fault=fault), duration="30s")
+        assert outcome.state == "degraded"
+        assert outcome.cause is not None
+        assert (outcome.cause.code, outcome.cause.where) == ("fault_lasts", "worker-1")
+        (outcome,) = simulate_outcomes(
+            SINGLE_FAULT_YAML.format(fault=f"{fault}, for: 10s"), duration="30s"
+        )
+        assert (outcome.state, outcome.cause) == ("recovered", None)
 
 
-def test_a_run_that_ends_too_early_does_not_say_never() -> None:
-    (found,) = outcomes(FAULTS.format(fault="crash: worker-1"), duration="10s")
-    assert found.state is None
-    assert found.cause is not None
-    assert not found.is_permanent
+def test_outcome_is_undecided_if_run_ends_before_recovery() -> None:
+    (outcome,) = simulate_outcomes(
+        SINGLE_FAULT_YAML.format(fault="crash: worker-1"), duration="10s"
+    )
+    assert outcome.state is None
+    assert outcome.cause is not None
+    assert not outcome.is_permanent
     assert_contains_message(
-        found.cause, "cause.run_ended", services=("web",), event="crash worker-1", elapsed_s=5
+        outcome.cause, "cause.run_ended", services=("web",), event="crash worker-1", elapsed_s=5
     )
 
 
-def test_a_rollback_without_a_previous_form_waits_for_nothing() -> None:
-    swarm = "nodes: {m: {role: manager}}\nservices: {web: {networks: [shop]}}\n"
-    (outcome,) = outcomes(swarm + "operations: [{at: 1s, rollback: web}]\n", duration="10s")
+def test_rollback_without_previous_spec_counts_as_recovered() -> None:
+    body = "nodes: {m: {role: manager}}\nservices: {web: {networks: [shop]}}\n"
+    (outcome,) = simulate_outcomes(body + "operations: [{at: 1s, rollback: web}]\n", duration="10s")
     assert (outcome.state, outcome.cause) == ("recovered", None)
 
 
-def test_a_task_that_waits_for_the_one_before_it_is_not_stuck() -> None:
-    """The old task ignores SIGTERM, and has the port until its grace period of 10 s is over."""
-    (found,) = outcomes(PORT.replace("start-first", "stop-first"), duration="10s")
-    assert found.state is None
-    assert found.cause is not None
-    assert found.cause.code == "run_ended"
+def test_task_waiting_for_predecessors_port_is_not_reported_as_stuck() -> None:
+    """The old task ignores SIGTERM and holds the port for its 10 s grace period."""
+    (outcome,) = simulate_outcomes(
+        HOST_PORT_YAML.replace("start-first", "stop-first"), duration="10s"
+    )
+    assert outcome.state is None
+    assert outcome.cause is not None
+    assert outcome.cause.code == "run_ended"
 
 
-def test_a_job_waits_for_its_node() -> None:
-    job = FAULTS.format(fault="crash: worker-1").replace(
+def test_job_on_crashed_node_does_not_recover() -> None:
+    job = SINGLE_FAULT_YAML.format(fault="crash: worker-1").replace(
         "web: {", "job: {mode: replicated-job, image: {job_duration: 60s}, "
     )
-    (found,) = outcomes(job, duration="30s")
-    assert found.state == "not_recovered"
-    assert found.cause is not None
-    assert found.cause.code == "no_suitable_node"
-    assert_contains_message(found.cause, "cause.job_node_down", nodes=("worker-1",))
+    (outcome,) = simulate_outcomes(job, duration="30s")
+    assert outcome.state == "not_recovered"
+    assert outcome.cause is not None
+    assert outcome.cause.code == "no_suitable_node"
+    assert_contains_message(outcome.cause, "cause.job_node_down", nodes=("worker-1",))
 
 
-def test_an_update_that_was_taken_back() -> None:
-    rolls_back = SLOW_START.replace(
+def test_rolled_back_update_is_degraded_and_names_its_cause() -> None:
+    rolls_back = SLOW_START_YAML.replace(
         "restart_policy:", "update_config: {failure_action: rollback}\n    restart_policy:"
     )
     rolls_back = rolls_back.replace('"api:1", startup_time: 8s', '"api:1"')
-    (found,) = outcomes(rolls_back)
-    assert found.state == "degraded"
-    assert found.cause is not None
-    assert found.cause.code == "unhealthy"
-    assert_contains_message(found.cause, "cause.rolled_back", service="api")
-    assert_contains_message(found.cause, "cause.slow_startup", unhealthy_after_s=3)
+    (outcome,) = simulate_outcomes(rolls_back)
+    assert outcome.state == "degraded"
+    assert outcome.cause is not None
+    assert outcome.cause.code == "unhealthy"
+    assert_contains_message(outcome.cause, "cause.rolled_back", service="api")
+    assert_contains_message(outcome.cause, "cause.slow_startup", unhealthy_after_s=3)
 
 
-def test_a_rollback_leaves_alone_what_the_update_had_not_reached() -> None:
-    """One task at a time: the first new one fails, and the second slot still has the old form."""
+def test_rollback_does_not_restart_tasks_that_update_had_not_reached() -> None:
+    """The first new task fails while the second slot still runs the old spec."""
     text = """netsim: 1
 duration: 60s
 warmup: 1s
@@ -354,7 +382,8 @@ services:
     image: {name: "api:1", shutdown_time: 1s}
     healthcheck: {interval: 1s, retries: 3}
     update_config: {failure_action: rollback}
-operations: [{at: 2s, update: {api: {image: {name: "api:2", startup_time: 40s, shutdown_time: 1s}}}}]
+operations: [{at: 2s, update: {api: {image: {name: "api:2", startup_time: 40s,
+  shutdown_time: 1s}}}}]
 """
     timeline = netsim.run(loads(text), runs=1).to_dict()["timeline"]
     assert "update failed, rolls back" in {line["what"] for line in timeline}
@@ -363,13 +392,16 @@ operations: [{at: 2s, update: {api: {image: {name: "api:2", startup_time: 40s, s
     assert stopped in ("api.1", "api.2")
 
 
-def test_under_load_the_requests_are_counted_that_it_cost() -> None:
-    """The only task dies after 4 of 10 s, and nobody else may have it: 100 requests a second are lost."""
-    text = PINNED.replace(
+def test_failover_under_load_counts_failed_requests() -> None:
+    """The only task is pinned to a node that crashes after 4 of 10 s, at 100 req/s."""
+    text = PINNED_SERVICE_YAML.replace(
         "services: {db: {", 'services: {db: {ports: ["80:80"], work: {cpu: 100us}, '
     ).replace("5s", "4s")
-    text += 'load: {users: {from: outside, to: "db:80", rate: {constant: 100/s}, connection: new, timeout: 1s}}\n'
-    result = netsim.run(loads(HEAD.format(duration="10s", mask=24) + text), runs=2)
+    text += (
+        'load: {users: {from: outside, to: "db:80", rate: {constant: 100/s}, '
+        "connection: new, timeout: 1s}}\n"
+    )
+    result = netsim.run(loads(HEADER_YAML.format(duration="10s", mask=24) + text), runs=2)
     (row,) = result.to_dict()["failovers"]
     assert row["outcome"] is None
     assert row["cause"]["code"] == "run_ended"

@@ -1,4 +1,4 @@
-"""The compiled loops of gossip are plain Python, too, with the same results."""
+"""Checks that the gossip functions give the same results compiled and interpreted."""
 
 from __future__ import annotations
 
@@ -8,32 +8,40 @@ import pytest
 
 from netsim.core.jit.compiled import CompiledFunction
 from netsim.core.jit.interpreted import Interpreter
+from netsim.core.time_units import PS_PER_S
 from netsim.simulation.controlplane.simulate import collect_failovers
-from tests.simulation.controlplane.swarms import S, swarm, text, view
+from tests.simulation.controlplane.swarms import get_member_states, scenario_yaml, swarm_from_yaml
 
-FAULTS = """
+SCENARIO_YAML = """
 networks: {shop: {}}
 services: {web: {replicas: 8, networks: [shop]}}
 faults: [{at: 1s, crash: worker-2}, {at: 2s, link: worker-1, loss: 20%, delay: 30ms, for: 5s}]
 """
 
 
-def found() -> tuple[object, ...]:
-    world = swarm(text(FAULTS, workers=4, warmup="1s"))
-    world.env.run(until=16 * S)
-    states = [one.queues.rng.draw_count for one in (world.members.state, world.networkdb.table)]
-    return collect_failovers(world), world.timeline, view(world).tolist(), states
+def simulate_gossip_state() -> tuple[object, ...]:
+    cluster = swarm_from_yaml(scenario_yaml(SCENARIO_YAML, workers=4, warmup="1s"))
+    cluster.env.run(until=16 * PS_PER_S)
+    draw_counts = [
+        table.queues.rng.draw_count for table in (cluster.members.state, cluster.networkdb.table)
+    ]
+    return (
+        collect_failovers(cluster),
+        cluster.timeline,
+        get_member_states(cluster).tolist(),
+        draw_counts,
+    )
 
 
-def test_loops_give_what_plain_python_gives(monkeypatch: pytest.MonkeyPatch) -> None:
-    compiled, plain, changed = found(), Interpreter(), set()
+def test_interpreted_gossip_matches_compiled_gossip(monkeypatch: pytest.MonkeyPatch) -> None:
+    compiled, interpreter, patched = simulate_gossip_state(), Interpreter(), set()
     for name, module in list(sys.modules.items()):
         if name.startswith("netsim.simulation.controlplane."):
             for key, value in list(vars(module).items()):
                 if isinstance(value, CompiledFunction) and value.__module__.startswith(
                     "netsim.simulation.controlplane."
                 ):
-                    monkeypatch.setattr(module, key, plain(value))
-                    changed.add(key)
-    assert len(changed) >= 15
-    assert found() == compiled
+                    monkeypatch.setattr(module, key, interpreter(value))
+                    patched.add(key)
+    assert len(patched) >= 15
+    assert simulate_gossip_state() == compiled

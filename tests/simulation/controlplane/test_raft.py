@@ -1,95 +1,117 @@
-"""Raft's own rules, and what managers send while a cable is out. Fixed seeds."""
+"""Tests for Raft elections and for manager messages during link failures, with fixed seeds."""
 
 from __future__ import annotations
 
 import numpy as np
 import pytest
 
-from tests.simulation.controlplane.swarms import seen, silent, swarm, text, worlds
+from netsim.core.time_units import PS_PER_S
+from tests.simulation.controlplane.swarms import (
+    build_swarms,
+    disable_gossip,
+    run_until_event,
+    scenario_yaml,
+    swarm_from_yaml,
+)
 
-S = 10**12
-TWO_OUT = (
+QUORUM_LOSS_YAML = (
     "faults: [{at: 1s, link_down: manager-2, for: 40s}, {at: 1s, link_down: manager-3, for: 40s}]\n"
 )
-BUSY = "services: {web: {replicas: 6}}\noperations: [{at: 20s, scale: {web: 9}}]\n"
+SCALING_SERVICE_YAML = "services: {web: {replicas: 6}}\noperations: [{at: 20s, scale: {web: 9}}]\n"
 
 
 @pytest.mark.parametrize("replication", range(6))
-def test_nobody_leads_whose_log_is_behind_those_of_a_majority(replication: int) -> None:
-    """The election restriction (Ongaro and Ousterhout 2014, 5.4.1), through cuts, deaths and a quorum that comes back."""
-    faults = TWO_OUT.replace(
+def test_elected_leader_has_log_at_least_as_new_as_quorum(replication: int) -> None:
+    """Check the election restriction (Ongaro and Ousterhout 2014, 5.4.1) across several faults."""
+    faults = QUORUM_LOSS_YAML.replace(
         "}]", "}, {at: 70s, link_down: leader, for: 30s}, {at: 130s, crash: leader, for: 20s}]"
     )
-    world = silent(swarm(text(BUSY + faults, duration="200s"), replication=replication))
-    elected = []
-
-    def look(leader: int | None) -> None:
-        if leader is not None:
-            term, number = world.raft.peers[leader].last_log
-            before = (term - 1, number - 1)  # its own first entry is the newest of all
-            logs = [peer.last_log for peer in world.raft.peers.values() if peer.node != leader]
-            elected.append(sum(log[1] <= before[1] or log[0] < term for log in logs) + 1)
-
-    world.raft.on_leader_change.append(look)
-    world.env.run(until=200 * S)
-    assert len(elected) >= 3
-    assert min(elected) >= world.raft.quorum
-
-
-def test_an_entry_that_only_the_old_leader_has_keeps_others_from_leading() -> None:
-    world = swarm(text("services: {web: {replicas: 3}}\n"))
-    world.env.run(until=5 * S)
-    old = world.raft.peers[world.raft.leader]  # type: ignore[index]
-    one, other = (peer for peer in world.raft.peers.values() if peer is not old)
-    assert one.last_log == other.last_log == old.last_log
-    old.last_log = (old.term, old.last_log[1] + 1)
-    old.change_role("follower", old.term, None)
-    other.elapsed_ticks = world.constants.election_ticks  # it hears no leader any more
-    world.raft._campaign(one)
-    world.env.run(until=world.env.now + S // 10)
-    assert old.voted_for != one.node
-    assert old.term == one.term
-    assert one.role == "leader"  # the other one's vote is a majority with its own
-
-
-def test_what_was_sent_while_a_cable_was_out_arrives_when_it_is_back() -> None:
-    """A node whose own link is down tries every half second, the others at most every 8 s and a fifth."""
-    world = swarm(text("faults: [{at: 1s, link_down: manager-3, for: 60s}]\n", duration="120s"))
-    links, out = world.raft.transport, world.underlay.index["manager-3"]
-    got: list[tuple[str, float]] = []
-    world.env.run(until=30 * S)
-    links.send(out, 0, lambda: got.append(("its", world.env.now / S)))
-    links.send(0, out, lambda: got.append(("theirs", world.env.now / S)))
-    world.env.run(until=61 * S)
-    assert not got
-    assert (out, 0) in links.backlogs
-    assert (0, out) in links.backlogs
-    world.env.run(until=75 * S)
-    when = dict(got)
-    assert 61 < when["its"] < 61.6
-    assert 61 < when["theirs"] < 71
-    assert not links.backlogs
-
-
-def test_an_old_leader_makes_the_new_one_step_down() -> None:
-    """After a minute's cut it mostly has a newer term, since it campaigned several times; after 5 s nothing has changed."""
-    for out_s, least, most in ((60, 6, 10), (5, 0, 0)):
-        scenario = text(
-            f"faults: [{{at: 1s, link_down: leader, for: {out_s}s}}]\n", duration=f"{out_s + 40}s"
+    cluster = disable_gossip(
+        swarm_from_yaml(
+            scenario_yaml(SCALING_SERVICE_YAML + faults, duration="200s"), replication=replication
         )
-        late = [
-            seen(world, "leader elected", 1 + out_s) for world in worlds(scenario, 10, gossip=False)
-        ]
-        assert least <= sum(at is not None for at in late) <= most
-
-
-def test_a_leader_comes_at_once_or_after_a_timeout_when_a_quorum_is_back() -> None:
-    """Requests for votes that wait in the connections are there within half a second of the cables; otherwise one or two time-outs of
-    10 to 19 s follow. Both happen in more than one of 40 (it would be one in 10 each, but once in 70 and 400)."""
-    runs = worlds(
-        text(TWO_OUT.replace("40s", "25s"), duration="86s", warmup="1s"), 40, gossip=False
     )
-    after = np.array([seen(world, "leader elected", 26) or np.inf for world in runs]) - 26
-    assert np.mean(after < 1) > 0.02
-    assert np.mean(after > 5) > 0.02
-    assert max(after) < 60
+    voter_counts = []
+
+    def count_eligible_voters(leader: int | None) -> None:
+        if leader is not None:
+            term, index = cluster.raft.peers[leader].last_log
+            # Exclude the entry that the new leader has just appended.
+            before = (term - 1, index - 1)
+            logs = [peer.last_log for peer in cluster.raft.peers.values() if peer.node != leader]
+            voter_counts.append(sum(log[1] <= before[1] or log[0] < term for log in logs) + 1)
+
+    cluster.raft.on_leader_change.append(count_eligible_voters)
+    cluster.env.run(until=200 * PS_PER_S)
+    assert len(voter_counts) >= 3
+    assert min(voter_counts) >= cluster.raft.quorum
+
+
+def test_peer_with_newer_log_refuses_vote_but_majority_still_elects() -> None:
+    cluster = swarm_from_yaml(scenario_yaml("services: {web: {replicas: 3}}\n"))
+    cluster.env.run(until=5 * PS_PER_S)
+    old_leader = cluster.raft.peers[cluster.raft.leader]  # type: ignore[index]
+    candidate, voter = (peer for peer in cluster.raft.peers.values() if peer is not old_leader)
+    assert candidate.last_log == voter.last_log == old_leader.last_log
+    old_leader.last_log = (old_leader.term, old_leader.last_log[1] + 1)
+    old_leader.change_role("follower", old_leader.term, None)
+    voter.elapsed_ticks = cluster.constants.election_ticks  # Its leader lease has expired.
+    cluster.raft._campaign(candidate)
+    cluster.env.run(until=cluster.env.now + PS_PER_S // 10)
+    assert old_leader.voted_for != candidate.node
+    assert old_leader.term == candidate.term
+    assert candidate.role == "leader"  # Two of three votes are a quorum.
+
+
+def test_messages_queued_during_link_failure_arrive_after_repair() -> None:
+    """The disconnected node retries every 0.5 s; its peers back off to at most 8 s plus 20%."""
+    cluster = swarm_from_yaml(
+        scenario_yaml("faults: [{at: 1s, link_down: manager-3, for: 60s}]\n", duration="120s")
+    )
+    transport, isolated = cluster.raft.transport, cluster.underlay.index["manager-3"]
+    received: list[tuple[str, float]] = []
+    cluster.env.run(until=30 * PS_PER_S)
+    transport.send(isolated, 0, lambda: received.append(("outbound", cluster.env.now / PS_PER_S)))
+    transport.send(0, isolated, lambda: received.append(("inbound", cluster.env.now / PS_PER_S)))
+    cluster.env.run(until=61 * PS_PER_S)
+    assert not received
+    assert (isolated, 0) in transport.backlogs
+    assert (0, isolated) in transport.backlogs
+    cluster.env.run(until=75 * PS_PER_S)
+    received_s = dict(received)
+    assert 61 < received_s["outbound"] < 61.6
+    assert 61 < received_s["inbound"] < 71
+    assert not transport.backlogs
+
+
+def test_returning_leader_forces_election_only_after_long_isolation() -> None:
+    """In 60 s of isolation, the old leader usually campaigns its way to a higher term."""
+    for outage_s, min_runs, max_runs in ((60, 6, 10), (5, 0, 0)):
+        scenario = scenario_yaml(
+            f"faults: [{{at: 1s, link_down: leader, for: {outage_s}s}}]\n",
+            duration=f"{outage_s + 40}s",
+        )
+        elected_s = [
+            run_until_event(cluster, "leader elected", 1 + outage_s)
+            for cluster in build_swarms(scenario, 10, gossip=False)
+        ]
+        assert min_runs <= sum(at is not None for at in elected_s) <= max_runs
+
+
+def test_leader_is_elected_immediately_or_after_timeout_when_quorum_returns() -> None:
+    """Queued vote requests arrive within 0.5 s; otherwise timeouts of 10 to 19 s follow.
+
+    Each case has a probability of at least about 10%, so both are expected in 40 runs.
+    """
+    clusters = build_swarms(
+        scenario_yaml(QUORUM_LOSS_YAML.replace("40s", "25s"), duration="86s", warmup="1s"),
+        40,
+        gossip=False,
+    )
+    delays_s = (
+        np.array([run_until_event(cluster, "leader elected", 26) or np.inf for cluster in clusters])
+        - 26
+    )
+    assert np.mean(delays_s < 1) > 0.02
+    assert np.mean(delays_s > 5) > 0.02
+    assert max(delays_s) < 60

@@ -1,7 +1,8 @@
-"""Streams of datagrams beside faults and operations: how many are lost, and until when.
+"""Tests for the loss of UDP datagrams during faults and operations.
 
-Sources: ip_vs_in (a flow keeps its entry; expire_nodest_conn), the time-outs of gossip by which rows go, UDP (a closed port is told by
-ICMP, a node without power by nobody), the order in which a task is stopped (weight 0, SIGTERM, its rows).
+Sources: ip_vs_in (a flow keeps its connection entry; expire_nodest_conn), the gossip timeouts, UDP
+(a closed port responds with ICMP, a powered-off node does not) and the shutdown order of a task
+(weight 0, SIGTERM, backend removal).
 """
 
 from __future__ import annotations
@@ -12,22 +13,27 @@ from pathlib import Path
 import numpy as np
 import pytest
 
+from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog, RunRecord
-from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
 from netsim.simulation.dataplane.setup.topology import Topology
-from tests.helpers import SECOND_PS, load_scenario_text
+from tests.helpers import load_scenario_text
+from tests.simulation.controlplane.loaded_swarms import simulate_with_load
 
-TEXT = """netsim: 1
+UDP_FLOWS_YAML = """netsim: 1
 duration: 40s
 warmup: 1s
-nodes: {m: {role: manager, count: 3, cores: 4}, w: {count: 4, cores: 4, labels: {logs: here}}, k: {cores: 4, profile: lasting.yaml}}
-outside: {rtt: 2ms, load_balancer: {nodes: [w-1, w-2, w-3, w-4], healthcheck: {interval: 2s, failures: 3, timeout: 1s}}}
+nodes: {m: {role: manager, count: 3, cores: 4}, w: {count: 4, cores: 4, labels: {logs: here}},
+  k: {cores: 4, profile: lasting.yaml}}
+outside: {rtt: 2ms, load_balancer: {nodes: [w-1, w-2, w-3, w-4],
+  healthcheck: {interval: 2s, failures: 3, timeout: 1s}}}
 networks: {shop: {attachable: true}}
 services:
-  logs: {replicas: 4, networks: [shop], image: {name: logs, shutdown_time: 1s}, ports: [{published: 514, target: 514, protocol: udp}], work: {cpu: 100us}, placement: {constraints: [node.labels.logs == here]}}
+  logs: {replicas: 4, networks: [shop], image: {name: logs, shutdown_time: 1s},
+    ports: [{published: 514, target: 514, protocol: udp}], work: {cpu: 100us},
+      placement: {constraints: [node.labels.logs == here]}}
 containers: {a: {node: m-1, networks: [shop]}, k: {node: k-1, networks: [shop]}}
 load:
   vip: {from: a, to: logs, rate: {constant: 100/s}, datagram: 200B, flows: 20}
@@ -37,103 +43,107 @@ load:
 """
 
 
-def record(event: str, folder: Path, text: str = TEXT) -> RunRecord:
-    scenario = load_scenario_text(text + event, folder)
-    return simulate_with_control_plane(
-        DataPlane, scenario, build_model(scenario), 3, 0, keep_requests=True
-    )
+def simulate_event(event: str, folder: Path, text: str = UDP_FLOWS_YAML) -> RunRecord:
+    return simulate_with_load(text + event, folder)
 
 
-def losses(log: RequestLog, since: float = 0, until: float = 1e9) -> Counter[str]:
-    when = (log.start_ps >= since * SECOND_PS) & (log.start_ps < until * SECOND_PS)
+def count_losses(log: RequestLog, since_s: float = 0, until_s: float = 1e9) -> Counter[str]:
+    in_window = (log.start_ps >= since_s * PS_PER_S) & (log.start_ps < until_s * PS_PER_S)
     return Counter(
-        REQUEST_OUTCOMES[int(fate)] if fate >= 0 else "open" for fate in log.outcome[when] if fate
+        REQUEST_OUTCOMES[int(outcome)] if outcome >= 0 else "open"
+        for outcome in log.outcome[in_window]
+        if outcome
     )
 
 
 @pytest.fixture(scope="module")
-def crash(tmp_path_factory: pytest.TempPathFactory) -> RunRecord:
-    return record("faults: [{at: 5s, crash: w-2}]\n", tmp_path_factory.mktemp("crash"))
+def crash_run(tmp_path_factory: pytest.TempPathFactory) -> RunRecord:
+    return simulate_event("faults: [{at: 5s, crash: w-2}]\n", tmp_path_factory.mktemp("crash"))
 
 
-def test_a_flow_goes_on_to_a_dead_node_until_gossip_has_removed_its_row(crash: RunRecord) -> None:
-    """A quarter of 20 flows, balanced by rr, that send 100/s together."""
-    [view] = crash.removed_by_node_s
-    gone = 5 + view["m-1"]
-    assert 9 < gone < 15  # gossip's time-outs
-    log = crash.workloads["vip"].log
-    assert not losses(log, 0, 4.99)
-    assert not losses(log, gone + 0.01)
-    found = losses(log, 5.01, gone - 0.01)
-    assert set(found) == {"timeout"}
-    assert found["timeout"] == pytest.approx(25 * (gone - 5), abs=3)
+def test_flow_is_lost_until_gossip_removes_crashed_backend(crash_run: RunRecord) -> None:
+    """Round robin sends a quarter of the 20 flows (100 datagrams/s in total) to that node."""
+    [view] = crash_run.removed_by_node_s
+    removed_s = 5 + view["m-1"]
+    assert 9 < removed_s < 15  # The range of gossip detection times.
+    log = crash_run.workloads["vip"].log
+    assert not count_losses(log, 0, 4.99)
+    assert not count_losses(log, removed_s + 0.01)
+    lost = count_losses(log, 5.01, removed_s - 0.01)
+    assert set(lost) == {"timeout"}
+    assert lost["timeout"] == pytest.approx(25 * (removed_s - 5), abs=3)
 
 
-def test_without_expire_nodest_conn_the_flow_is_lost_as_long_as_it_sends(crash: RunRecord) -> None:
-    [view] = crash.removed_by_node_s
-    gone = 5 + view["k-1"]
-    log = crash.workloads["kept"].log
-    assert set(losses(log, 5.01, gone - 0.01)) == {"timeout"}
-    assert losses(log, gone + 0.01) == {"no_backend": pytest.approx(25 * (40 - gone), abs=3)}
+def test_flow_never_recovers_without_expire_nodest_conn(crash_run: RunRecord) -> None:
+    [view] = crash_run.removed_by_node_s
+    removed_s = 5 + view["k-1"]
+    log = crash_run.workloads["kept"].log
+    assert set(count_losses(log, 5.01, removed_s - 0.01)) == {"timeout"}
+    assert count_losses(log, removed_s + 0.01) == {
+        "no_backend": pytest.approx(25 * (40 - removed_s), abs=3)
+    }
 
 
-def test_who_looked_a_name_up_once_stays_with_the_dead_address(crash: RunRecord) -> None:
-    log = crash.workloads["name"].log
-    found = losses(log)
-    assert set(found) == {"timeout"}
-    sockets = {number % 20 for number in np.flatnonzero(log.outcome != 0)}
-    assert found["timeout"] == pytest.approx(5 * 35 * len(sockets), abs=len(sockets))
-    assert (
-        1 <= len(sockets) <= 12
-    )  # each takes one of four addresses: 12 or more of 20 in 1e-3 of all runs
+def test_socket_that_resolved_name_once_keeps_dead_address(crash_run: RunRecord) -> None:
+    log = crash_run.workloads["name"].log
+    lost = count_losses(log)
+    assert set(lost) == {"timeout"}
+    sockets = {index % 20 for index in np.flatnonzero(log.outcome != 0)}
+    assert lost["timeout"] == pytest.approx(5 * 35 * len(sockets), abs=len(sockets))
+    # Each socket picks one of four addresses; 12 or more of 20 pick the same in 0.1% of runs.
+    assert 1 <= len(sockets) <= 12
 
 
-def test_a_client_outside_goes_on_by_another_node_once_the_entry_has_left_one_out(
-    crash: RunRecord,
+def test_external_flows_recover_after_load_balancer_removes_crashed_node(
+    crash_run: RunRecord,
 ) -> None:
-    """Its checks come every 2 s; the third that fails, a second later, leaves the node out: by then the rows may still be there."""
-    log = crash.workloads["mesh"].log
-    assert not losses(log, 0, 4.98)
-    [view] = crash.removed_by_node_s
-    last = 5 + max(view[f"w-{k}"] for k in (1, 3, 4))
-    assert not losses(log, max(last, 12.0) + 0.01)
-    # By the dead node a quarter of all came in; a quarter of the rest goes to its task.
-    found = losses(log, 5.01, 9.9)
-    assert set(found) == {"timeout"}
-    assert found["timeout"] == pytest.approx(4.89 * 100 * 7 / 16, abs=100)
+    """The load balancer needs three failed checks, and gossip may take longer than that."""
+    log = crash_run.workloads["mesh"].log
+    assert not count_losses(log, 0, 4.98)
+    [view] = crash_run.removed_by_node_s
+    last_removed_s = 5 + max(view[f"w-{k}"] for k in (1, 3, 4))
+    assert not count_losses(log, max(last_removed_s, 12.0) + 0.01)
+    # A quarter of the flows enter through the dead node, and a quarter of the rest go to its task.
+    lost = count_losses(log, 5.01, 9.9)
+    assert set(lost) == {"timeout"}
+    assert lost["timeout"] == pytest.approx(4.89 * 100 * 7 / 16, abs=100)
 
 
-def test_a_drain_does_not_move_open_flows_before_their_task_is_gone(tmp_path: Path) -> None:
-    """SIGTERM comes 2 s after the weight is 0: all flows go on until then, and are told that the port is closed after that."""
-    found = record("operations: [{at: 5s, drain: w-2}]\n", tmp_path)
-    log = found.workloads["vip"].log
-    first = float(log.start_ps[log.outcome != 0][0]) / SECOND_PS
-    lost = losses(log)
-    assert 7 < first < 9
+def test_drain_keeps_open_flows_on_task_until_it_stops(tmp_path: Path) -> None:
+    """Flows ignore weight 0, and are refused once SIGTERM closes the port 2 s later."""
+    result = simulate_event("operations: [{at: 5s, drain: w-2}]\n", tmp_path)
+    log = result.workloads["vip"].log
+    first_loss_s = float(log.start_ps[log.outcome != 0][0]) / PS_PER_S
+    lost = count_losses(log)
+    assert 7 < first_loss_s < 9
     assert set(lost) <= {"refused", "timeout", "reset"}
     assert lost["refused"]
-    assert (
-        10 <= lost["refused"] <= 60
-    )  # a second of the quarter, until the process has ended, and as long as its sandbox stands
-    last = float(log.start_ps[log.outcome != 0][-1]) / SECOND_PS
-    assert last < 15
+    # A quarter of the flows is refused for about a second, until the sandbox is removed.
+    assert 10 <= lost["refused"] <= 60
+    last_loss_s = float(log.start_ps[log.outcome != 0][-1]) / PS_PER_S
+    assert last_loss_s < 15
 
 
 @pytest.mark.slow
-def test_a_replaced_task_that_sends_has_a_socket_of_its_own(tmp_path: Path) -> None:
-    event = "operations: [{at: 2s, update: {logs: {image: two}}}, {at: 3s, update: {web: {image: two}}}]\n"
-    text = TEXT.replace("40s", "16s").replace(
+def test_replacement_sender_resumes_with_its_own_sockets(tmp_path: Path) -> None:
+    event = (
+        "operations: [{at: 2s, update: {logs: {image: two}}}, {at: 3s, "
+        "update: {web: {image: two}}}]\n"
+    )
+    text = UDP_FLOWS_YAML.replace("40s", "16s").replace(
         "containers:",
-        "  web: {replicas: 2, networks: [shop], image: {name: web, shutdown_time: 100ms}, work: {cpu: 1ms}}\ncontainers:",
+        "  web: {replicas: 2, networks: [shop], image: {name: web, "
+        "shutdown_time: 100ms}, "
+        "work: {cpu: 1ms}}\ncontainers:",
     )
     text += "  sends: {from: web, to: logs, rate: {constant: 60/s}, datagram: 200B, flows: 6}\n"
-    log = record(event, tmp_path, text).workloads["sends"].log
-    ended = log.start_ps >= 15 * SECOND_PS
-    assert len(log.outcome[ended]) == 60  # both tasks send again
-    assert len(log.outcome) < 16 * 60  # and did not while they were replaced
+    log = simulate_event(event, tmp_path, text).workloads["sends"].log
+    in_last_second = log.start_ps >= 15 * PS_PER_S
+    assert len(log.outcome[in_last_second]) == 60  # Both tasks send again.
+    assert len(log.outcome) < 16 * 60  # Nothing was sent during the replacement.
 
 
-HELD = """netsim: 1
+OVERLOADED_RECEIVER_YAML = """netsim: 1
 duration: 1s
 warmup: 0s
 nodes: {m: {role: manager, count: 2, cores: 2}}
@@ -144,36 +154,36 @@ load: {logs: {from: a, to: slow, rate: {constant: 1000/s}, datagram: 100B, flows
 """
 
 
-@pytest.mark.parametrize("what", [CommandKind.TASK_EXITED, CommandKind.SANDBOX_REMOVED])
-def test_what_waits_at_a_task_is_lost_with_it_and_the_books_close(
-    what: CommandKind, tmp_path: Path
+@pytest.mark.parametrize("command", [CommandKind.TASK_EXITED, CommandKind.SANDBOX_REMOVED])
+def test_queued_datagrams_are_lost_with_task_and_counters_balance(
+    command: CommandKind, tmp_path: Path
 ) -> None:
-    """Two are at work, the receive buffer is full: all of them are lost when the process ends, and every station's books balance."""
-    scenario = load_scenario_text(HELD, tmp_path)
+    """Two datagrams are being processed and the receive buffer is full when the task ends."""
+    scenario = load_scenario_text(OVERLOADED_RECEIVER_YAML, tmp_path)
     plane = DataPlane(Topology(scenario, build_model(scenario), 1, 0, keep_requests=True))
-    plane.advance(SECOND_PS // 2)
-    plane.apply([DataPlaneCommand(what, "slow.1")])
-    done = run_to_completion(plane)
-    log = done.workloads["logs"].log
-    after = log.start_ps >= SECOND_PS // 2
+    plane.advance(PS_PER_S // 2)
+    plane.apply([DataPlaneCommand(command, "slow.1")])
+    result = run_to_completion(plane)
+    log = result.workloads["logs"].log
+    after = log.start_ps >= PS_PER_S // 2
     assert {REQUEST_OUTCOMES[int(f)] for f in log.outcome[after]} == {
-        "refused" if what == CommandKind.TASK_EXITED else "timeout"
+        "refused" if command == CommandKind.TASK_EXITED else "timeout"
     }
-    died = log.outcome == REQUEST_OUTCOMES.index("reset")
-    assert (log.finish_ps[died] == SECOND_PS // 2).all()
-    pool = done.resources["slow.1/workers"]
-    full = int((log.outcome == REQUEST_OUTCOMES.index("buffer_full")).sum())
-    assert died.sum() == pool.arrived - pool.served - full > 80
+    is_reset = log.outcome == REQUEST_OUTCOMES.index("reset")
+    assert (log.finish_ps[is_reset] == PS_PER_S // 2).all()
+    pool = result.resources["slow.1/workers"]
+    overflow_count = int((log.outcome == REQUEST_OUTCOMES.index("buffer_full")).sum())
+    assert is_reset.sum() == pool.arrived - pool.served - overflow_count > 80
     assert pool.in_progress == 0
     assert pool.arrived == pool.served + pool.dropped
     assert (log.outcome >= 0).all()
 
 
-def test_what_a_dead_task_has_not_sent_is_lost(tmp_path: Path) -> None:
-    """Its sockets' queues end with it (reset); what has left them arrives."""
-    text = HELD.replace("cpu: 10ms, io_wait: 10ms, workers: 2", "cpu: 1us").replace(
-        "from: a, to: slow", "from: slow, to: a"
-    )
+def test_unsent_datagrams_of_dead_task_are_lost(tmp_path: Path) -> None:
+    """Datagrams in the socket queue count as reset; those already sent arrive."""
+    text = OVERLOADED_RECEIVER_YAML.replace(
+        "cpu: 10ms, io_wait: 10ms, workers: 2", "cpu: 1us"
+    ).replace("from: a, to: slow", "from: slow, to: a")
     text = text.replace("rate: {constant: 1000/s}", "rate: {constant: 30000/s}")
     scenario = load_scenario_text(
         text.replace(
@@ -182,12 +192,12 @@ def test_what_a_dead_task_has_not_sent_is_lost(tmp_path: Path) -> None:
         tmp_path,
     )
     plane = DataPlane(Topology(scenario, build_model(scenario), 1, 0, keep_requests=True))
-    plane.advance(SECOND_PS // 10)
+    plane.advance(PS_PER_S // 10)
     plane.apply([DataPlaneCommand(CommandKind.TASK_EXITED, "slow.1")])
-    done = run_to_completion(plane)
-    log = done.workloads["logs"].log
-    assert (log.start_ps < SECOND_PS // 10).all()  # nobody sends after it
-    found = losses(log)
-    assert found["reset"] > 100
-    assert not found["open"]
+    result = run_to_completion(plane)
+    log = result.workloads["logs"].log
+    assert (log.start_ps < PS_PER_S // 10).all()  # Nothing is sent after the task ends.
+    lost = count_losses(log)
+    assert lost["reset"] > 100
+    assert not lost["open"]
     assert (log.outcome == 0).sum() > 100

@@ -1,4 +1,4 @@
-"""Virtual machines that stand still for a while, as for a snapshot or a live migration: alive, and taken for dead."""
+"""Tests for VMs that pause, as for a snapshot or live migration, and are presumed dead."""
 
 from __future__ import annotations
 
@@ -8,66 +8,73 @@ import pytest
 
 import netsim
 from netsim.analysis.loading import loads
-from tests.simulation.controlplane.swarms import records, swarm
+from netsim.core.time_units import PS_PER_S
+from tests.simulation.controlplane.swarms import simulate_runs, swarm_from_yaml
 
-S = 10**12
-TEXT = """
+PAUSED_VM_YAML = """
 netsim: 1
 duration: 90s
 warmup: 1s
 networks: {app: {}}
 nodes: {manager: {count: 3, role: manager, cores: 2}, worker: {count: 3, cores: 4}}
-services: {web: {replicas: 6, networks: [app], image: {shutdown_time: 1s}, placement: {constraints: [node.role == worker]}}}
+services: {web: {replicas: 6, networks: [app], image: {shutdown_time: 1s},
+  placement: {constraints: [node.role == worker]}}}
 faults: [{at: 10s, steal: NODE, share: SHARE, for: TIME}]
 """
 
 
-def scenario(node: str = "worker-1", share: str = "1", time: str = "25s") -> str:
-    return TEXT.replace("NODE", node).replace("SHARE", share).replace("TIME", time)
+def pause_scenario_yaml(node: str = "worker-1", share: str = "1", duration: str = "25s") -> str:
+    return PAUSED_VM_YAML.replace("NODE", node).replace("SHARE", share).replace("TIME", duration)
 
 
 @pytest.mark.parametrize("share", ["1", "99%"])
-def test_tasks_of_a_machine_that_stood_still_run_twice_until_it_is_back(share: str) -> None:
-    for record in records(scenario(share=share), 5):
+def test_tasks_of_paused_vm_are_duplicated_until_it_resumes(share: str) -> None:
+    for record in simulate_runs(pause_scenario_yaml(share=share), 5):
         (row,) = record.failovers
         assert 9 < float(row["node_down_s"] or 0) < 16.7
         assert 25 < float(row["node_back_s"] or 0) < 27
         assert record.outcomes[0].state == "recovered"
-        ends = [line for line in record.timeline if line["what"] == "shutdown"]
-        assert len(ends) == 2
-        assert all(line["detail"].params == {"node": "worker-1"} for line in ends)
-    world = swarm(scenario(share=share))
-    world.env.run(until=34 * S)
-    runs = Counter(
-        c.task.slot for here in world.agents.containers for c in here.values() if c.is_alive
+        shutdowns = [line for line in record.timeline if line["what"] == "shutdown"]
+        assert len(shutdowns) == 2
+        assert all(line["detail"].params == {"node": "worker-1"} for line in shutdowns)
+    cluster = swarm_from_yaml(pause_scenario_yaml(share=share))
+    cluster.env.run(until=34 * PS_PER_S)
+    containers_by_slot = Counter(
+        c.task.slot
+        for containers in cluster.agents.containers
+        for c in containers.values()
+        if c.is_alive
     )
-    assert sorted(runs.values()) == [1, 1, 1, 1, 2, 2]
-    world.env.run(until=89 * S)
-    runs = Counter(
-        c.task.slot for here in world.agents.containers for c in here.values() if c.is_alive
+    assert sorted(containers_by_slot.values()) == [1, 1, 1, 1, 2, 2]
+    cluster.env.run(until=89 * PS_PER_S)
+    containers_by_slot = Counter(
+        c.task.slot
+        for containers in cluster.agents.containers
+        for c in containers.values()
+        if c.is_alive
     )
-    assert sorted(runs.values()) == [1] * 6
+    assert sorted(containers_by_slot.values()) == [1] * 6
 
 
-def test_a_short_standstill_and_a_slow_machine_are_not_missed() -> None:
-    for text in (scenario(time="5s"), scenario(share="95%")):
-        (record,) = records(text, 1)
+def test_short_pause_or_95_percent_steal_does_not_mark_node_down() -> None:
+    for text in (pause_scenario_yaml(duration="5s"), pause_scenario_yaml(share="95%")):
+        (record,) = simulate_runs(text, 1)
         assert not [
             line for line in record.timeline if line["what"] in ("node down", "running", "failed")
         ]
 
 
-def test_a_leader_that_stood_still_finds_another_one() -> None:
-    (record,) = records(scenario("leader"), 1)
+def test_paused_leader_is_replaced_and_steps_down() -> None:
+    (record,) = simulate_runs(pause_scenario_yaml("leader"), 1)
     (row,) = record.failovers
     assert 8 < float(row["leader_elected_s"] or 0) < 29
-    world = swarm(scenario("leader"))
-    world.env.run(until=89 * S)
-    assert sum(peer.role == "leader" for peer in world.raft.peers.values()) == 1
-    assert not [line for line in world.timeline if line["what"] == "failed"]
+    cluster = swarm_from_yaml(pause_scenario_yaml("leader"))
+    cluster.env.run(until=89 * PS_PER_S)
+    assert sum(peer.role == "leader" for peer in cluster.raft.peers.values()) == 1
+    assert not [line for line in cluster.timeline if line["what"] == "failed"]
 
 
-ALONE = """
+SINGLE_NODE_YAML = """
 netsim: 1
 duration: 60s
 warmup: 1s
@@ -78,17 +85,21 @@ faults: [{at: 10s, steal: node-1, share: 1, for: TIME}]
 """
 
 
-@pytest.mark.parametrize(("time", "new"), [("8s", 0), ("25s", 3)])
-def test_a_single_manager_that_stood_still_takes_itself_for_dead(time: str, new: int) -> None:
-    """It finds that three of its own heartbeats are missing, and replaces all its containers (moby#36311)."""
-    (record,) = records(ALONE.replace("TIME", time), 1)
-    assert [line["what"] for line in record.timeline].count("running") == new
+@pytest.mark.parametrize(("duration", "replacements"), [("8s", 0), ("25s", 3)])
+def test_single_manager_replaces_its_own_tasks_after_long_pause(
+    duration: str, replacements: int
+) -> None:
+    """The manager finds that it has missed three of its own heartbeats (moby#36311)."""
+    (record,) = simulate_runs(SINGLE_NODE_YAML.replace("TIME", duration), 1)
+    assert [line["what"] for line in record.timeline].count("running") == replacements
 
 
-@pytest.mark.parametrize("share", ["1", "99%"])
-def test_a_node_serves_again_when_its_processors_are_free_again(share: str) -> None:
-    """What stands still for managers does so for requests. Of 20 requests a second with a time-out of 2 s, those of the first 3 s of 5 fail (60, three standard deviations are 23), and nobody
-    else: what waited is done in no time."""
+@pytest.mark.parametrize("share", ["1", pytest.param("99%", marks=pytest.mark.slow)])
+def test_node_serves_again_as_soon_as_pause_ends(share: str) -> None:
+    """With a 2 s timeout, only requests from the first 3 s of a 5 s pause fail.
+
+    At 20 req/s that is 60 requests, with three standard deviations of 23.
+    """
     text = """
 netsim: 1
 duration: 40s
@@ -106,10 +117,13 @@ faults: [{at: 10s, steal: node-1, share: SHARE, for: 5s}]
     assert 37 <= result.to_dict()["workloads"]["users"]["failed"] <= 83
 
 
-def test_requests_go_elsewhere_when_the_machine_is_taken_for_dead() -> None:
-    """Gossip drops a node 5 to 9 s after it fell silent; until then a third of 60 a second goes there: 100 to 180, and five standard deviations of
-    these. Those that come in by it have managers alone in front of them here. Nothing fails later, when it is back."""
-    text = scenario().replace(
+def test_requests_avoid_paused_node_once_gossip_removes_it() -> None:
+    """A third of 60 req/s fails for the 5 to 9 s until gossip removes the node.
+
+    That is 100 to 180 requests, plus five standard deviations. Only managers receive external
+    traffic, and nothing fails when the node resumes.
+    """
+    text = pause_scenario_yaml().replace(
         "image: {shutdown_time: 1s}",
         "ports: ['8080:80'], work: {cpu: 1ms}, image: {shutdown_time: 1s}",
     )
@@ -126,14 +140,13 @@ def test_requests_go_elsewhere_when_the_machine_is_taken_for_dead() -> None:
     )
 
 
-def test_a_dockerd_that_starts_many_containers_answers_late() -> None:
-    """A message is one thread among those of its starts: 1 ms of processor time beside 200 starts on two cores takes 0.1 s. So with some
-    thousand gossip gets no answer within half a second."""
-    text = ALONE.replace("cores: 4", "cores: 2").replace("TIME", "1s")
-    world = swarm(text)
-    world.cpus.dockerd[0].background = None
-    started = [world.env.process(world.cpus.start_container(0, 0)) for _ in range(200)]
-    world.env.run(until=world.env.now + 1)
-    assert world.underlay.daemon_delay_ps[0] == S // 10
-    world.env.run(until=world.env.all_of(started))
-    assert world.underlay.daemon_delay_ps[0] == 0
+def test_concurrent_container_starts_delay_daemon_responses() -> None:
+    """A message that needs 1 ms of CPU time takes 0.1 s next to 200 starts on two cores."""
+    text = SINGLE_NODE_YAML.replace("cores: 4", "cores: 2").replace("TIME", "1s")
+    cluster = swarm_from_yaml(text)
+    cluster.cpus.dockerd[0].background = None
+    started = [cluster.env.process(cluster.cpus.start_container(0, 0)) for _ in range(200)]
+    cluster.env.run(until=cluster.env.now + 1)
+    assert cluster.underlay.daemon_delay_ps[0] == PS_PER_S // 10
+    cluster.env.run(until=cluster.env.all_of(started))
+    assert cluster.underlay.daemon_delay_ps[0] == 0

@@ -1,5 +1,6 @@
-"""Real swarms of 24 and 100 nodes: how a death gets about, a rack that is lost, a leader lost with its tasks, a quorum that comes
-back. The rule is that of test_truth, and nothing is fitted. All nodes shared two cores, so containers start as on one machine.
+"""Compares simulated failovers with measurements of real swarms of 24 and 100 nodes.
+
+No parameter is fitted. All nodes shared one two-core host.
 """
 
 from __future__ import annotations
@@ -11,126 +12,159 @@ from unittest.mock import patch
 import numpy as np
 import pytest
 
-from tests.simulation.controlplane.swarms import number_of, seen, swarm, text, worlds
-from tests.simulation.controlplane.test_truth import DATA, fits
+from netsim.core.time_units import PS_PER_S
+from tests.simulation.controlplane.measurements import SWARM_DATA_DIR, assert_matches_measurements
+from tests.simulation.controlplane.swarms import (
+    build_swarms,
+    run_until_event,
+    run_until_milestone,
+    scenario_yaml,
+    swarm_from_yaml,
+)
 
-S = 10**12
-FEW = 40
+RUNS_PER_SCENARIO = 40
 NODES = [f"manager-{k}" for k in (1, 2, 3)] + [f"worker-{k}" for k in range(1, 22)]
-LAB = f"""
+NODE_LIST = ", ".join(NODES)
+LAB_YAML = f"""
 swarm: {{engine: "20.10"}}
-hypervisors: {{lab: {{cores: 2, nodes: [{", ".join(NODES)}]}}}}
+hypervisors: {{lab: {{cores: 2, nodes: [{NODE_LIST}]}}}}
 networks: {{shop: {{}}}}
 services: {{web: {{replicas: 48, networks: [shop], endpoint_mode: dnsrr, stop_grace_period: 1s}}}}
 """
-LOST = [f"worker-{k}" for k in range(5, 11)]
-RACK = text(
-    LAB + f"faults: [{', '.join(f'{{at: 1s, link_down: {n}}}' for n in LOST)}]\n",
+RACK_NODES = [f"worker-{k}" for k in range(5, 11)]
+RACK_FAILURE_YAML = scenario_yaml(
+    LAB_YAML + f"faults: [{', '.join(f'{{at: 1s, link_down: {n}}}' for n in RACK_NODES)}]\n",
     workers=21,
     duration="40s",
 )
-LEADER = text(
-    LAB + "faults: [{at: 1s, link_down: leader, for: 50s}]\n", workers=21, duration="120s"
+LEADER_FAILURE_YAML = scenario_yaml(
+    LAB_YAML + "faults: [{at: 1s, link_down: leader, for: 50s}]\n", workers=21, duration="120s"
 )
-QUORUM = text(
-    LAB
-    + "faults: [{at: 1s, link_down: manager-2, for: 40s}, {at: 1s, link_down: manager-3, for: 40s}]\n",
+QUORUM_LOSS_YAML = scenario_yaml(
+    LAB_YAML + "faults: [{at: 1s, link_down: manager-2, for: 40s}, {at: 1s, "
+    "link_down: manager-3, "
+    "for: 40s}]\n",
     workers=21,
     duration="120s",
 )
 
 
-def real(series: str) -> list[dict]:  # type: ignore[type-arg]
+def load_trials(series: str) -> list[dict]:  # type: ignore[type-arg]
     return [
-        row for row in map(json.loads, (DATA / f"{series}.jsonl").open()) if "provenance" not in row
+        row
+        for row in map(json.loads, (SWARM_DATA_DIR / f"{series}.jsonl").open())
+        if "provenance" not in row
     ]
 
 
-def found(scenario: str, number: str, fault: int = 0) -> np.ndarray:
-    """Of each replication; infinite where it did not come to that."""
-    rows = [number_of(world, number, fault) for world in worlds(scenario, FEW, gossip=False)]
-    return np.array([np.inf if row is None else row for row in rows], float)
+def simulate_milestone_s(scenario: str, milestone: str, fault: int = 0) -> np.ndarray:
+    """Return the time to a milestone in each run, or infinity where it is not reached."""
+    times_s = [
+        run_until_milestone(cluster, milestone, fault)
+        for cluster in build_swarms(scenario, RUNS_PER_SCENARIO, gossip=False)
+    ]
+    return np.array([np.inf if time_s is None else time_s for time_s in times_s], float)
 
 
 @cache
-def burials(nodes: int) -> np.ndarray:
-    """When each other node took out one whose cable was pulled: a row for each replication, ascending (s)."""
-    found = []
-    scenario = text(
+def simulate_removal_times_s(nodes: int) -> np.ndarray:
+    """Return when each peer declares a disconnected node dead: one sorted row per run."""
+    runs = []
+    scenario = scenario_yaml(
         "swarm: {engine: '20.10'}\nfaults: [{at: 1s, link_down: worker-1}]", workers=nodes - 3
     )
-    for number in range(FEW):
-        world = swarm(scenario, replication=number)
-        dead, when = world.underlay.index["worker-1"], []
+    for run in range(RUNS_PER_SCENARIO):
+        cluster = swarm_from_yaml(scenario, replication=run)
+        dead, times_ps = cluster.underlay.index["worker-1"], []
 
-        def buried(
+        def on_member_dead(
             observers: np.ndarray,
             node: int,
             dead: int = dead,
-            when: list[int] = when,
-            env=world.env,
+            times_ps: list[int] = times_ps,
+            env=cluster.env,
         ) -> None:  # type: ignore[no-untyped-def]
-            when += [env.now - S] * len(observers) * (node == dead)
+            times_ps += [env.now - PS_PER_S] * len(observers) * (node == dead)
 
-        with patch.object(world.membership, "on_member_dead", buried):
-            while len(when) < nodes - 1:
-                world.env.run(until=world.env.now + S)
-        found.append(when)
-    return np.array(found) / S
+        with patch.object(cluster.membership, "on_member_dead", on_member_dead):
+            while len(times_ps) < nodes - 1:
+                cluster.env.run(until=cluster.env.now + PS_PER_S)
+        runs.append(times_ps)
+    return np.array(runs) / PS_PER_S
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("nodes", "trials"), [(24, 15), (100, 20)])
-def test_a_death_gets_about(nodes: int, trials: int) -> None:
-    """When the first and the last node have taken it out, and how long news take in between (two ticks of gossip)."""
-    gone = np.array([row["rows_gone_s"] for row in real(f"gossip-{nodes}")])
-    assert gone.shape == (trials, nodes - 1)
-    told = burials(nodes)
-    for one, other in ((gone[:, 0], told[:, 0]), (gone[:, -1], told[:, -1])):
-        fits(one, list(other), polled_s=0)
-    spread, told_spread = (when[:, -1] - when[:, 0] for when in (gone, told))
-    fits(spread, list(told_spread), polled_s=0)
+def test_propagation_of_node_death_matches_measurement(nodes: int, trials: int) -> None:
+    """Compare the first and last removal and the time between them (about two gossip ticks)."""
+    measured_s = np.array([row["rows_gone_s"] for row in load_trials(f"gossip-{nodes}")])
+    assert measured_s.shape == (trials, nodes - 1)
+    simulated_s = simulate_removal_times_s(nodes)
+    for measured_column, simulated_column in (
+        (measured_s[:, 0], simulated_s[:, 0]),
+        (measured_s[:, -1], simulated_s[:, -1]),
+    ):
+        assert_matches_measurements(measured_column, list(simulated_column), polled_s=0)
+    spread, simulated_spread = (
+        times_s[:, -1] - times_s[:, 0] for times_s in (measured_s, simulated_s)
+    )
+    assert_matches_measurements(spread, list(simulated_spread), polled_s=0)
     assert np.median(spread) < 0.4
     assert spread.max() < 0.6
 
 
 @pytest.mark.slow
-def test_a_rack_is_lost() -> None:
-    """Tasks of the first node that is down may go to one that is not down yet, and then wait for two delays."""
-    rows = real("rack")
-    down = np.array([found(RACK, "node_down_s", k) for k in range(len(LOST))])
-    fits(np.array([row["node_down_s"] for row in rows]).ravel(), list(down.ravel()))
-    whole = np.max([found(RACK, "replaced_s", k) for k in range(len(LOST))], axis=0)
-    fits(np.array([row["replicas_restored_s"] for row in rows]), list(whole))
-
-
-@pytest.mark.slow
-def test_a_leader_is_lost_with_its_tasks() -> None:
-    """Its successor gives a node that it has not seen longer until it is down. When the old one comes back, its newer term makes
-    the new one step down, it gets no votes because its log is behind, and everybody waits anew."""
-    rows = real("leader-with-tasks")
-    for number, name in (
-        ("leader_elected_s", "leader_elected_s"),
-        ("node_down_s", "node_down_s"),
-        ("replicas_restored_s", "replaced_s"),
-    ):
-        fits(np.array([row[number] for row in rows]), list(found(LEADER, name)))
-    back = [row["node_back_s_after_plugging"] for row in rows]
-    fits(
-        np.array([np.inf if at is None else at for at in back]),
-        list(found(LEADER, "node_back_s") - 50),
+def test_rack_failure_timings_match_measurement() -> None:
+    """A task can move to a node that is not yet marked down, and then waits a second delay."""
+    rows = load_trials("rack")
+    down = np.array(
+        [simulate_milestone_s(RACK_FAILURE_YAML, "node_down_s", k) for k in range(len(RACK_NODES))]
+    )
+    assert_matches_measurements(
+        np.array([row["node_down_s"] for row in rows]).ravel(), list(down.ravel())
+    )
+    all_replaced_s = np.max(
+        [simulate_milestone_s(RACK_FAILURE_YAML, "replaced_s", k) for k in range(len(RACK_NODES))],
+        axis=0,
+    )
+    assert_matches_measurements(
+        np.array([row["replicas_restored_s"] for row in rows]), list(all_replaced_s)
     )
 
 
 @pytest.mark.slow
-def test_a_quorum_comes_back() -> None:
-    """What candidates sent meanwhile is there when their cables are; whose log is behind is not elected."""
+def test_timings_of_leader_failure_with_tasks_match_measurement() -> None:
+    """A new leader grants a longer grace period to nodes that it has not yet seen.
+
+    When the old leader returns, its higher term forces an election that it cannot win with its
+    outdated log, and the grace period starts again.
+    """
+    rows = load_trials("leader-with-tasks")
+    for field, milestone in (
+        ("leader_elected_s", "leader_elected_s"),
+        ("node_down_s", "node_down_s"),
+        ("replicas_restored_s", "replaced_s"),
+    ):
+        assert_matches_measurements(
+            np.array([row[field] for row in rows]),
+            list(simulate_milestone_s(LEADER_FAILURE_YAML, milestone)),
+        )
+    back = [row["node_back_s_after_plugging"] for row in rows]
+    assert_matches_measurements(
+        np.array([np.inf if at is None else at for at in back]),
+        list(simulate_milestone_s(LEADER_FAILURE_YAML, "node_back_s") - 50),
+    )
+
+
+@pytest.mark.slow
+def test_election_time_after_quorum_returns_matches_measurement() -> None:
+    """Queued vote requests arrive with the repair; a candidate with an outdated log loses."""
     elected = [
-        (seen(world, "leader elected", 41) or np.inf) - 41
-        for world in worlds(QUORUM, FEW, gossip=False)
+        (run_until_event(cluster, "leader elected", 41) or np.inf) - 41
+        for cluster in build_swarms(QUORUM_LOSS_YAML, RUNS_PER_SCENARIO, gossip=False)
     ]
-    fits(
-        np.array([row["leader_elected_s_after_plugging"] for row in real("quorum")]),
+    assert_matches_measurements(
+        np.array([row["leader_elected_s_after_plugging"] for row in load_trials("quorum")]),
         elected,
         polled_s=0,
     )

@@ -1,7 +1,7 @@
-"""Other settings on a real swarm of seven nodes: heartbeats of 2 s, a leader lost among five managers, a failing health
-check, three tasks killed at once, a drain with a short grace. The rule is that of test_truth.
+"""Compares simulated failovers with a real seven-node swarm that uses non-default settings.
 
-The machine was busy with other work all the time. How much is fitted to the three killed tasks alone: six threads.
+The host was busy throughout. Its background load of six threads is fitted to the trials with three
+killed tasks alone.
 """
 
 from __future__ import annotations
@@ -9,117 +9,160 @@ from __future__ import annotations
 import numpy as np
 import pytest
 
-from tests.simulation.controlplane.swarms import Lab, samples, seen, text, worlds
-from tests.simulation.controlplane.test_truth import COUNT, fits, measured
+from tests.simulation.controlplane.measurements import (
+    RUN_COUNT,
+    assert_matches_measurements,
+    load_measurements,
+)
+from tests.simulation.controlplane.swarms import (
+    LabMachine,
+    build_swarms,
+    run_until_event,
+    sample_milestone,
+    scenario_yaml,
+)
 
-OTHER_WORK = 6.0
-LAB = """
-hypervisors: {lab: {cores: 2, nodes: [manager-1, manager-2, manager-3, manager-4, manager-5, worker-1, worker-2]}}
+BACKGROUND_THREADS = 6.0
+LAB_YAML = """
+hypervisors: {lab: {cores: 2, nodes: [manager-1, manager-2, manager-3, manager-4, manager-5,
+  worker-1, worker-2]}}
 networks: {shop: {}}
 services:
-  web: {replicas: 10, networks: [shop], endpoint_mode: dnsrr, WORDS}
+  web: {replicas: 10, networks: [shop], endpoint_mode: dnsrr, SETTINGS}
 """
-QUICK = "stop_grace_period: 3s, restart_policy: {delay: 1s}"
+FAST_RESTART_YAML = "stop_grace_period: 3s, restart_policy: {delay: 1s}"
 
 
-def lab(words: str, rest: str, duration: str) -> str:
-    engine = "" if "swarm:" in rest else 'swarm: {engine: "20.10"}\n'
-    return text(LAB.replace("WORDS", words) + engine + rest, managers=5, duration=duration)
+def lab_scenario_yaml(service_settings: str, body: str, duration: str) -> str:
+    engine = "" if "swarm:" in body else 'swarm: {engine: "20.10"}\n'
+    return scenario_yaml(
+        LAB_YAML.replace("SETTINGS", service_settings) + engine + body,
+        managers=5,
+        duration=duration,
+    )
 
 
-HEARTBEAT = lab(
+SHORT_HEARTBEAT_YAML = lab_scenario_yaml(
     "stop_grace_period: 10s",
-    "swarm: {engine: '20.10', dispatcher_heartbeat: 2s}\nfaults: [{at: 1s, link_down: worker-2, for: 30s}]\n",
+    "swarm: {engine: '20.10', dispatcher_heartbeat: 2s}\n"
+    "faults: [{at: 1s, link_down: worker-2, for: 30s}]\n",
     "28s",
 )
-KILLED = lab(
-    QUICK,
-    "faults: [{at: 1s, kill_task: web.1}, {at: 1s, kill_task: web.2}, {at: 1s, kill_task: web.3}]\n",
+KILL_TASKS_YAML = lab_scenario_yaml(
+    FAST_RESTART_YAML,
+    "faults: [{at: 1s, kill_task: web.1}, {at: 1s, kill_task: web.2}, "
+    "{at: 1s, "
+    "kill_task: web.3}]\n",
     "14s",
 )
-DRAINED = lab(QUICK, "operations: [{at: 1s, drain: worker-2}]\n", "24s")
-SICK = lab(
-    f"{QUICK}, healthcheck: {{interval: 3s, retries: 2, timeout: 2s}}",
+DRAIN_YAML = lab_scenario_yaml(
+    FAST_RESTART_YAML, "operations: [{at: 1s, drain: worker-2}]\n", "24s"
+)
+UNHEALTHY_YAML = lab_scenario_yaml(
+    f"{FAST_RESTART_YAML}, healthcheck: {{interval: 3s, retries: 2, timeout: 2s}}",
     "faults: [{at: 1s, unhealthy: random(web)}]\n",
     "32s",
 )
-UPDATED = lab(
-    f"{QUICK}, update_config: {{parallelism: 2, delay: 3s}}",
+UPDATE_YAML = lab_scenario_yaml(
+    f"{FAST_RESTART_YAML}, update_config: {{parallelism: 2, delay: 3s}}",
     "operations: [{at: 1s, update: {web: {image: two}}}]\n",
     "90s",
 )
 
 
-def real(case: str, number: str) -> np.ndarray:
-    return measured(case, number, "other-settings")
+def load_measured_s(case: str, field: str) -> np.ndarray:
+    return load_measurements(case, field, "other-settings")
 
 
 @pytest.mark.slow
-def test_heartbeats_of_two_seconds() -> None:
-    """The period varies by half a second, as that of 5 s does: 7.4 s until a node is down would be impossible with a tenth."""
-    for number, name in (("node_down_s", "node_down_s"), ("replicas_restored_s", "replaced_s")):
-        fits(real("cut", number), samples(HEARTBEAT, name, COUNT, lab=Lab(OTHER_WORK)))
+def test_timings_with_2_s_heartbeat_match_measurement() -> None:
+    """The jitter is 0.5 s for any period; 10% jitter could not explain the measured 7.4 s."""
+    for field, milestone in (("node_down_s", "node_down_s"), ("replicas_restored_s", "replaced_s")):
+        assert_matches_measurements(
+            load_measured_s("cut", field),
+            sample_milestone(
+                SHORT_HEARTBEAT_YAML, milestone, RUN_COUNT, lab=LabMachine(BACKGROUND_THREADS)
+            ),
+        )
 
 
 @pytest.mark.slow
-def test_a_leader_lost_among_five_managers() -> None:
-    found = real("leader", "leader_elected_s")
-    assert len(found) == 10
-    scenario = text("faults: [{at: 1s, link_down: leader}]\n", managers=5, duration="60s")
-    fits(found, samples(scenario, "leader_elected_s", COUNT))
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    ("scenario", "case", "numbers"),
-    [
-        (KILLED, "kill_tasks", {"replica_restored_s": "replaced_s"}),  # fitted
-        (DRAINED, "drain", {"replicas_restored_s": "replaced_s"}),
-        (
-            SICK,
-            "unhealthy",
-            {"exit_detected_s": "exit_detected_s", "replica_restored_s": "replaced_s"},
-        ),
-    ],
-)
-def test_on_a_busy_machine(scenario: str, case: str, numbers: dict[str, str]) -> None:
-    for number, name in numbers.items():
-        fits(real(case, number), samples(scenario, name, COUNT, lab=Lab(OTHER_WORK)))
-
-
-@pytest.mark.slow
-@pytest.mark.xfail(
-    strict=True,
-    reason="the machine was busiest then (load 14 to 17 against 12 of the killed tasks): 58 s, simulated 54",
-)
-def test_a_rolling_update_two_at_a_time() -> None:
-    fits(
-        real("update", "all_new_s"), samples(UPDATED, "replaced_s", COUNT // 2, lab=Lab(OTHER_WORK))
+def test_election_time_with_five_managers_matches_measurement() -> None:
+    measured_s = load_measured_s("leader", "leader_elected_s")
+    assert len(measured_s) == 10
+    scenario = scenario_yaml("faults: [{at: 1s, link_down: leader}]\n", managers=5, duration="60s")
+    assert_matches_measurements(
+        measured_s, sample_milestone(scenario, "leader_elected_s", RUN_COUNT)
     )
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("scenario", "case", "number"),
+    ("scenario", "case", "milestone_by_field"),
     [
-        (KILLED, "kill_tasks", "replica_restored_s"),
-        (UPDATED, "update", "all_new_s"),
-    ],  # the first is fitted
+        (KILL_TASKS_YAML, "kill_tasks", {"replica_restored_s": "replaced_s"}),  # fitted
+        (DRAIN_YAML, "drain", {"replicas_restored_s": "replaced_s"}),
+        (
+            UNHEALTHY_YAML,
+            "unhealthy",
+            {"exit_detected_s": "exit_detected_s", "replica_restored_s": "replaced_s"},
+        ),
+    ],
 )
-def test_it_fits_on_a_machine_with_less_to_do(scenario: str, case: str, number: str) -> None:
-    """Loads of 2 to 5: what the killed tasks say of other work (three threads) also gives the update's time."""
-    found = measured(case, number, "update-again")
-    fits(found, samples(scenario, "replaced_s", COUNT // 2, lab=Lab(3.0)))
+def test_task_replacement_on_busy_host_matches_measurement(
+    scenario: str, case: str, milestone_by_field: dict[str, str]
+) -> None:
+    for field, milestone in milestone_by_field.items():
+        assert_matches_measurements(
+            load_measured_s(case, field),
+            sample_milestone(scenario, milestone, RUN_COUNT, lab=LabMachine(BACKGROUND_THREADS)),
+        )
 
 
 @pytest.mark.slow
-def test_an_update_is_over_a_delay_and_the_monitoring_after_its_last_task() -> None:
-    """3 s and 5 s, whatever the machine does."""
-    took = real("update", "completed_s") - real("update", "all_new_s")
-    for world in worlds(UPDATED, 10, Lab(OTHER_WORK), gossip=False):
-        done = seen(world, "update completed")
-        last = max(float(str(row["t_s"])) for row in world.timeline if row["what"] == "running")
-        assert done is not None
-        assert 8 <= done - last < 8.2
-    assert (took > 7.9).all()
-    assert (took < 8.3).all()
+@pytest.mark.xfail(
+    strict=True,
+    reason="The load average was 14 to 17, "
+    "against 12 in the fitted trials: measured 58 s, "
+    "simulated 54 s.",
+)
+def test_rolling_update_time_on_busy_host_matches_measurement() -> None:
+    assert_matches_measurements(
+        load_measured_s("update", "all_new_s"),
+        sample_milestone(
+            UPDATE_YAML, "replaced_s", RUN_COUNT // 2, lab=LabMachine(BACKGROUND_THREADS)
+        ),
+    )
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("scenario", "case", "field"),
+    [
+        (KILL_TASKS_YAML, "kill_tasks", "replica_restored_s"),
+        (UPDATE_YAML, "update", "all_new_s"),
+    ],  # The first case is fitted.
+)
+def test_timings_on_lightly_loaded_host_match_measurement(
+    scenario: str, case: str, field: str
+) -> None:
+    """Three background threads, fitted to the killed tasks, also predict the update time."""
+    measured_s = load_measurements(case, field, "update-again")
+    assert_matches_measurements(
+        measured_s, sample_milestone(scenario, "replaced_s", RUN_COUNT // 2, lab=LabMachine(3.0))
+    )
+
+
+@pytest.mark.slow
+def test_update_completes_after_delay_and_monitor_period() -> None:
+    """The 3 s delay and 5 s monitor period after the last task do not depend on host load."""
+    measured_s = load_measured_s("update", "completed_s") - load_measured_s("update", "all_new_s")
+    for cluster in build_swarms(UPDATE_YAML, 10, LabMachine(BACKGROUND_THREADS), gossip=False):
+        completed_s = run_until_event(cluster, "update completed")
+        last_started_s = max(
+            float(str(row["t_s"])) for row in cluster.timeline if row["what"] == "running"
+        )
+        assert completed_s is not None
+        assert 8 <= completed_s - last_started_s < 8.2
+    assert (measured_s > 7.9).all()
+    assert (measured_s < 8.3).all()

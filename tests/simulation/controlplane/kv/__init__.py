@@ -1,0 +1,1 @@
+"""Tests of overlay networks backed by Consul, etcd or ZooKeeper."""
