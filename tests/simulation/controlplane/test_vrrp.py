@@ -102,7 +102,7 @@ def test_schema_defaults_match_keepalived_table() -> None:
     )
 
 
-@pytest.mark.parametrize("version", SETTINGS_BY_VERSION)
+@pytest.mark.parametrize("version", ["v2", pytest.param("v3", marks=pytest.mark.slow)])
 def test_takeover_after_link_failure_matches_measurement(version: str) -> None:
     """A backup takes over three intervals plus its skew after the last advertisement."""
     link_down = vrrp_scenario_yaml(
@@ -124,7 +124,7 @@ def test_takeover_after_link_failure_matches_measurement(version: str) -> None:
     )
 
 
-@pytest.mark.parametrize("version", SETTINGS_BY_VERSION)
+@pytest.mark.parametrize("version", ["v2", pytest.param("v3", marks=pytest.mark.slow)])
 def test_takeover_after_failed_track_script_matches_measurement(version: str) -> None:
     """The master advertises priority 0, so the backup waits only for its skew time."""
     settings = SETTINGS_BY_VERSION[version] + ", track_script: [{script: dockerd}]"

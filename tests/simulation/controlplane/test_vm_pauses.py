@@ -89,7 +89,7 @@ faults: [{at: 10s, steal: node-1, share: 1, for: TIME}]
 def test_single_manager_replaces_its_own_tasks_after_long_pause(
     duration: str, replacements: int
 ) -> None:
-    """The manager finds that it has missed three of its own heartbeats (moby#36311)."""
+    """The manager finds that it has missed three heartbeats to itself (moby#36311)."""
     (record,) = simulate_runs(SINGLE_NODE_YAML.replace("TIME", duration), 1)
     assert [line["what"] for line in record.timeline].count("running") == replacements
 

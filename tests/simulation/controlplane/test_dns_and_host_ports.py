@@ -189,7 +189,7 @@ def test_host_port_of_killed_task_is_refused_until_load_balancer_removes_it(tmp_
     worker_pools = [
         name for name in result.resources if name.startswith("web.") and name.endswith("/workers")
     ]
-    assert len(worker_pools) == 3  # A replacement task shares the resource of its slot.
+    assert len(worker_pools) == 3  # No resource is created for the replacement task.
 
 
 def test_host_port_of_crashed_node_times_out_until_load_balancer_removes_it(tmp_path: Path) -> None:
