@@ -20,7 +20,7 @@ from netsim.results.schema.manifest import RunCommand
 from netsim.results.schema.summary import Summary
 from netsim.results.thresholds.evaluate import check_threshold_resources
 from netsim.scenario.schema.root import Scenario
-from netsim.simulation.runner.run import catch_interrupt, prepare_runs, run_replications
+from netsim.simulation.runner.run import catch_first_ctrl_c, prepare_runs, run_replications
 from netsim.simulation.runner.stopping import build_stopping_rule
 
 #: The fraction of the total time that the runs take if advice trials follow them.
@@ -180,7 +180,7 @@ def _summarize(
     completed: CompletedRun, level: Level, on_trial: Callable[[int], None]
 ) -> tuple[Summary, bool]:
     """Return the summary and whether its trials finished. Ctrl-C discards the trials."""
-    with catch_interrupt() as flag:
+    with catch_first_ctrl_c() as flag:
         summary = summarize(completed, level, flag.is_set, on_trial)
         is_complete = not flag.is_set()
     if not is_complete:

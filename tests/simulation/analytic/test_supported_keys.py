@@ -8,8 +8,8 @@ import netsim
 from netsim.analysis.loading import loads
 from netsim.scenario.schema.load import WorkloadSpec
 from netsim.simulation.analytic.supported_keys import (
-    SUPPORTED_FIELDS,
-    _list_fields,
+    SUPPORTED_FIELDS_BY_SECTION,
+    _list_section_fields,
     find_unsupported_key,
 )
 
@@ -51,12 +51,14 @@ def test_unsupported_key_is_named(text: str, key: str) -> None:
 
 def test_key_that_is_missing_from_allow_list_is_refused(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(
-        SUPPORTED_FIELDS, WorkloadSpec, SUPPORTED_FIELDS[WorkloadSpec].replace("flows", "")
+        SUPPORTED_FIELDS_BY_SECTION,
+        WorkloadSpec,
+        SUPPORTED_FIELDS_BY_SECTION[WorkloadSpec].replace("flows", ""),
     )
     assert find_unsupported_key(loads(BULK_ONLY)) == "load.copy.flows"
 
 
-@pytest.mark.parametrize("section", SUPPORTED_FIELDS)
+@pytest.mark.parametrize("section", SUPPORTED_FIELDS_BY_SECTION)
 def test_allow_list_names_only_existing_fields(section: type) -> None:
-    fields = {name for name, _, _ in _list_fields(section)}
-    assert set(SUPPORTED_FIELDS[section].split()) <= fields
+    fields = {name for name, _, _ in _list_section_fields(section)}
+    assert set(SUPPORTED_FIELDS_BY_SECTION[section].split()) <= fields

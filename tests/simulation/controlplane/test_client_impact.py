@@ -16,7 +16,9 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model, with_runtime_tasks
 from netsim.results.metrics.failovers import compute_failover_metrics
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog, RunRecord
-from netsim.simulation.controlplane.faults.lb_health_checks import build_node_check_commands
+from netsim.simulation.controlplane.faults.lb_health_checks import (
+    build_ingress_health_check_commands,
+)
 from netsim.simulation.controlplane.managers.store import TaskState
 from netsim.simulation.controlplane.simulate import build_swarm
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
@@ -297,7 +299,7 @@ def simulate_load_balancer_checks(
     cluster = build_swarm(model, 3, 0)
     cluster.env.run(until=duration_s * PS_PER_S)
     commands: list[DataPlaneCommand] = list(
-        build_node_check_commands(model, cluster.journal.commands)
+        build_ingress_health_check_commands(model, cluster.journal.commands)
     )
     return [(c.kind, c.subject, c.at_ps / PS_PER_S) for c in commands]
 

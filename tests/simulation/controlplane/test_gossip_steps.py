@@ -21,7 +21,12 @@ from netsim.simulation.controlplane.gossip import (
     suspicion,
     views,
 )
-from netsim.simulation.controlplane.gossip.views import ALIVE, ALIVE_MEMBERS, DEAD, SUSPECT
+from netsim.simulation.controlplane.gossip.views import (
+    MEMBER_ALIVE,
+    MEMBER_DEAD,
+    MEMBER_SUSPECT,
+    PICK_FROM_ALIVE_MEMBERS,
+)
 from netsim.simulation.controlplane.swarm import SwarmCluster
 from tests.simulation.controlplane.swarms import get_member_states, scenario_yaml, swarm_from_yaml
 
@@ -49,10 +54,13 @@ def test_probe_round_visits_every_other_member_once_in_random_order() -> None:
 def test_random_members_are_distinct_and_uniform_when_few_are_eligible() -> None:
     cluster = build_idle_cluster(40, *range(5, 40))
     gossip, chosen = cluster.members.state, Counter[int]()
-    gossip.beliefs["state"][1:, 0] = DEAD
+    gossip.beliefs["state"][1:, 0] = MEMBER_DEAD
     for _ in range(400):
         assert (
-            interpreted(views.pick_members)(gossip, gossip.queues.rng, 0, ALIVE_MEMBERS, 3, 0) == 3
+            interpreted(views.pick_random_members)(
+                gossip, gossip.queues.rng, 0, PICK_FROM_ALIVE_MEMBERS, 3, 0
+            )
+            == 3
         )
         assert len(set(gossip.picked.tolist())) == 3
         chosen.update(gossip.picked.tolist())
@@ -83,7 +91,7 @@ def test_memberlist_counts_transmits_per_datagram_and_networkdb_per_tick() -> No
     assert gossip.queues.transmits_left[0, gossip.slot_by_member[7]] == 5
     database.write_entry(1, 0)
     database.grow(1)
-    assert networkdb.step_table(database.table, gossip, senders, 0) == 3
+    assert networkdb.run_networkdb_step(database.table, gossip, senders, 0) == 3
     assert database.table.queues.transmits_left[0, 0] == 7
 
 
@@ -92,14 +100,14 @@ def test_suspicion_shrinks_only_with_new_accusers_and_ends_with_newer_incarnatio
     gossip, handle_message = cluster.members.state, interpreted(suspicion.handle_message)
     slot, deadlines_s = int(gossip.slot_by_member[7]), []
     for accuser in (0, 0, 2, 0, 2, 3, 4):
-        handle_message(gossip, 1, slot, SUSPECT, 0, accuser, 0)
+        handle_message(gossip, 1, slot, MEMBER_SUSPECT, 0, accuser, 0)
         deadlines_s.append(round(int(gossip.beliefs[slot, 1].dead_at_ps) / PS_PER_S, 1))
     assert deadlines_s == [24.0, 24.0, 11.4, 11.4, 11.4, 4.0, 4.0]  # 24 - 20 log(c + 1) / log(3)
-    handle_message(gossip, 1, slot, ALIVE, 0, 0, 0)
-    assert get_member_states(cluster)[1, 7] == SUSPECT
-    handle_message(gossip, 1, slot, ALIVE, 1, 0, 0)
-    handle_message(gossip, 1, slot, DEAD, 0, 0, 0)
-    assert get_member_states(cluster)[1, 7] == ALIVE
+    handle_message(gossip, 1, slot, MEMBER_ALIVE, 0, 0, 0)
+    assert get_member_states(cluster)[1, 7] == MEMBER_SUSPECT
+    handle_message(gossip, 1, slot, MEMBER_ALIVE, 1, 0, 0)
+    handle_message(gossip, 1, slot, MEMBER_DEAD, 0, 0, 0)
+    assert get_member_states(cluster)[1, 7] == MEMBER_ALIVE
     assert gossip.queues.queue_length[1] == 1
 
 
@@ -117,7 +125,9 @@ def test_median_propagation_takes_log4_of_cluster_size_ticks(members: int) -> No
         )
         for tick in range(1, 40):
             before = known.copy()
-            networkdb.step_table(database.table, cluster.members.state, np.flatnonzero(known), 0)
+            networkdb.run_networkdb_step(
+                database.table, cluster.members.state, np.flatnonzero(known), 0
+            )
             received_tick[known & ~before] = tick
         assert known.all()
         ticks.append(np.median(received_tick))
@@ -127,5 +137,5 @@ def test_median_propagation_takes_log4_of_cluster_size_ticks(members: int) -> No
 def test_beliefs_are_stored_only_for_tracked_members() -> None:
     cluster = swarm_from_yaml(scenario_yaml("faults: [{at: 1s, crash: worker-2}]", workers=997))
     cluster.env.run(until=30 * PS_PER_S)
-    assert (np.delete(get_member_states(cluster)[:, 4], 4) == DEAD).all()
+    assert (np.delete(get_member_states(cluster)[:, 4], 4) == MEMBER_DEAD).all()
     assert cluster.members.state.beliefs.shape == (16, 1000)

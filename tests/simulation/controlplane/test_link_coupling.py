@@ -22,7 +22,7 @@ from netsim.simulation.controlplane.swarm import SwarmCluster
 from netsim.simulation.controlplane.transmitters import TransmitterGroups
 from netsim.simulation.coupling.fixed_point import (
     FixedPointIteration,
-    find_first_difference,
+    find_first_command_difference,
 )
 from netsim.simulation.dataplane.commands import CommandKind
 from netsim.simulation.dataplane.engine import DataPlane
@@ -239,7 +239,7 @@ def test_iterations_agree_up_to_first_differing_command(tmp_path: Path) -> None:
     first = iteration.run_control_plane()
     plane, iteration.link_load, *_ = iteration.run_data_plane(first)
     second = iteration.run_control_plane()
-    first_difference_ps = find_first_difference(
+    first_difference_ps = find_first_command_difference(
         first.commands, second.commands, -PS_PER_S, 45 * PS_PER_S
     )
     assert first_difference_ps is not None
@@ -256,7 +256,7 @@ def test_iterations_agree_up_to_first_differing_command(tmp_path: Path) -> None:
     assert logs[0] is not logs[1]
     iteration.link_load = second_load
     third = iteration.run_control_plane()
-    next_difference_ps = find_first_difference(
+    next_difference_ps = find_first_command_difference(
         second.commands, third.commands, -PS_PER_S, 45 * PS_PER_S
     )
     assert next_difference_ps is None or next_difference_ps > first_difference_ps

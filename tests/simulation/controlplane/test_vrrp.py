@@ -22,8 +22,8 @@ from netsim.scenario.schema.ingress import DEFAULT_PRIORITY, TrackScript, VrrpSp
 from netsim.simulation.controlplane.faults.vrrp import VrrpGroup as Instances
 from netsim.simulation.controlplane.faults.vrrp import (
     VrrpState,
-    compute_master_down_ps,
-    compute_skew_ps,
+    compute_master_down_interval_ps,
+    compute_skew_time_ps,
 )
 from tests.simulation.controlplane.loaded_swarms import simulate_with_load
 from tests.simulation.controlplane.swarms import (
@@ -81,11 +81,11 @@ def assert_few_outliers(measured_s: np.ndarray, simulated: np.ndarray) -> None:
 def test_skew_and_master_down_intervals_follow_rfcs() -> None:
     """See RFC 5798, 6.1, and RFC 3768, 6.1, whose skew does not scale with the interval."""
     v2, v3 = VrrpSpec(advert_int="2s"), VrrpSpec(version=3, advert_int="200ms")  # type: ignore[arg-type]
-    assert compute_skew_ps(v2, 100) == (256 - 100) * PS_PER_S // 256
-    assert compute_skew_ps(v3, 100) == (256 - 100) * PS_PER_S // 5 // 256
-    assert compute_master_down_ps(v2, 254) == 6 * PS_PER_S + 2 * PS_PER_S // 256
-    assert compute_master_down_ps(v3, 1) == 3 * PS_PER_S // 5 + 255 * PS_PER_S // 5 // 256
-    assert compute_skew_ps(v2, 255) < compute_skew_ps(v2, 254)
+    assert compute_skew_time_ps(v2, 100) == (256 - 100) * PS_PER_S // 256
+    assert compute_skew_time_ps(v3, 100) == (256 - 100) * PS_PER_S // 5 // 256
+    assert compute_master_down_interval_ps(v2, 254) == 6 * PS_PER_S + 2 * PS_PER_S // 256
+    assert compute_master_down_interval_ps(v3, 1) == 3 * PS_PER_S // 5 + 255 * PS_PER_S // 5 // 256
+    assert compute_skew_time_ps(v2, 255) < compute_skew_time_ps(v2, 254)
 
 
 def test_schema_defaults_match_keepalived_table() -> None:
@@ -137,7 +137,7 @@ def test_takeover_after_failed_track_script_matches_measurement(version: str) ->
         version, "script", "zero_s"
     )
     skew = (
-        compute_skew_ps(
+        compute_skew_time_ps(
             VrrpSpec(version=2) if version == "v2" else VrrpSpec(version=3, advert_int="200ms"), 100
         )
         / PS_PER_S

@@ -24,7 +24,7 @@ from netsim.simulation.dataplane.handlers import cpu as cores
 from netsim.simulation.dataplane.handlers import lazy_units as units
 from netsim.simulation.dataplane.handlers import link_faults as faults
 from netsim.simulation.dataplane.handlers import primitives as memory
-from netsim.simulation.runner.precompile import _create_job, precompile_engine
+from netsim.simulation.runner.precompile import _create_compile_job, precompile_engine
 from netsim.testing.minimal_scenario import MINIMAL_SCENARIO
 
 
@@ -46,7 +46,7 @@ def is_part(function: Any, job: compiled.CompileJob) -> bool:
 
 def test_what_an_entry_calls_is_compiled_with_it() -> None:
     ends, lblc = (
-        _create_job(cores.kill_threads),
+        _create_compile_job(cores.kill_threads),
         dispatch.get_scheduler_units("lblc")["schedule"].job,
     )
     assert is_part(cores.remove_killed_thread, ends)
@@ -87,7 +87,7 @@ def test_what_few_scenarios_need_is_compiled_for_them_alone(
 ) -> None:
     assert is_part(function, unit.job)
     assert not any(
-        is_part(function, _create_job(one)) for one in (loop.advance, table._start_service)
+        is_part(function, _create_compile_job(one)) for one in (loop.advance, table._start_service)
     )
     assert units.list_needed_units(loads(MINIMAL_SCENARIO)) == []
     assert unit in units.list_needed_units(loads(MINIMAL_SCENARIO.replace(before, after)))

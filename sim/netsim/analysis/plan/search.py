@@ -42,7 +42,7 @@ from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import ScenarioError, suggest
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.runner.precompile import precompile_engine
-from netsim.simulation.runner.run import catch_interrupt, resolve_engine
+from netsim.simulation.runner.run import catch_first_ctrl_c, resolve_engine
 
 # The search stays within these factors of the scenario's load and node count.
 MAX_LOAD_FACTOR = 1024
@@ -105,7 +105,7 @@ def plan(
     seed = scenario.seed if search.seed is None else search.seed
     run_counts, started_at_s = plan_checkpoints(MIN_RUNS, search.max_runs), time.perf_counter()
     with (
-        catch_interrupt() as interrupt,
+        catch_first_ctrl_c() as interrupt,
         TrialRunner(engine, seed, run_counts, execution.jobs, interrupt.is_set) as runner,
     ):
         planner = _Planner(runner, objectives, question.n_plus, search)

@@ -23,8 +23,12 @@ from netsim.scenario.key_paths import filter_path_problems
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
-from netsim.simulation.runner.executor import MAX_WORKER_DEATHS, WorkerDiedError, WorkerPool
-from netsim.simulation.runner.run import catch_interrupt, resolve_engine
+from netsim.simulation.runner.executor import (
+    MAX_WORKER_DEATHS_PER_TASK,
+    WorkerDiedError,
+    WorkerPool,
+)
+from netsim.simulation.runner.run import catch_first_ctrl_c, resolve_engine
 
 
 class _PointTask(NamedTuple):
@@ -77,7 +81,7 @@ def sweep(
         else:
             tasks[index] = _PointTask(point, scenario, *settings, engine)
 
-    with catch_interrupt() as interrupt:
+    with catch_first_ctrl_c() as interrupt:
         finished = _simulate_points(tasks, execution or Execution(), interrupt.is_set)
         for count, point in enumerate(finished, 1):
             points[point.point] = point
@@ -133,5 +137,7 @@ def _simulate_points(
                 # Points start in order, so one of the first ones must have been running.
                 deaths.update(islice(remaining, execution.jobs))
                 failure = {"status": "error", "reason": message("analysis.worker_died")}
-                for index in [index for index in remaining if deaths[index] >= MAX_WORKER_DEATHS]:
+                for index in [
+                    index for index in remaining if deaths[index] >= MAX_WORKER_DEATHS_PER_TASK
+                ]:
                     yield remaining.pop(index).point.model_copy(update=failure)

@@ -18,7 +18,7 @@ from netsim.simulation.dataplane.setup.connection_routes import ConnectionRoutes
 from netsim.simulation.dataplane.setup.topology import Topology
 
 #: A data plane handler. Its first argument is the simulation state.
-Handler = Callable[..., None]
+DataPlaneEventHandler = Callable[..., None]
 
 
 @dataclass(slots=True)
@@ -54,7 +54,7 @@ class BulkFlow:
     receiver_task: str | None = None
 
 
-class ConnectionOpener:
+class BulkConnectionOpener:
     """An interpreted data plane that records where each flow would send its data.
 
     Attributes:
@@ -83,7 +83,7 @@ class ConnectionOpener:
         attempt = run.attempts[attempt_id]
         return self.flows[self._workloads[attempt.kind - 1], run.requests[attempt.request].index]
 
-    def _hook_start(self, start_transfer: Handler) -> Handler:
+    def _hook_start(self, start_transfer: DataPlaneEventHandler) -> DataPlaneEventHandler:
         """Wrap the handler that starts a transfer, so that bulk data is recorded and not sent."""
 
         def start_or_record(run: Any, transfer_id: int) -> None:
@@ -95,7 +95,7 @@ class ConnectionOpener:
 
         return start_or_record
 
-    def _hook_end(self, end_flow: Handler) -> Handler:
+    def _hook_end(self, end_flow: DataPlaneEventHandler) -> DataPlaneEventHandler:
         """Wrap the handler that ends a flow, so that failures to connect are recorded."""
 
         def record_and_end(run: Any, attempt_id: int, outcome: int) -> None:

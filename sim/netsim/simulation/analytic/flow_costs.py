@@ -27,10 +27,10 @@ from netsim.simulation.dataplane.setup.topology import Topology
 BITS_PER_BYTE = 8
 #: An skb holds one tick of data at the pacing rate, which is 1.2 times the flow's rate
 #: (tcp_update_pacing_rate in the kernel).
-SKB_DURATION_S = 1.2 * SKB_PACING_TIME_PS / PS_PER_S
+PACED_DATA_PER_SKB_S = 1.2 * SKB_PACING_TIME_PS / PS_PER_S
 #: On short paths an skb holds extra segments. Their number halves with each such step of the RTT
 #: (tcp_tso_autosize in the kernel).
-TSO_RTT_STEP_PS = 512 * 1_000_000
+TSO_AUTOSIZE_RTT_STEP_PS = 512 * 1_000_000
 
 
 @dataclass(slots=True)
@@ -60,7 +60,7 @@ class FlowCost:
     one_way_s: float = 0.0
 
 
-def _total_ps(cost: StageCosts) -> int:
+def _sum_stage_costs_ps(cost: StageCosts) -> int:
     return sum(ps for _, ps in cost)
 
 
@@ -91,8 +91,8 @@ class FlowCostCalculator:
         assert flow.routes is not None
         route, servers = flow.routes.request, self._world.servers
         mss_bytes = route.mss_bytes
-        autosized = int(rate_bytes_per_s * SKB_DURATION_S / mss_bytes) + (
-            FULL_SKB_PACKETS >> min(int(rtt_s * PS_PER_S / TSO_RTT_STEP_PS), 60)
+        autosized = int(rate_bytes_per_s * PACED_DATA_PER_SKB_S / mss_bytes) + (
+            FULL_SKB_PACKETS >> min(int(rtt_s * PS_PER_S / TSO_AUTOSIZE_RTT_STEP_PS), 60)
         )
         segments = max(2, min(max_segments, self._world.tcp.unit_bytes // mss_bytes, autosized))
         # A receiver without GRO processes each skb of the sender in several pieces.
@@ -108,13 +108,15 @@ class FlowCostCalculator:
         send_ps = receive_ps = 0.0
         if flow.sender_node is not None:
             pieces = max(1, segments // received_segments)
-            later_pieces_ps = (pieces - 1) * _total_ps(
+            later_pieces_ps = (pieces - 1) * _sum_stage_costs_ps(
                 route.compute_send_costs(skb_bytes, continues_syscall=is_split)
             )
-            send_ps = (_total_ps(route.compute_send_costs(skb_bytes)) + later_pieces_ps) / pieces
+            send_ps = (
+                _sum_stage_costs_ps(route.compute_send_costs(skb_bytes)) + later_pieces_ps
+            ) / pieces
             self._add_cpu_time(cost.data_s, flow.sender_node, send_ps / skb_bytes)
         if flow.receiver_node is not None:
-            receive_ps = _total_ps(
+            receive_ps = _sum_stage_costs_ps(
                 route.compute_receive_costs(skb_bytes, continues_syscall=is_split)
             )
             self._add_cpu_time(cost.data_s, flow.receiver_node, receive_ps / skb_bytes)
@@ -148,7 +150,7 @@ class FlowCostCalculator:
         for hop in route.hops:
             cost.events += hop.context != StageContext.DELAY
             if hop.context == StageContext.DELAY:
-                latency_ps += _total_ps(hop.get_stage_costs(payload_bytes, packets))
+                latency_ps += _sum_stage_costs_ps(hop.get_stage_costs(payload_bytes, packets))
             elif hop.context == StageContext.LINK:
                 link, wire_bytes, busy_ps = self._link_cost(hop, payload_bytes, packets, flow_hash)
                 usage_s[link] += busy_ps / cost.skb_bytes / PS_PER_S

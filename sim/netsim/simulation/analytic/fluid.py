@@ -15,9 +15,14 @@ from netsim.simulation.analytic import maxmin
 from netsim.simulation.analytic.maxmin import FlowNetwork
 
 #: Room for this many concurrent transfers at first. It doubles whenever it runs out.
-INITIAL_SLOTS = 1024
+INITIAL_TRANSFER_SLOTS = 1024
 #: The indices into `ActiveTransfers.counters`.
-ACTIVE_COUNT, STARTED_COUNT, SOLUTION_COUNT, SOLVED_FLOW_COUNT = range(4)
+(
+    COUNTER_ACTIVE_TRANSFERS,
+    COUNTER_STARTED_TRANSFERS,
+    COUNTER_SOLVER_CALLS,
+    COUNTER_RECOMPUTED_FLOWS,
+) = range(4)
 
 
 class Transfers(NamedTuple):
@@ -75,7 +80,11 @@ def _swap_in_heap(active: ActiveTransfers, i: int, j: int) -> None:
 
 def _restore_heap_order(active: ActiveTransfers, position: int) -> None:
     """Move the slot at a heap position up or down after its expected end has changed."""
-    heap, ends_s, size = active.slots, active.expected_end_s, active.counters[ACTIVE_COUNT]
+    heap, ends_s, size = (
+        active.slots,
+        active.expected_end_s,
+        active.counters[COUNTER_ACTIVE_TRANSFERS],
+    )
     while position > 0 and ends_s[heap[(position - 1) >> 1]] > ends_s[heap[position]]:
         _swap_in_heap(active, position, (position - 1) >> 1)
         position = (position - 1) >> 1
@@ -93,7 +102,7 @@ def _update_rates(
     net: FlowNetwork, active: ActiveTransfers, changed_slot: int, now_s: float
 ) -> None:
     """Apply the new fair rates after the transfer in a slot has started or ended."""
-    resource_count, flow_count = maxmin.solve_around(net, changed_slot)
+    resource_count, flow_count = maxmin.recompute_rates_around_flow(net, changed_slot)
     for i in range(flow_count):
         slot = net.marked_flows[i]
         rate = net.new_rate[slot]
@@ -103,15 +112,18 @@ def _update_rates(
             remaining_bytes = max(0.0, active.remaining_bytes[slot])
             active.expected_end_s[slot] = now_s + remaining_bytes / rate if rate > 0 else np.inf
             _restore_heap_order(active, active.heap_position[slot])
-    maxmin.finish_solution(net, resource_count, flow_count, now_s)
-    active.counters[SOLUTION_COUNT] += 1
-    active.counters[SOLVED_FLOW_COUNT] += flow_count
+    maxmin.finish_rate_update(net, resource_count, flow_count, now_s)
+    active.counters[COUNTER_SOLVER_CALLS] += 1
+    active.counters[COUNTER_RECOMPUTED_FLOWS] += flow_count
 
 
 def _start_next_transfer(net: FlowNetwork, active: ActiveTransfers, transfers: Transfers) -> None:
-    index, slot = active.counters[STARTED_COUNT], active.slots[active.counters[ACTIVE_COUNT]]
-    active.counters[STARTED_COUNT] += 1
-    active.counters[ACTIVE_COUNT] += 1
+    index, slot = (
+        active.counters[COUNTER_STARTED_TRANSFERS],
+        active.slots[active.counters[COUNTER_ACTIVE_TRANSFERS]],
+    )
+    active.counters[COUNTER_STARTED_TRANSFERS] += 1
+    active.counters[COUNTER_ACTIVE_TRANSFERS] += 1
     first, end = transfers.path_offsets[index], transfers.path_offsets[index + 1]
     maxmin.add_flow(
         net,
@@ -127,30 +139,33 @@ def _start_next_transfer(net: FlowNetwork, active: ActiveTransfers, transfers: T
     _update_rates(net, active, slot, transfers.starts_s[index])
 
 
-def _end_first_transfer(net: FlowNetwork, active: ActiveTransfers, ends_s: Floats) -> None:
+def _end_earliest_transfer(net: FlowNetwork, active: ActiveTransfers, ends_s: Floats) -> None:
     slot = active.slots[0]
     ends_s[active.transfer_index[slot]] = active.expected_end_s[slot]
-    active.counters[ACTIVE_COUNT] -= 1
-    _swap_in_heap(active, 0, active.counters[ACTIVE_COUNT])
+    active.counters[COUNTER_ACTIVE_TRANSFERS] -= 1
+    _swap_in_heap(active, 0, active.counters[COUNTER_ACTIVE_TRANSFERS])
     _restore_heap_order(active, 0)
     maxmin.unlink_flow(net, slot)
     _update_rates(net, active, slot, active.expected_end_s[slot])
 
 
 @entry_point
-def _run_events(
+def _start_and_end_transfers_until(
     net: FlowNetwork, active: ActiveTransfers, transfers: Transfers, ends_s: Floats, until_s: float
 ) -> bool:
     """Start and end transfers up to a time. Return False if more slots are needed first."""
     while True:
-        started, active_count = active.counters[STARTED_COUNT], active.counters[ACTIVE_COUNT]
+        started, active_count = (
+            active.counters[COUNTER_STARTED_TRANSFERS],
+            active.counters[COUNTER_ACTIVE_TRANSFERS],
+        )
         next_start_s = transfers.starts_s[started] if started < len(ends_s) else np.inf
         next_end_s = active.expected_end_s[active.slots[0]] if active_count else np.inf
         next_event_s = min(next_start_s, next_end_s)
         if next_event_s > until_s or next_event_s == np.inf:
             return True
         if next_end_s <= next_start_s:
-            _end_first_transfer(net, active, ends_s)
+            _end_earliest_transfer(net, active, ends_s)
         elif active_count == len(active.slots):
             return False
         else:
@@ -172,14 +187,16 @@ class FluidSimulation:
     def __init__(self, capacities: Floats, transfers: Transfers) -> None:
         self._transfers = transfers
         self._max_path_length = int(np.max(np.diff(transfers.path_offsets), initial=1))
-        self._net = maxmin.create_network(capacities, INITIAL_SLOTS, self._max_path_length)
-        self._active = _create_active_transfers(INITIAL_SLOTS)
+        self._net = maxmin.create_network(capacities, INITIAL_TRANSFER_SLOTS, self._max_path_length)
+        self._active = _create_active_transfers(INITIAL_TRANSFER_SLOTS)
         self.ends_s = np.full(len(transfers.starts_s), np.nan)
         self.now_s = 0.0
 
     def advance(self, until_s: float = np.inf) -> None:
         """Simulate up to a time, or by default until no transfer can make progress."""
-        while not _run_events(self._net, self._active, self._transfers, self.ends_s, until_s):
+        while not _start_and_end_transfers_until(
+            self._net, self._active, self._transfers, self.ends_s, until_s
+        ):
             self._double_slots()
         self.now_s = until_s if np.isfinite(until_s) else float(np.nanmax(self.ends_s, initial=0.0))
 
@@ -192,7 +209,7 @@ class FluidSimulation:
 
     @property
     def _active_slots(self) -> Ints:
-        return self._active.slots[: self._active.counters[ACTIVE_COUNT]]
+        return self._active.slots[: self._active.counters[COUNTER_ACTIVE_TRANSFERS]]
 
     @property
     def busy_s(self) -> Floats:
@@ -221,4 +238,4 @@ class FluidSimulation:
     def flows_per_solution(self) -> float:
         """The mean number of flows whose rates were recomputed after an event."""
         counters = self._active.counters
-        return float(counters[SOLVED_FLOW_COUNT] / max(1, counters[SOLUTION_COUNT]))
+        return float(counters[COUNTER_RECOMPUTED_FLOWS] / max(1, counters[COUNTER_SOLVER_CALLS]))

@@ -25,14 +25,14 @@ from netsim.core.arrays import Floats, Ints
 from netsim.simulation.analytic.heaps import pop, push, sift_down
 
 #: The end of a linked list, or a flow without a bottleneck.
-NONE = -1
+NO_INDEX = -1
 #: In place of a bottleneck: the flow is at its own maximum rate.
-AT_MAX_RATE = -2
-EPSILON = 1e-12
+BOTTLENECK_IS_OWN_MAX_RATE = -2
+RELATIVE_TOLERANCE = 1e-12
 #: The states of a resource during a solution.
-CLEAN, BOUNDARY, DIRTY = range(3)
+RESOURCE_UNAFFECTED, RESOURCE_ON_BOUNDARY, RESOURCE_DIRTY = range(3)
 #: The states of a flow during a solution: it keeps its rate, it is being raised, or it is final.
-UNAFFECTED, GROWING, FROZEN = range(3)
+FLOW_UNAFFECTED, FLOW_RATE_GROWING, FLOW_RATE_FROZEN = range(3)
 
 
 class FlowNetwork(NamedTuple):
@@ -64,7 +64,7 @@ class FlowNetwork(NamedTuple):
     max_level: Floats  # `max_rate` divided by `weight`.
     rate: Floats
     new_rate: Floats  # Scratch.
-    bottleneck: Ints  # A resource, `AT_MAX_RATE` or `NONE`.
+    bottleneck: Ints  # A resource, `BOTTLENECK_IS_OWN_MAX_RATE` or `NO_INDEX`.
     flow_state: Ints
     marked_flows: Ints  # Scratch: the list of flows that are being solved.
     flow_heap: Ints  # Scratch: ordered by `max_level`.
@@ -82,14 +82,14 @@ def create_network(capacities: Floats, slots: int, max_path_length: int) -> Flow
     hops = slots << path_bits
     return FlowNetwork(
         capacity=np.array(capacities, np.float64),
-        first_hop=np.full(resources, NONE, np.int64),
+        first_hop=np.full(resources, NO_INDEX, np.int64),
         used_capacity=np.zeros(resources),
         busy_s=np.zeros(resources),
         busy_until_s=np.zeros(resources),
         spare_capacity=np.zeros(resources),
         growing_weight=np.zeros(resources),
         growing_count=np.zeros(resources, np.int64),
-        resource_state=np.full(resources, CLEAN, np.int64),
+        resource_state=np.full(resources, RESOURCE_UNAFFECTED, np.int64),
         max_frozen_level=np.zeros(resources),
         saturation_level=np.zeros(resources),
         marked_resources=np.zeros(resources, np.int64),
@@ -100,14 +100,14 @@ def create_network(capacities: Floats, slots: int, max_path_length: int) -> Flow
         max_level=np.zeros(slots),
         rate=np.zeros(slots),
         new_rate=np.zeros(slots),
-        bottleneck=np.full(slots, NONE, np.int64),
-        flow_state=np.full(slots, UNAFFECTED, np.int64),
+        bottleneck=np.full(slots, NO_INDEX, np.int64),
+        flow_state=np.full(slots, FLOW_UNAFFECTED, np.int64),
         marked_flows=np.zeros(slots, np.int64),
         flow_heap=np.zeros(slots + 1, np.int64),
         hop_resource=np.zeros(hops, np.int64),
         hop_coefficient=np.zeros(hops),
-        next_hop=np.full(hops, NONE, np.int64),
-        previous_hop=np.full(hops, NONE, np.int64),
+        next_hop=np.full(hops, NO_INDEX, np.int64),
+        previous_hop=np.full(hops, NO_INDEX, np.int64),
         path_bits=np.array([path_bits], np.int64),
     )
 
@@ -115,35 +115,35 @@ def create_network(capacities: Floats, slots: int, max_path_length: int) -> Flow
 def add_flow(
     net: FlowNetwork, slot: int, path: Ints, coefficients: Floats, weight: float, max_rate: float
 ) -> None:
-    """Put a flow into a free slot. Its rate is 0 until `solve_around` is called."""
-    net.path_length[slot], net.rate[slot], net.bottleneck[slot] = len(path), 0.0, NONE
+    """Put a flow into a free slot. Its rate is 0 until `recompute_rates_around_flow` is called."""
+    net.path_length[slot], net.rate[slot], net.bottleneck[slot] = len(path), 0.0, NO_INDEX
     net.weight[slot], net.max_rate[slot], net.max_level[slot] = weight, max_rate, max_rate / weight
     for i in range(len(path)):
         hop, resource = (slot << net.path_bits[0]) + i, path[i]
         net.hop_resource[hop], net.hop_coefficient[hop] = resource, coefficients[i]
-        net.next_hop[hop], net.previous_hop[hop] = net.first_hop[resource], NONE
-        if net.first_hop[resource] != NONE:
+        net.next_hop[hop], net.previous_hop[hop] = net.first_hop[resource], NO_INDEX
+        if net.first_hop[resource] != NO_INDEX:
             net.previous_hop[net.first_hop[resource]] = hop
         net.first_hop[resource] = hop
 
 
 def unlink_flow(net: FlowNetwork, slot: int) -> None:
-    """Remove a flow from the lists of its resources. Its path stays for `solve_around`."""
+    """Remove a flow from the lists of its resources. Its path stays for `recompute_rates_around_flow`."""
     first_hop = slot << net.path_bits[0]
     for hop in range(first_hop, first_hop + net.path_length[slot]):
         before, after = net.previous_hop[hop], net.next_hop[hop]
-        if before != NONE:
+        if before != NO_INDEX:
             net.next_hop[before] = after
         else:
             net.first_hop[net.hop_resource[hop]] = after
-        if after != NONE:
+        if after != NO_INDEX:
             net.previous_hop[after] = before
 
 
-def solve_around(net: FlowNetwork, slot: int) -> tuple[int, int]:
+def recompute_rates_around_flow(net: FlowNetwork, slot: int) -> tuple[int, int]:
     """Compute the new rates after a flow was added or unlinked.
 
-    The caller copies `new_rate` to `rate` for the marked flows, and then calls `finish_solution`.
+    The caller copies `new_rate` to `rate` for the marked flows, and then calls `finish_rate_update`.
 
     Returns:
         The number of entries in `marked_resources` and in `marked_flows`.
@@ -151,59 +151,65 @@ def solve_around(net: FlowNetwork, slot: int) -> tuple[int, int]:
     resource_count = flow_count = visited = 0
     first_hop = slot << net.path_bits[0]
     for hop in range(first_hop, first_hop + net.path_length[slot]):
-        resource_count = _mark_resource(net, net.hop_resource[hop], DIRTY, resource_count)
+        resource_count = _mark_resource_affected(
+            net, net.hop_resource[hop], RESOURCE_DIRTY, resource_count
+        )
     while True:
         for i in range(visited, resource_count):
-            resource_count, flow_count = _mark_flows_if_dirty(
+            resource_count, flow_count = _mark_flows_through_dirty_resource(
                 net, net.marked_resources[i], resource_count, flow_count
             )
         # A resource that was on the boundary in an earlier round may be dirty by now.
         for i in range(visited):
-            resource_count, flow_count = _mark_flows_if_dirty(
+            resource_count, flow_count = _mark_flows_through_dirty_resource(
                 net, net.marked_resources[i], resource_count, flow_count
             )
         visited = resource_count
-        _fill_progressively(net, resource_count, flow_count)
+        _run_progressive_filling(net, resource_count, flow_count)
         is_fair = True
         for i in range(resource_count):
             resource = net.marked_resources[i]
-            if net.resource_state[resource] == BOUNDARY and _is_unfair(net, resource):
-                net.resource_state[resource] = DIRTY
+            if net.resource_state[resource] == RESOURCE_ON_BOUNDARY and _violates_fairness_at(
+                net, resource
+            ):
+                net.resource_state[resource] = RESOURCE_DIRTY
                 is_fair = False
         if is_fair:
             return resource_count, flow_count
 
 
-def _mark_resource(net: FlowNetwork, resource: int, state: int, resource_count: int) -> int:
+def _mark_resource_affected(
+    net: FlowNetwork, resource: int, state: int, resource_count: int
+) -> int:
     """Raise a resource to at least this state, and return the new number of marked resources."""
-    if net.resource_state[resource] == CLEAN:
+    if net.resource_state[resource] == RESOURCE_UNAFFECTED:
         net.marked_resources[resource_count] = resource
         resource_count += 1
     net.resource_state[resource] = max(net.resource_state[resource], state)
     return resource_count
 
 
-def _mark_flows_if_dirty(
+def _mark_flows_through_dirty_resource(
     net: FlowNetwork, resource: int, resource_count: int, flow_count: int
 ) -> tuple[int, int]:
     """Mark the flows through a dirty resource, and put their other resources on the boundary."""
     bits = net.path_bits[0]
-    hop = net.first_hop[resource] if net.resource_state[resource] == DIRTY else NONE
-    while hop != NONE:
+    hop = net.first_hop[resource] if net.resource_state[resource] == RESOURCE_DIRTY else NO_INDEX
+    while hop != NO_INDEX:
         slot = hop >> bits
-        if net.flow_state[slot] == UNAFFECTED:
-            net.flow_state[slot] = GROWING
+        if net.flow_state[slot] == FLOW_UNAFFECTED:
+            net.flow_state[slot] = FLOW_RATE_GROWING
             net.marked_flows[flow_count] = slot
             flow_count += 1
             for other_hop in range(slot << bits, (slot << bits) + net.path_length[slot]):
-                resource_count = _mark_resource(
-                    net, net.hop_resource[other_hop], BOUNDARY, resource_count
+                resource_count = _mark_resource_affected(
+                    net, net.hop_resource[other_hop], RESOURCE_ON_BOUNDARY, resource_count
                 )
         hop = net.next_hop[hop]
     return resource_count, flow_count
 
 
-def _is_unfair(net: FlowNetwork, resource: int) -> bool:
+def _violates_fairness_at(net: FlowNetwork, resource: int) -> bool:
     """Return whether the new rates violate max-min fairness at a boundary resource.
 
     They do if an unaffected flow has lost this bottleneck, or if a flow is limited here while
@@ -212,13 +218,13 @@ def _is_unfair(net: FlowNetwork, resource: int) -> bool:
     bits = net.path_bits[0]
     max_frozen_level, is_saturated = (
         net.max_frozen_level[resource],
-        net.spare_capacity[resource] <= EPSILON * net.capacity[resource],
+        net.spare_capacity[resource] <= RELATIVE_TOLERANCE * net.capacity[resource],
     )
     fastest, slowest = -1.0, np.inf
     hop = net.first_hop[resource]
-    while hop != NONE:
+    while hop != NO_INDEX:
         slot = hop >> bits
-        if net.flow_state[slot] == UNAFFECTED:
+        if net.flow_state[slot] == FLOW_UNAFFECTED:
             level = net.rate[slot] / net.weight[slot]
             fastest = max(fastest, level)
             if net.bottleneck[slot] == resource:
@@ -226,30 +232,34 @@ def _is_unfair(net: FlowNetwork, resource: int) -> bool:
                     return True
                 slowest = min(slowest, level)
         hop = net.next_hop[hop]
-    if slowest < max_frozen_level * (1.0 - EPSILON):
+    if slowest < max_frozen_level * (1.0 - RELATIVE_TOLERANCE):
         return True
     if fastest < 0:
         return False
     hop = net.first_hop[resource]
-    while hop != NONE:
+    while hop != NO_INDEX:
         slot = hop >> bits
-        is_slower = net.new_rate[slot] / net.weight[slot] < fastest * (1.0 - EPSILON)
-        if net.flow_state[slot] != UNAFFECTED and net.bottleneck[slot] == resource and is_slower:
+        is_slower = net.new_rate[slot] / net.weight[slot] < fastest * (1.0 - RELATIVE_TOLERANCE)
+        if (
+            net.flow_state[slot] != FLOW_UNAFFECTED
+            and net.bottleneck[slot] == resource
+            and is_slower
+        ):
             return True
         hop = net.next_hop[hop]
     return False
 
 
-def _fill_progressively(net: FlowNetwork, resource_count: int, flow_count: int) -> None:
+def _run_progressive_filling(net: FlowNetwork, resource_count: int, flow_count: int) -> None:
     """Raise the levels of all marked flows together, freezing each one when it meets a limit."""
     bits = net.path_bits[0]
     for i in range(resource_count):
         resource = net.marked_resources[i]
         spare, weight_sum, growing = net.capacity[resource], 0.0, 0
         hop = net.first_hop[resource]
-        while hop != NONE:
+        while hop != NO_INDEX:
             slot = hop >> bits
-            if net.flow_state[slot] != UNAFFECTED:
+            if net.flow_state[slot] != FLOW_UNAFFECTED:
                 weight_sum += net.hop_coefficient[hop] * net.weight[slot]
                 growing += 1
             else:
@@ -272,18 +282,21 @@ def _fill_progressively(net: FlowNetwork, resource_count: int, flow_count: int) 
     flow_heap_size = 0
     for i in range(flow_count):
         slot = net.marked_flows[i]
-        net.flow_state[slot] = GROWING
+        net.flow_state[slot] = FLOW_RATE_GROWING
         if net.max_rate[slot] < np.inf:
             flow_heap_size = push(net.flow_heap, net.max_level, flow_heap_size, slot)
     growing_flows = flow_count
     while growing_flows > 0:
-        while flow_heap_size > 0 and net.flow_state[net.flow_heap[0]] == FROZEN:
+        while flow_heap_size > 0 and net.flow_state[net.flow_heap[0]] == FLOW_RATE_FROZEN:
             flow_heap_size = pop(net.flow_heap, net.max_level, flow_heap_size)
         level = np.inf
         # Saturation levels only rise as flows freeze, so heap keys are refreshed lazily.
         while resource_heap_size > 0:
             resource = net.resource_heap[0]
-            if net.growing_weight[resource] <= 1e-9 * EPSILON or net.growing_count[resource] == 0:
+            if (
+                net.growing_weight[resource] <= 1e-9 * RELATIVE_TOLERANCE
+                or net.growing_count[resource] == 0
+            ):
                 resource_heap_size = pop(
                     net.resource_heap, net.saturation_level, resource_heap_size
                 )
@@ -299,29 +312,29 @@ def _fill_progressively(net: FlowNetwork, resource_count: int, flow_count: int) 
         if flow_heap_size > 0 and net.max_level[net.flow_heap[0]] <= level:
             slot = net.flow_heap[0]
             flow_heap_size = pop(net.flow_heap, net.max_level, flow_heap_size)
-            _freeze_flow(net, slot, net.max_rate[slot], AT_MAX_RATE)
+            _freeze_flow_rate(net, slot, net.max_rate[slot], BOTTLENECK_IS_OWN_MAX_RATE)
             growing_flows -= 1
         elif resource_heap_size > 0:
             resource = net.resource_heap[0]
             resource_heap_size = pop(net.resource_heap, net.saturation_level, resource_heap_size)
             hop = net.first_hop[resource]
-            while hop != NONE:
+            while hop != NO_INDEX:
                 slot = hop >> bits
-                if net.flow_state[slot] == GROWING:
-                    _freeze_flow(net, slot, level * net.weight[slot], resource)
+                if net.flow_state[slot] == FLOW_RATE_GROWING:
+                    _freeze_flow_rate(net, slot, level * net.weight[slot], resource)
                     growing_flows -= 1
                 hop = net.next_hop[hop]
             net.spare_capacity[resource] = 0.0
         else:  # Nothing limits the remaining flows.
             for i in range(flow_count):
-                if net.flow_state[net.marked_flows[i]] == GROWING:
-                    _freeze_flow(net, net.marked_flows[i], np.inf, NONE)
+                if net.flow_state[net.marked_flows[i]] == FLOW_RATE_GROWING:
+                    _freeze_flow_rate(net, net.marked_flows[i], np.inf, NO_INDEX)
                     growing_flows -= 1
 
 
-def _freeze_flow(net: FlowNetwork, slot: int, rate: float, bottleneck: int) -> None:
+def _freeze_flow_rate(net: FlowNetwork, slot: int, rate: float, bottleneck: int) -> None:
     """Fix a flow's new rate, and subtract its usage from the spare capacity on its path."""
-    net.flow_state[slot] = FROZEN
+    net.flow_state[slot] = FLOW_RATE_FROZEN
     net.new_rate[slot] = rate
     net.bottleneck[slot] = bottleneck
     level = rate / net.weight[slot]
@@ -335,19 +348,21 @@ def _freeze_flow(net: FlowNetwork, slot: int, rate: float, bottleneck: int) -> N
             net.max_frozen_level[resource] = level
 
 
-def finish_solution(net: FlowNetwork, resource_count: int, flow_count: int, now_s: float) -> None:
+def finish_rate_update(
+    net: FlowNetwork, resource_count: int, flow_count: int, now_s: float
+) -> None:
     """Clear the marks, and bring the busy time and usage of the marked resources up to date."""
     bits = net.path_bits[0]
     for i in range(flow_count):
-        net.flow_state[net.marked_flows[i]] = UNAFFECTED
+        net.flow_state[net.marked_flows[i]] = FLOW_UNAFFECTED
     for i in range(resource_count):
         resource = net.marked_resources[i]
-        net.resource_state[resource] = CLEAN
+        net.resource_state[resource] = RESOURCE_UNAFFECTED
         net.busy_s[resource] += net.used_capacity[resource] * (now_s - net.busy_until_s[resource])
         net.busy_until_s[resource] = now_s
         used = 0.0
         hop = net.first_hop[resource]
-        while hop != NONE:
+        while hop != NO_INDEX:
             used += net.hop_coefficient[hop] * net.rate[hop >> bits]
             hop = net.next_hop[hop]
         net.used_capacity[resource] = used

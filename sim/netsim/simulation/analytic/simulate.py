@@ -25,7 +25,7 @@ from netsim.results.records.run_record import (
     WorkloadRecord,
 )
 from netsim.scenario.schema.root import Scenario
-from netsim.simulation.analytic.connections import BulkFlow, ConnectionOpener
+from netsim.simulation.analytic.connections import BulkConnectionOpener, BulkFlow
 from netsim.simulation.analytic.flow_costs import FlowCost, FlowCostCalculator
 from netsim.simulation.analytic.fluid import FluidSimulation, Transfers
 from netsim.simulation.dataplane.request_stats import (
@@ -42,10 +42,10 @@ SOLVER_ITERATIONS = 3
 #: From this utilization on, a resource counts as a bottleneck for the accuracy warnings.
 SATURATED_UTILIZATION = 0.9
 #: Segments in an skb after packet loss. The fast engine shows 3 to 10 when an RX ring overflows.
-SEGMENTS_AFTER_LOSS = 4
+SEGMENTS_PER_SKB_AFTER_LOSS = 4
 #: Stands in for the unknown rate of the first iteration, where infinity cannot be used.
-UNLIMITED_BYTES_PER_S = 1e18
-NOT_ENDED = -1
+UNLIMITED_RATE_BYTES_PER_S = 1e18
+NO_END_TIME = -1
 
 
 @dataclass(slots=True)
@@ -93,7 +93,7 @@ def simulate(
         The record of the replication. Each flow counts as one request.
     """
     world = Topology(scenario, model, seed, replication)
-    opener = ConnectionOpener(world)
+    opener = BulkConnectionOpener(world)
     opener.plane.advance(scenario.duration)
     flows = list(opener.flows.values())
     open_flows = [flow for flow in flows if flow.routes is not None]
@@ -103,7 +103,7 @@ def simulate(
         for time_ps in (*range(0, scenario.duration, width_ps), scenario.duration)
     ]
     calculator = FlowCostCalculator(world, opener.plane.link_conditions.nominal_rates_bps)
-    solution = _solve_flows(world, calculator, open_flows, boundaries_s)
+    solution = _solve_flow_rates(world, calculator, open_flows, boundaries_s)
     sent_bytes = (solution.sent_bytes[-1] - solution.sent_bytes[0]).tolist()
     events = sum(size * cost.events for size, cost in zip(sent_bytes, solution.costs, strict=True))
     if on_progress is not None:
@@ -122,7 +122,7 @@ def simulate(
     )
 
 
-def _solve_flows(
+def _solve_flow_rates(
     world: Topology,
     calculator: FlowCostCalculator,
     flows: Sequence[BulkFlow],
@@ -137,14 +137,14 @@ def _solve_flows(
     ack_load: dict[str, float] = {}
     for _ in range(SOLVER_ITERATIONS):
         costs = [
-            calculator.compute_cost(flow, min(rate, UNLIMITED_BYTES_PER_S), rtt_s, utilization)
+            calculator.compute_cost(flow, min(rate, UNLIMITED_RATE_BYTES_PER_S), rtt_s, utilization)
             for flow, rate, rtt_s in zip(flows, rates, rtts_s, strict=True)
         ]
         rtts_s = [cost.rtt_s for cost in costs]
         resources = list(
             dict.fromkeys(name for cost in costs for name in (*cost.data_s, *cost.ack_s))
         )
-        capacities = _list_capacities(world.model, resources)
+        capacities = _list_resource_capacities(world.model, resources)
         transfers, start_order = _build_transfers(world, flows, costs, resources, rates)
         data_capacities = capacities - [ack_load.get(name, 0.0) for name in resources]
         fluid = FluidSimulation(np.maximum(0.0, data_capacities), transfers)
@@ -195,7 +195,7 @@ def _count_cores(model: Model) -> dict[str, int]:
     }
 
 
-def _list_capacities(model: Model, resources: Sequence[str]) -> Floats:
+def _list_resource_capacities(model: Model, resources: Sequence[str]) -> Floats:
     """Return the busy seconds per second that each resource offers. A link or a core offers 1."""
     capacities = {f"{name}/cpu": float(cores) for name, cores in _count_cores(model).items()}
     for task in model.tasks.values():
@@ -256,7 +256,7 @@ def _build_workload_records(
     names = sorted(scenario.load)
     completed, goodput_bytes = [0] * len(names), [0] * len(names)
     workload_ids = [names.index(flow.workload) for flow in flows]
-    ends_ps, outcomes = np.full((2, len(flows)), NOT_ENDED, np.int64)
+    ends_ps, outcomes = np.full((2, len(flows)), NO_END_TIME, np.int64)
     progress = zip(ends_s, sent_bytes, strict=True)
     for k, flow in enumerate(flows):
         if flow.routes is not None:
@@ -275,7 +275,7 @@ def _build_workload_records(
         starts_ps,
         ends_ps,
         outcomes,
-        ends_ps != NOT_ENDED,
+        ends_ps != NO_END_TIME,
         np.where(is_completed, [flow.size_bytes for flow in flows], 0),
     )
     rows[:, FIRST_BREAKDOWN_COLUMN + COMPONENT_INDEX["queue:tcp_window"]] = np.where(
@@ -316,7 +316,7 @@ def _build_resource_records(
     return records
 
 
-def _is_cpu(resource: str) -> bool:
+def _is_cpu_resource(resource: str) -> bool:
     return resource.rsplit("/", 1)[-1].startswith("cpu")
 
 
@@ -329,13 +329,15 @@ def _find_cores_saturated_after_loss(
     """Return the cores that could not sustain these rates with the small skbs after a loss."""
     load = defaultdict[str, float](float)
     for flow, rate in zip(flows, rates_bytes_per_s, strict=True):
-        cost = calculator.compute_cost(flow, rate, 0.0, utilization, SEGMENTS_AFTER_LOSS)
+        cost = calculator.compute_cost(flow, rate, 0.0, utilization, SEGMENTS_PER_SKB_AFTER_LOSS)
         for name, seconds in cost.data_s.items():
             load[name] += rate * seconds
     return [
         name
         for name in load
-        if _is_cpu(name) and not name.endswith("/cpu") and load[name] > SATURATED_UTILIZATION
+        if _is_cpu_resource(name)
+        and not name.endswith("/cpu")
+        and load[name] > SATURATED_UTILIZATION
     ]
 
 
@@ -360,7 +362,7 @@ def _find_accuracy_warnings(flows: Sequence[BulkFlow], solution: FluidSolution) 
             for name in cost.ack_s
             if name in flows_at and k not in flows_at[name]
         ]
-    cpus = filter(_is_cpu, solution.saturated + solution.saturated_after_loss)
+    cpus = filter(_is_cpu_resource, solution.saturated + solution.saturated_after_loss)
     warnings += [message("flow.saturated_cpu", resource=name) for name in cpus]
     first_by_code: dict[str, Message] = {}
     for warning in warnings:

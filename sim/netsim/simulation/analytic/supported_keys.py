@@ -16,7 +16,7 @@ from netsim.scenario.schema import ingress, load, networks, nodes, services, wor
 from netsim.scenario.schema.root import Scenario
 
 #: The supported fields of each class of the scenario schema, separated by spaces.
-SUPPORTED_FIELDS: dict[type, str] = {
+SUPPORTED_FIELDS_BY_SECTION: dict[type, str] = {
     Scenario: (
         "netsim name description stack env_file seed duration warmup runs precision "
         "max_runs max_time swarm nodes hypervisors cluster_store fabric outside networks "
@@ -64,7 +64,12 @@ SUPPORTED_FIELDS: dict[type, str] = {
     load.WorkloadSpec: "from_ to connection bulk start flows",
 }
 #: These sections apply only to requests and operations, so their keys cannot affect a transfer.
-IRRELEVANT_SECTIONS = (work.CallSpec, work.RouteSpec, services.UpdateConfig, services.RestartPolicy)
+IGNORED_SCENARIO_SECTIONS = (
+    work.CallSpec,
+    work.RouteSpec,
+    services.UpdateConfig,
+    services.RestartPolicy,
+)
 
 
 def find_unsupported_key(scenario: Scenario) -> str | None:
@@ -73,7 +78,7 @@ def find_unsupported_key(scenario: Scenario) -> str | None:
     Returns:
         The dotted path of the first such key, or None if the engine can run the scenario.
     """
-    keys = list(_find_unlisted_keys(scenario, ""))
+    keys = list(_find_unsupported_key_paths(scenario, ""))
     keys += [
         f"nodes.{name}.nic.qdisc"
         for name, group in scenario.nodes.items()
@@ -86,25 +91,25 @@ def find_unsupported_key(scenario: Scenario) -> str | None:
     return keys[0] if keys else None
 
 
-def _find_unlisted_keys(value: object, prefix: str) -> Iterator[str]:
+def _find_unsupported_key_paths(value: object, prefix: str) -> Iterator[str]:
     """Yield the paths of all unlisted fields that differ from their defaults."""
     if isinstance(value, Mapping):
         for key, item in value.items():
-            yield from _find_unlisted_keys(item, f"{prefix}{key}.")
+            yield from _find_unsupported_key_paths(item, f"{prefix}{key}.")
     elif isinstance(value, list | tuple):
-        yield from _find_unlisted_keys(dict(enumerate(value)), prefix)
-    elif type(value) in SUPPORTED_FIELDS:
-        supported = SUPPORTED_FIELDS[type(value)].split()
-        for name, key, default in _list_fields(type(value)):
+        yield from _find_unsupported_key_paths(dict(enumerate(value)), prefix)
+    elif type(value) in SUPPORTED_FIELDS_BY_SECTION:
+        supported = SUPPORTED_FIELDS_BY_SECTION[type(value)].split()
+        for name, key, default in _list_section_fields(type(value)):
             if name in supported:
-                yield from _find_unlisted_keys(getattr(value, name), f"{prefix}{key}.")
+                yield from _find_unsupported_key_paths(getattr(value, name), f"{prefix}{key}.")
             elif getattr(value, name) != default:
                 yield prefix + key
-    elif isinstance(value, BaseModel) and not isinstance(value, IRRELEVANT_SECTIONS):
+    elif isinstance(value, BaseModel) and not isinstance(value, IGNORED_SCENARIO_SECTIONS):
         yield prefix.removesuffix(".")
 
 
-def _list_fields(section: type) -> list[tuple[str, str, object]]:
+def _list_section_fields(section: type) -> list[tuple[str, str, object]]:
     """Return the attribute name, scenario key and default of each field of a section."""
     if issubclass(section, BaseModel):
         return [

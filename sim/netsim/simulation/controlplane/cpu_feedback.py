@@ -24,14 +24,14 @@ if TYPE_CHECKING:
     from netsim.simulation.controlplane.agents.dockerd_cpu import DockerdCpu
 
 #: Below this idle fraction, requests queue for the CPU, so it is shared by number of threads.
-SATURATED_IDLE_FRACTION = 0.05
+MAX_IDLE_FRACTION_OF_SATURATED_CPU = 0.05
 #: The number of recent samples used to extrapolate the speed of a job that runs longer.
-EXTRAPOLATION_SAMPLES = 10
+JOB_SPEED_EXTRAPOLATION_SAMPLES = 10
 #: How often measured CPU usage is fed back, in addition to once per scaling decision or OOM kill.
 #: The second time already gives the completion times of jobs to within a few percent.
 MAX_CPU_FEEDBACK_PASSES = 3
 #: The smallest fraction of its CPU demand that any work gets, so that all work ends.
-MIN_CPU_FRACTION = 1e-3
+MIN_GRANTED_CPU_FRACTION = 1e-3
 
 
 class CpuUsageTrace(NamedTuple):
@@ -66,9 +66,9 @@ class SpareCpu:
         """Return the fraction of a demand that is met by idle CPU, or else by a fair share."""
         interval = self._find_interval(now_ps)
         idle = self._idle_fraction[interval]
-        if idle < SATURATED_IDLE_FRACTION:
+        if idle < MAX_IDLE_FRACTION_OF_SATURATED_CPU:
             fair_share = demand_cores / (demand_cores + self._runnable_threads[interval])
-            idle = max(MIN_CPU_FRACTION, idle, fair_share)
+            idle = max(MIN_GRANTED_CPU_FRACTION, idle, fair_share)
         return min(1.0, idle * self.cores / demand_cores)
 
     def get_job_fraction(self, now_ps: int, demand_cores: float) -> float:
@@ -76,7 +76,7 @@ class SpareCpu:
         fraction = self._job_fraction[self._find_interval(now_ps)]
         if np.isnan(fraction):
             return self.get_available_fraction(now_ps, demand_cores)
-        return max(MIN_CPU_FRACTION, fraction)
+        return max(MIN_GRANTED_CPU_FRACTION, fraction)
 
     def get_time_to_change_ps(self, now_ps: int) -> float:
         """Return the time until the next interval starts; infinite after the last one."""
@@ -141,19 +141,23 @@ class CpuUsageRecorder:
         for machine, (_, jobs) in enumerate(machines):
             has_jobs = any(cores for _, cores, _ in jobs.demand_history)
             if has_jobs and (demand_ps := np.diff(jobs.integrate_demand(self.edges_ps))).any():
-                job_fraction[:, machine] = _compute_fractions(
+                job_fraction[:, machine] = _compute_granted_cpu_fractions(
                     demand_ps, np.diff(job_cpu_ps[machine])
                 )
         runnable = samples[1:, :, 3].astype(np.float64)
         return CpuUsageTrace(self.edges_ps, 1 - np.clip(used, 0, 1), runnable, job_fraction)
 
 
-def _compute_fractions(demand_ps: Floats, received_ps: Floats) -> Floats:
+def _compute_granted_cpu_fractions(demand_ps: Floats, received_ps: Floats) -> Floats:
     """Divide received by demanded CPU time, using nearby intervals where there was no demand."""
     active = np.flatnonzero(demand_ps > 0)
     fractions = np.empty(len(demand_ps))
     for k, end in enumerate(np.searchsorted(active, np.arange(len(demand_ps)), "right").tolist()):
-        nearby = active[max(0, end - EXTRAPOLATION_SAMPLES) : max(end, EXTRAPOLATION_SAMPLES)]
+        nearby = active[
+            max(0, end - JOB_SPEED_EXTRAPOLATION_SAMPLES) : max(
+                end, JOB_SPEED_EXTRAPOLATION_SAMPLES
+            )
+        ]
         basis = [k] if demand_ps[k] > 0 else nearby
         fractions[k] = min(1.0, received_ps[basis].sum() / demand_ps[basis].sum())
     return fractions

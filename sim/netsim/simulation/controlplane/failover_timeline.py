@@ -16,7 +16,7 @@ from netsim.simulation.controlplane.gossip.memberlist import Memberlist
 from netsim.simulation.controlplane.managers.store import StoredTask
 
 #: Removal times by node are not tracked for events that end more tasks, such as large updates.
-MAX_TRACKED_TASKS = 8
+MAX_TASKS_TRACKED_PER_FAILOVER = 8
 
 
 @dataclass(eq=False, slots=True)
@@ -153,7 +153,9 @@ class FailoverTimeline(SwarmComponent):
         for record in self.records:
             tasks = record.ended_tasks
             is_tracked = (
-                task in tasks and not record.failed_nodes and len(tasks) <= MAX_TRACKED_TASKS
+                task in tasks
+                and not record.failed_nodes
+                and len(tasks) <= MAX_TASKS_TRACKED_PER_FAILOVER
             )
             if is_tracked and not any(self.views.has_backend(node, other) for other in tasks):
                 record.removed_at_ps.setdefault(node, self.env.now)

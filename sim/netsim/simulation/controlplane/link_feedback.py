@@ -13,14 +13,14 @@ from netsim.network.model.swarm_constants import SwarmTable
 from netsim.simulation.controlplane.transmitters import TransmitterGroups
 from netsim.simulation.dataplane.engine import DataPlane
 
-NodeRates = npt.NDArray[np.float32]
+BitRatesByNode = npt.NDArray[np.float32]
 
 #: How often a congested link is sampled in one gossip interval (tick).
-SAMPLES_PER_TICK = 10
+LINK_SAMPLES_PER_GOSSIP_TICK = 10
 #: The longest time between two samples of idle links, in ticks.
-MAX_IDLE_TICKS = 32
+MAX_TICKS_BETWEEN_IDLE_SAMPLES = 32
 #: The lower limit that applies during the warm-up, when links do not count their bytes.
-MAX_IDLE_TICKS_IN_WARMUP = 4
+MAX_TICKS_BETWEEN_WARMUP_SAMPLES = 4
 
 
 @dataclass(slots=True)
@@ -40,7 +40,7 @@ class LinkLoadTrace:
     changes: list[tuple[int, npt.NDArray[np.int32], npt.NDArray[np.int8]]] = field(
         default_factory=list
     )
-    received_bps: list[NodeRates] = field(default_factory=list)
+    received_bps: list[BitRatesByNode] = field(default_factory=list)
 
     def enforce_fifo_order(self) -> LinkLoadTrace:
         """Cap the delays in place so that no message arrives after one that was sent later.
@@ -69,12 +69,12 @@ class LinkLoadTrace:
             for mine, theirs in zip(self.changes, other.changes, strict=True)
         )
 
-    def get_received_bps(self, now_ps: int) -> NodeRates | None:
+    def get_received_bps(self, now_ps: int) -> BitRatesByNode | None:
         """Return each node's receive rate in the last complete tick, or None if it is unknown."""
         tick = now_ps // self.tick_ps - 1
         return self.received_bps[tick] if 0 <= tick < len(self.received_bps) else None
 
-    def list_received_bps(self, start_ps: int, end_ps: int) -> list[NodeRates]:
+    def list_received_bps(self, start_ps: int, end_ps: int) -> list[BitRatesByNode]:
         """Return each node's receive rate in all ticks that overlap a period."""
         first, stop = start_ps // self.tick_ps, -(-end_ps // self.tick_ps)
         return self.received_bps[max(0, first) : max(0, stop)]
@@ -83,7 +83,7 @@ class LinkLoadTrace:
 class LinkLoadRecorder:
     """Samples the links of a running data plane into a `LinkLoadTrace`.
 
-    It samples once per tick, `SAMPLES_PER_TICK` times while a queue is building up, and less often
+    It samples once per tick, `LINK_SAMPLES_PER_GOSSIP_TICK` times while a queue is building up, and less often
     while all links are nearly idle. `record_rates` also records receive rates, for image pulls.
     """
 
@@ -114,7 +114,11 @@ class LinkLoadRecorder:
     def advance(self, plane: DataPlane, until_ps: int) -> None:
         """Run the data plane until the given time, pausing to take samples."""
         while not plane.stopped and plane.now_ps < until_ps:
-            gap_ps = self.tick_ps // SAMPLES_PER_TICK if self.is_congested else self.sample_gap_ps
+            gap_ps = (
+                self.tick_ps // LINK_SAMPLES_PER_GOSSIP_TICK
+                if self.is_congested
+                else self.sample_gap_ps
+            )
             next_sample_ps = (plane.now_ps // gap_ps + 1) * gap_ps
             plane.advance(min(next_sample_ps, until_ps))
             if plane.now_ps == next_sample_ps:
@@ -153,7 +157,9 @@ class LinkLoadRecorder:
         """Double the time between samples while no link carries 1% of the slowest NIC's rate."""
         slowest_bps = self.transmitters.slowest_nic_bps
         is_busy = 100 * 8 * max_sent_bytes * PS_PER_S >= slowest_bps * self.sample_gap_ps
-        max_gap_ps = self.tick_ps * (MAX_IDLE_TICKS if now_ps > 0 else MAX_IDLE_TICKS_IN_WARMUP)
+        max_gap_ps = self.tick_ps * (
+            MAX_TICKS_BETWEEN_IDLE_SAMPLES if now_ps > 0 else MAX_TICKS_BETWEEN_WARMUP_SAMPLES
+        )
         self.sample_gap_ps = self.tick_ps if is_busy else min(2 * self.sample_gap_ps, max_gap_ps)
 
     def _record_receive_rates(self, now_ps: int, link_sent_bytes: Ints) -> None:

@@ -15,18 +15,19 @@ from netsim.simulation.controlplane.pending_reasons import add_consequence
 from netsim.simulation.controlplane.swarm import SwarmCluster
 
 #: Causes that retries cannot remove. They persist until another fault or operation occurs.
-PERSISTENT_CAUSES = ("no_majority", "no_suitable_node", "no_room", "no_address", "port_taken")
+PERSISTENT_CAUSE_CODES = ("no_majority", "no_suitable_node", "no_room", "no_address", "port_taken")
 MAX_CAUSES_REPORTED = 2
 
 
-def evaluate_outcomes(swarm: SwarmCluster) -> list[RecoveryOutcome]:
+def evaluate_recovery_outcomes(swarm: SwarmCluster) -> list[RecoveryOutcome]:
     """Return the current outcome of each fault and operation, in the order in which they began."""
-    is_settled, outcomes = _is_settled(swarm), []
+    is_settled, outcomes = _has_no_future_events(swarm), []
     for record in swarm.failovers.records:
         incomplete = [
             name
             for name in record.services
-            if "replaced_s" not in record.milestones_s and _is_incomplete(swarm, record, name)
+            if "replaced_s" not in record.milestones_s
+            and _is_service_missing_replicas(swarm, record, name)
         ]
         is_leaderless = record.hit_leader and swarm.raft.active_leader is None
         due = {
@@ -39,21 +40,23 @@ def evaluate_outcomes(swarm: SwarmCluster) -> list[RecoveryOutcome]:
             "replaced_s": incomplete,
         }
         missed = {name for name, is_due in due.items() if is_due} - record.milestones_s.keys()
-        state, cause = _classify(
+        state, cause = _classify_recovery(
             swarm, record, incomplete, awaits_leader="leader_elected_s" in missed
         )
         if state != "recovered" and "recovered_s" not in record.milestones_s:
             missed.add("recovered_s")
-        is_permanent = is_settled and cause is not None and cause.code in PERSISTENT_CAUSES
+        is_permanent = is_settled and cause is not None and cause.code in PERSISTENT_CAUSE_CODES
         outcomes.append(RecoveryOutcome(state, cause, frozenset(missed), is_permanent))
     return outcomes
 
 
-def _classify(
+def _classify_recovery(
     swarm: SwarmCluster, record: FailoverRecord, incomplete: Sequence[str], *, awaits_leader: bool
 ) -> tuple[Literal["recovered", "degraded", "not_recovered"] | None, Cause | None]:
     """Return the state and cause of an outcome. The state is None if recovery is in progress."""
-    cause = record.cause if record.is_refused else _explain_incomplete(swarm, record, incomplete)
+    cause = (
+        record.cause if record.is_refused else _explain_missing_replicas(swarm, record, incomplete)
+    )
     if record.is_refused or cause is not None:
         return "not_recovered", cause
     no_quorum = swarm.blockers.explain_lost_quorum()
@@ -64,7 +67,7 @@ def _classify(
         )
         where = incomplete[0] if incomplete else swarm.context.raft_group
         return None, Cause(code="run_ended", where=where, message=reason)
-    if no_quorum is not None and _has_cost_quorum(swarm, record):
+    if no_quorum is not None and _has_caused_quorum_loss(swarm, record):
         return "degraded", add_consequence(no_quorum, message("cause.swarm_frozen"))
     if cause := record.cause or _explain_degradation(swarm, record):
         return "degraded", cause
@@ -95,7 +98,7 @@ def _explain_degradation(swarm: SwarmCluster, record: FailoverRecord) -> Cause |
     return None
 
 
-def _explain_incomplete(
+def _explain_missing_replicas(
     swarm: SwarmCluster, record: FailoverRecord, incomplete: Sequence[str]
 ) -> Cause | None:
     """Return what blocks the incomplete services, starting with the most widespread cause."""
@@ -142,7 +145,7 @@ def _describe_consequence(
     return message("cause.tasks_not_replaced", services=names, missing=missing, desired=desired)
 
 
-def _is_incomplete(swarm: SwarmCluster, record: FailoverRecord, name: str) -> bool:
+def _is_service_missing_replicas(swarm: SwarmCluster, record: FailoverRecord, name: str) -> bool:
     """Return whether a service still has too few tasks because of an event."""
     if not record.failed_nodes:
         return not swarm.failovers.has_all_replicas(record, name)
@@ -184,7 +187,7 @@ def _has_unreachable_node(swarm: SwarmCluster, nodes: frozenset[int]) -> bool:
     return not swarm.raft.find_reachable_nodes()[list(nodes)].all()
 
 
-def _has_cost_quorum(swarm: SwarmCluster, record: FailoverRecord) -> bool:
+def _has_caused_quorum_loss(swarm: SwarmCluster, record: FailoverRecord) -> bool:
     """Return whether an event was the last one before the managers lost their quorum."""
     lost_at_ps = swarm.blockers.quorum_lost_at_ps
     return (
@@ -193,7 +196,7 @@ def _has_cost_quorum(swarm: SwarmCluster, record: FailoverRecord) -> bool:
     )
 
 
-def _is_settled(swarm: SwarmCluster) -> bool:
+def _has_no_future_events(swarm: SwarmCluster) -> bool:
     """Return whether a longer run would change nothing, because no event is still to come."""
     scenario, now_ps, boot_ps = swarm.scenario, swarm.env.now, swarm.constants.boot_ps
     return not (

@@ -193,7 +193,9 @@ class RecoveryBlockers(SwarmComponent):
         reason = message(
             "cause.no_fitting_node",
             node=fixed_node,
-            requirements=[_describe_requirement(refusal, task, scarce) for refusal in refusals],
+            requirements=[
+                _describe_unmet_node_requirement(refusal, task, scarce) for refusal in refusals
+            ],
             constraints=spec.placement.constraints,
             docker_error=docker_error,
         )
@@ -227,7 +229,7 @@ class RecoveryBlockers(SwarmComponent):
         return Cause(code="no_suitable_node", where=service.name, message=reason)
 
 
-def _describe_requirement(
+def _describe_unmet_node_requirement(
     refusal: FilterReason, task: StoredTask, scarce_resources: Collection[str | None]
 ) -> Message:
     """Describe what a node would need in order to pass one of the scheduler's filters."""

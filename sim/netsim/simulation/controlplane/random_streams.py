@@ -12,7 +12,7 @@ import numpy as np
 from netsim.scenario.schema.work import Distribution
 from netsim.simulation.dataplane.random_streams import make_stream_key, uniform
 
-Item = TypeVar("Item")
+ItemT = TypeVar("ItemT")
 
 
 class SwarmRandomStreams:
@@ -45,7 +45,7 @@ class SwarmRandomStreams:
         """Draw an integer from 0 to `stop - 1`."""
         return min(int(self.uniform(entity, purpose) * stop), stop - 1)
 
-    def choice(self, entity: str, purpose: str, items: Sequence[Item]) -> Item:
+    def choice(self, entity: str, purpose: str, items: Sequence[ItemT]) -> ItemT:
         """Pick one of the items with equal probability."""
         return items[self.randrange(entity, purpose, len(items))]
 

@@ -18,9 +18,9 @@ from netsim.core.jit.records import Row
 Bools = npt.NDArray[np.bool_]
 
 #: First index of the arrays that have one value for each direction of a node's link.
-TX, RX = 0, 1
+DIRECTION_TX, DIRECTION_RX = 0, 1
 #: Second index of `UnderlayArrays.layers`; see `TransmitterGroups.layers`.
-ZONE, EGRESS_GROUP, INGRESS_GROUP = range(3)
+LAYER_ZONE_COLUMN, LAYER_EGRESS_GROUP_COLUMN, LAYER_INGRESS_GROUP_COLUMN = range(3)
 
 
 class FabricState(Row, line=False):
@@ -84,15 +84,18 @@ def get_extra_delay_ps(links, src, dst):
     if src == dst:
         return 0
     delay_ps = (
-        links.link_delay_ps[TX, src]
-        + links.link_delay_ps[RX, dst]
+        links.link_delay_ps[DIRECTION_TX, src]
+        + links.link_delay_ps[DIRECTION_RX, dst]
         + links.daemon_delay_ps[src]
         + links.daemon_delay_ps[dst]
     )
     layers = links.layers
     for layer in range(len(layers)):
-        if layers[layer, ZONE, src] != layers[layer, ZONE, dst]:
-            egress, ingress = layers[layer, EGRESS_GROUP, src], layers[layer, INGRESS_GROUP, dst]
+        if layers[layer, LAYER_ZONE_COLUMN, src] != layers[layer, LAYER_ZONE_COLUMN, dst]:
+            egress, ingress = (
+                layers[layer, LAYER_EGRESS_GROUP_COLUMN, src],
+                layers[layer, LAYER_INGRESS_GROUP_COLUMN, dst],
+            )
             delay_ps += links.queue_delay_ps[egress] + links.queue_delay_ps[ingress]
     return delay_ps
 
@@ -119,10 +122,15 @@ def get_round_trip_ps(links, src, dst):
 @entry_point
 def get_delivery_probability(links, src, dst):
     """Return the probability that a packet is neither lost on a link nor dropped by a queue."""
-    probability = (1 - links.loss_rate[TX, src]) * (1 - links.loss_rate[RX, dst])
+    probability = (1 - links.loss_rate[DIRECTION_TX, src]) * (
+        1 - links.loss_rate[DIRECTION_RX, dst]
+    )
     layers, drop_rate = links.layers, links.queue_drop_rate
     for layer in range(len(layers)):
-        if layers[layer, ZONE, src] != layers[layer, ZONE, dst]:
-            egress, ingress = layers[layer, EGRESS_GROUP, src], layers[layer, INGRESS_GROUP, dst]
+        if layers[layer, LAYER_ZONE_COLUMN, src] != layers[layer, LAYER_ZONE_COLUMN, dst]:
+            egress, ingress = (
+                layers[layer, LAYER_EGRESS_GROUP_COLUMN, src],
+                layers[layer, LAYER_INGRESS_GROUP_COLUMN, dst],
+            )
             probability *= (1 - drop_rate[egress]) * (1 - drop_rate[ingress])
     return probability

@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from netsim.core.time_units import PS_PER_S
-from netsim.simulation.controlplane.managers.autoscale import LoadReaction, ScalingDecision
+from netsim.simulation.controlplane.managers.autoscale import LoadTriggeredEvent, ScalingDecision
 from netsim.simulation.controlplane.swarm import SwarmCluster
 
 
 def collect_service_counters(
-    swarm: SwarmCluster, reactions: Sequence[LoadReaction] = ()
+    swarm: SwarmCluster, reactions: Sequence[LoadTriggeredEvent] = ()
 ) -> dict[str, dict[str, float | None]]:
     """Return the current counters of all jobs and autoscaled services.
 

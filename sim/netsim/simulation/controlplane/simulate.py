@@ -17,14 +17,14 @@ from netsim.simulation.controlplane.faults.injection import FaultInjector
 from netsim.simulation.controlplane.faults.operations import OperationRunner
 from netsim.simulation.controlplane.faults.power import NodePower
 from netsim.simulation.controlplane.kv.cluster import KvCluster
-from netsim.simulation.controlplane.link_feedback import SAMPLES_PER_TICK, LinkLoadTrace
-from netsim.simulation.controlplane.managers.autoscale import LoadReaction
-from netsim.simulation.controlplane.outcomes import evaluate_outcomes
+from netsim.simulation.controlplane.link_feedback import LINK_SAMPLES_PER_GOSSIP_TICK, LinkLoadTrace
+from netsim.simulation.controlplane.managers.autoscale import LoadTriggeredEvent
+from netsim.simulation.controlplane.outcomes import evaluate_recovery_outcomes
 from netsim.simulation.controlplane.service_counters import collect_service_counters
 from netsim.simulation.controlplane.swarm import SwarmCluster
 
 #: The number of intervals in the time series of a run.
-TIME_SLICES = 60
+TIME_SLICES_PER_RUN = 60
 
 
 def simulate_control_plane(
@@ -62,13 +62,13 @@ def simulate_control_plane(
         complete=swarm.env.now >= scenario.duration,
         simulated_ps=swarm.env.now + scenario.warmup_ps,
         events=0,
-        slice_ps=max(1, scenario.duration // TIME_SLICES),
+        slice_ps=max(1, scenario.duration // TIME_SLICES_PER_RUN),
         workloads={},
         resources={},
         timeline=swarm.timeline,
         failovers=collect_failovers(swarm),
-        outcomes=evaluate_outcomes(swarm),
-        removed_by_node_s=collect_removal_times(swarm),
+        outcomes=evaluate_recovery_outcomes(swarm),
+        removed_by_node_s=collect_backend_removal_times(swarm),
         services=collect_service_counters(swarm),
     )
 
@@ -86,7 +86,7 @@ def collect_failovers(swarm: SwarmCluster) -> list[dict[str, str | float | None]
     ]
 
 
-def collect_removal_times(swarm: SwarmCluster) -> list[dict[str, float]]:
+def collect_backend_removal_times(swarm: SwarmCluster) -> list[dict[str, float]]:
     """Return, for each event, how long each node took to stop using the lost tasks (s)."""
     return [
         {
@@ -101,7 +101,7 @@ def build_swarm(
     model: Model,
     seed: int,
     replication: int,
-    reactions: Sequence[LoadReaction] = (),
+    reactions: Sequence[LoadTriggeredEvent] = (),
     link_load: LinkLoadTrace | None = None,
     cpu_usage: CpuUsageTrace | None = None,
 ) -> SwarmCluster:
@@ -134,7 +134,7 @@ def build_swarm(
     return swarm
 
 
-def _replay_reaction(swarm: SwarmCluster, reaction: LoadReaction) -> ProcessSteps:
+def _replay_reaction(swarm: SwarmCluster, reaction: LoadTriggeredEvent) -> ProcessSteps:
     yield swarm.env.timeout(reaction.at_ps - swarm.env.now)
     if isinstance(reaction, OomKills):
         swarm.oom_killer.replay_kills(reaction)
@@ -147,5 +147,5 @@ def _replay_congestion(swarm: SwarmCluster, trace: LinkLoadTrace) -> ProcessStep
     for at_ps, delay_steps, full_samples in trace.changes:
         yield swarm.env.timeout(at_ps - swarm.env.now)
         delay_ps = delay_steps.astype(np.int64) * trace.delay_step_ps
-        if swarm.underlay.set_congestion(delay_ps, full_samples / SAMPLES_PER_TICK):
+        if swarm.underlay.set_congestion(delay_ps, full_samples / LINK_SAMPLES_PER_GOSSIP_TICK):
             swarm.on_connectivity_change()

@@ -31,7 +31,7 @@ from netsim.simulation.controlplane.managers.raft import RaftGroup
 from netsim.simulation.controlplane.managers.scheduler import TaskScheduler
 from netsim.simulation.controlplane.managers.store import StoredService, StoredTask, TaskState
 from netsim.simulation.controlplane.managers.tasks import TaskLifecycle
-from netsim.simulation.controlplane.managers.updates import Updater
+from netsim.simulation.controlplane.managers.updates import ServiceUpdater
 from netsim.simulation.controlplane.pending_reasons import RecoveryBlockers
 
 
@@ -77,7 +77,7 @@ class SwarmCluster(SwarmComponent):
         )
         self.orchestrator = Orchestrator(context, self.raft, self.tasks, self.blockers)
         self.jobs = JobOrchestrator(context, self.orchestrator, self.failovers)
-        self.updater = Updater(context, self.jobs, self.blockers, self.failovers)
+        self.updater = ServiceUpdater(context, self.jobs, self.blockers, self.failovers)
 
         self.cpus = NodeCpus(context, on_daemon_slow=self.membership.wake)
         self.oom_killer = OomKiller(context)

@@ -84,7 +84,7 @@ class TransmitterGroups:
         ingress: Mapping[str, tuple[str, ...]],
     ) -> None:
         """Add a topology level, given each node's zone and the transmitters of each zone."""
-        zone_ids = number_distinct(zones)
+        zone_ids = assign_ids_to_names(zones)
         first_egress = len(self.resources)
         self.resources += [egress.get(zone, ()) for zone in dict.fromkeys(zones)]
         first_ingress = len(self.resources)
@@ -117,7 +117,7 @@ class TransmitterGroups:
             )
 
 
-def number_distinct(names: list[str]) -> Ints:
+def assign_ids_to_names(names: list[str]) -> Ints:
     """Replace each name with an ID, counting from 0 in order of first appearance."""
     ids: dict[str, int] = {}
     return np.array([ids.setdefault(name, len(ids)) for name in names], np.int64)

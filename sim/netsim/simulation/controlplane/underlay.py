@@ -15,7 +15,7 @@ from netsim.network.model.entities import Model
 from netsim.network.model.fabric import rack_of, site_of
 from netsim.simulation.controlplane import reachability
 from netsim.simulation.controlplane.reachability import Bools, FabricState, UnderlayArrays
-from netsim.simulation.controlplane.transmitters import TransmitterGroups, number_distinct
+from netsim.simulation.controlplane.transmitters import TransmitterGroups, assign_ids_to_names
 
 #: One-way delay through the network stacks of two idle hosts: half of an 80 us round trip.
 HOST_STACK_DELAY_PS = 40_000_000
@@ -35,7 +35,7 @@ class Underlay:
         rejoin_errors: Why a restarted node could not rejoin: "locked" or "expired".
         tx_up: Whether the node's link can send.
         rx_up: Whether the node's link can receive.
-        loss_rate: Packet loss, by direction (`TX`, `RX`) and node.
+        loss_rate: Packet loss, by direction (`DIRECTION_TX`, `DIRECTION_RX`) and node.
         link_delay_ps: Added delay, by direction and node.
         rate_limit_bps: Reduced bandwidth, by direction and node; 0 means the NIC's full rate.
         daemon_delay_ps: Time that a message waits for a busy dockerd.
@@ -87,8 +87,8 @@ class Underlay:
             self.tx_up,
             self.rx_up,
             self.partition_side,
-            number_distinct([rack_of(model, node) for node in nodes]),
-            number_distinct(node_sites),
+            assign_ids_to_names([rack_of(model, node) for node in nodes]),
+            assign_ids_to_names(node_sites),
             np.array(wan_delay_ps, np.int64),
             self.link_delay_ps,
             self.daemon_delay_ps,

@@ -60,12 +60,12 @@ def apply_address_reuse(
         commands: The control plane's journal.
         start_ps: The start of the warm-up.
     """
-    history = _LeaseHistory(model, commands, start_ps)
+    history = _AddressLeaseHistory(model, commands, start_ps)
     delayed_listings: dict[str, dict[str, Ints]] = {}  # By task and network.
     extra: list[DataPlaneCommand] = []
     for network, leases in history.find_reused_addresses():
         for index, lease in enumerate(leases[1:], 1):
-            listed_ps = _compute_listing_times(lease, leases[:index])
+            listed_ps = _compute_backend_listing_times(lease, leases[:index])
             if (listed_ps > lease.learned_ps).any():
                 delayed_listings.setdefault(lease.task.name, {})[network] = listed_ps
             extra += _block_misrouted_traffic(lease, leases[:index], listed_ps, network)
@@ -75,13 +75,13 @@ def apply_address_reuse(
         name = command.subject
         if command.kind == CommandKind.BACKEND_ADD and name in delayed_listings:
             networks, related = model.tasks[name].addresses, history.backend_commands[name]
-            yield from _delay_addition(command, networks, delayed_listings[name], related)
+            yield from _delay_backend_addition(command, networks, delayed_listings[name], related)
         else:
             yield command
     yield from extra
 
 
-class _LeaseHistory:
+class _AddressLeaseHistory:
     """Reconstructs from the journal which tasks had each address."""
 
     def __init__(self, model: Model, commands: Sequence[DataPlaneCommand], start_ps: int) -> None:
@@ -152,7 +152,7 @@ class _LeaseHistory:
         )
 
 
-def _compute_listing_times(lease: AddressLease, earlier: Sequence[AddressLease]) -> Ints:
+def _compute_backend_listing_times(lease: AddressLease, earlier: Sequence[AddressLease]) -> Ints:
     """Return when each node's load balancer gives the task a separate backend."""
     times_ps = lease.learned_ps
     for old in earlier:
@@ -161,7 +161,7 @@ def _compute_listing_times(lease: AddressLease, earlier: Sequence[AddressLease])
     return times_ps
 
 
-def _compute_misrouting_ends(lease: AddressLease, earlier: Sequence[AddressLease]) -> Ints:
+def _compute_misrouting_end_times(lease: AddressLease, earlier: Sequence[AddressLease]) -> Ints:
     """Return until when each node has an older entry that sends the address to another host."""
     times_ps = np.zeros(len(lease.learned_ps), np.int64)
     for old in earlier:
@@ -173,7 +173,7 @@ def _compute_misrouting_ends(lease: AddressLease, earlier: Sequence[AddressLease
 def _compute_reachable_times(lease: AddressLease, earlier: Sequence[AddressLease]) -> Ints:
     """Return from when each node's packets for the address reach the task."""
     return np.maximum(
-        np.maximum(lease.learned_ps, lease.start_ps), _compute_misrouting_ends(lease, earlier)
+        np.maximum(lease.learned_ps, lease.start_ps), _compute_misrouting_end_times(lease, earlier)
     )
 
 
@@ -184,10 +184,10 @@ def _block_misrouted_traffic(
     reachable_ps = _compute_reachable_times(lease, earlier)
     is_misrouted = (reachable_ps > listed_ps) & (listed_ps < NEVER_PS)
     if is_misrouted.any():
-        yield _set_holder(
+        yield _build_address_holder_command(
             lease, network, AddressHolder.UNUSED, np.where(is_misrouted, lease.start_ps, NEVER_PS)
         )
-        yield _set_holder(
+        yield _build_address_holder_command(
             lease,
             network,
             AddressHolder.TASK,
@@ -203,7 +203,7 @@ def _redirect_stale_traffic(
     since_ps = _compute_reachable_times(new, leases[: leases.index(new)])
     if old.task.node.name == new.task.node.name:
         via_old_ps = np.maximum(
-            new.start_ps, _compute_misrouting_ends(old, leases[: leases.index(old)])
+            new.start_ps, _compute_misrouting_end_times(old, leases[: leases.index(old)])
         )
         since_ps = np.where(
             via_old_ps < old.forgotten_ps, np.minimum(since_ps, via_old_ps), since_ps
@@ -215,16 +215,16 @@ def _redirect_stale_traffic(
         return
     times_ps = np.where(is_affected, since_ps, NEVER_PS)
     if old.task.service == new.task.service:
-        yield _set_holder(old, network, AddressHolder.TASK, times_ps, new)
+        yield _build_address_holder_command(old, network, AddressHolder.TASK, times_ps, new)
     else:
-        yield _set_holder(old, network, AddressHolder.OTHER_CONTAINER, times_ps)
+        yield _build_address_holder_command(old, network, AddressHolder.OTHER_CONTAINER, times_ps)
         if new.end_ps < NEVER_PS:
-            yield _set_holder(
+            yield _build_address_holder_command(
                 old, network, AddressHolder.UNUSED, np.where(is_affected, new.end_ps, NEVER_PS)
             )
 
 
-def _set_holder(
+def _build_address_holder_command(
     lease: AddressLease,
     network: str,
     kind: AddressHolder,
@@ -243,7 +243,7 @@ def _set_holder(
     )
 
 
-def _delay_addition(
+def _delay_backend_addition(
     command: DataPlaneCommand,
     networks: Iterable[str],
     listed_ps: dict[str, Ints],

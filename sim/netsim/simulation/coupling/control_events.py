@@ -17,15 +17,17 @@ from netsim.simulation.controlplane.agents.dockerd_cpu import DockerdCpu
 from netsim.simulation.controlplane.agents.memory import ContainerProcess
 from netsim.simulation.controlplane.agents.pulls import ImagePulls
 from netsim.simulation.controlplane.cpu_feedback import CpuUsageTrace
-from netsim.simulation.controlplane.faults.lb_health_checks import build_node_check_commands
+from netsim.simulation.controlplane.faults.lb_health_checks import (
+    build_ingress_health_check_commands,
+)
 from netsim.simulation.controlplane.link_feedback import LinkLoadTrace
-from netsim.simulation.controlplane.managers.autoscale import LoadReaction
-from netsim.simulation.controlplane.outcomes import evaluate_outcomes
+from netsim.simulation.controlplane.managers.autoscale import LoadTriggeredEvent
+from netsim.simulation.controlplane.outcomes import evaluate_recovery_outcomes
 from netsim.simulation.controlplane.service_counters import collect_service_counters
 from netsim.simulation.controlplane.simulate import (
     build_swarm,
+    collect_backend_removal_times,
     collect_failovers,
-    collect_removal_times,
 )
 from netsim.simulation.coupling.address_reuse import apply_address_reuse
 from netsim.simulation.coupling.host_ports import build_host_port_commands, build_localhost_commands
@@ -80,7 +82,7 @@ def run_control_plane(
     model: Model,
     seed: int,
     replication: int,
-    reactions: Sequence[LoadReaction] = (),
+    reactions: Sequence[LoadTriggeredEvent] = (),
     link_load: LinkLoadTrace | None = None,
     cpu_usage: CpuUsageTrace | None = None,
 ) -> ControlPlaneTrace:
@@ -89,7 +91,10 @@ def run_control_plane(
     swarm = build_swarm(model, seed, replication, reactions, link_load, cpu_usage)
     swarm.env.run(scenario.duration)
     timeline, failovers = list(swarm.timeline), collect_failovers(swarm)
-    removal_times, outcomes = collect_removal_times(swarm), evaluate_outcomes(swarm)
+    removal_times, outcomes = (
+        collect_backend_removal_times(swarm),
+        evaluate_recovery_outcomes(swarm),
+    )
     service_counters = collect_service_counters(swarm, reactions)
     # Requests that are in flight at the end still need commands while they drain.
     swarm.env.run(scenario.duration + MAX_DRAIN_PS)
@@ -101,7 +106,7 @@ def run_control_plane(
         *apply_address_reuse(full_model, journal, start_ps),
         *build_localhost_commands(full_model, runtime_names, journal, start_ps),
         *build_network_move_commands(full_model, journal, start_ps),
-        *build_node_check_commands(model, journal),
+        *build_ingress_health_check_commands(model, journal),
         *build_host_port_commands(full_model, runtime_names, journal, start_ps),
         *_build_vip_commands(scenario, swarm.journal.vip_holders, start_ps),
     ]

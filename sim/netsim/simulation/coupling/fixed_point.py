@@ -31,7 +31,10 @@ from netsim.simulation.controlplane.cpu_feedback import (
 )
 from netsim.simulation.controlplane.gossip.traffic import build_idle_gossip_commands
 from netsim.simulation.controlplane.link_feedback import LinkLoadRecorder, LinkLoadTrace
-from netsim.simulation.controlplane.managers.autoscale import LoadReaction, LoadReactionFinder
+from netsim.simulation.controlplane.managers.autoscale import (
+    LoadTriggeredEvent,
+    LoadTriggeredEventFinder,
+)
 from netsim.simulation.controlplane.transmitters import TransmitterGroups
 from netsim.simulation.coupling.control_events import (
     ControlPlaneCache,
@@ -48,7 +51,7 @@ from netsim.simulation.dataplane.engine import (
 from netsim.simulation.dataplane.setup.topology import Topology
 
 #: After this many repeated passes, the last one is accepted with a warning.
-MAX_PASSES = 12
+MAX_FIXED_POINT_PASSES = 12
 
 
 def simulate_with_control_plane(
@@ -117,10 +120,10 @@ class FixedPointIteration:
         self.progress, self.keep_requests, self.cache = progress, keep_requests, cache
         self.transmitters = TransmitterGroups(model)
         self.start_ps = -model.scenario.warmup_ps
-        self.reactions: list[LoadReaction] = []
+        self.reactions: list[LoadTriggeredEvent] = []
         self.link_load: LinkLoadTrace | None = None
         self.cpu_usage: CpuUsageTrace | None = None
-        self.cpu_feedback_count, self.passes_left = 0, MAX_PASSES
+        self.cpu_feedback_count, self.passes_left = 0, MAX_FIXED_POINT_PASSES
         self.warnings: list[Message] = []
 
     def run(self) -> RunRecord:
@@ -157,7 +160,7 @@ class FixedPointIteration:
 
     def run_data_plane(
         self, trace: ControlPlaneTrace
-    ) -> tuple[DataPlane, LinkLoadTrace, CpuUsageRecorder, LoadReaction | None]:
+    ) -> tuple[DataPlane, LinkLoadTrace, CpuUsageRecorder, LoadTriggeredEvent | None]:
         """Run a data plane to the end of the measured period, or to the first new reaction."""
         world = Topology(
             self.scenario,
@@ -180,7 +183,7 @@ class FixedPointIteration:
             partial(cpus.advance, run_until=links.advance) if trace.machines else links.advance
         )
         plane.apply(trace.commands)
-        finder = LoadReactionFinder(trace.model, trace.processes, self.reactions)
+        finder = LoadTriggeredEventFinder(trace.model, trace.processes, self.reactions)
         reaction = finder.run_until_reaction(plane, advance)
         return plane, links.trace.enforce_fifo_order(), cpus, reaction
 
@@ -208,7 +211,9 @@ class FixedPointIteration:
 
     def _should_repeat(self, old: ControlPlaneTrace, new: ControlPlaneTrace, until_ps: int) -> bool:
         """Return whether changed commands call for another data plane pass that is possible."""
-        since_ps = find_first_difference(old.commands, new.commands, self.start_ps, until_ps)
+        since_ps = find_first_command_difference(
+            old.commands, new.commands, self.start_ps, until_ps
+        )
         if since_ps is None:
             return False
         self.passes_left -= 1
@@ -222,7 +227,9 @@ class FixedPointIteration:
         if self.passes_left <= 0:
             since_s, run = since_ps / PS_PER_S, self.replication + 1
             self.warnings.append(
-                message("swarm.not_converged", passes=MAX_PASSES, since_s=since_s, run=run)
+                message(
+                    "swarm.not_converged", passes=MAX_FIXED_POINT_PASSES, since_s=since_s, run=run
+                )
             )
         return self.passes_left > 0
 
@@ -250,7 +257,7 @@ def _may_pull_images(scenario: Scenario) -> bool:
     )
 
 
-def find_first_difference(
+def find_first_command_difference(
     first: Sequence[DataPlaneCommand],
     second: Sequence[DataPlaneCommand],
     start_ps: int,
@@ -260,11 +267,13 @@ def find_first_difference(
 
     Commands at `start_ps` are ignored, because they only declare the tasks that will exist.
     """
-    differences = set(_list_effects(first, until_ps)) ^ set(_list_effects(second, until_ps))
+    differences = set(_list_command_effects(first, until_ps)) ^ set(
+        _list_command_effects(second, until_ps)
+    )
     return min((at_ps for at_ps, _ in differences if at_ps > start_ps), default=None)
 
 
-def _list_effects(
+def _list_command_effects(
     commands: Sequence[DataPlaneCommand], until_ps: int
 ) -> Iterator[tuple[int, object]]:
     """Yield the time and content of each command, once per node if its time differs by node."""

@@ -21,7 +21,7 @@ from netsim.network.path.reachability import Reachability, resolve_target, uses_
 from netsim.scenario.schema.work import LOCALHOST
 from netsim.simulation.controlplane.faults.lb_health_checks import (
     HealthCheckTarget,
-    PeriodsPs,
+    TimeIntervalsPs,
     find_ingress_outages,
     run_health_checks,
 )
@@ -68,19 +68,21 @@ def build_host_port_commands(
             routes.setdefault(service, route)
     end_ps = scenario.duration + MAX_DRAIN_PS
     for route in routes.values():
-        for target in _list_targets(model, route, runtime_tasks, commands, outages, start_ps):
+        for target in _list_host_port_targets(
+            model, route, runtime_tasks, commands, outages, start_ps
+        ):
             statuses = (
                 () if check is None else run_health_checks(target, check, rtt_ps, start_ps, end_ps)
             )
-            yield from _build_listing_commands(target, statuses, start_ps)
+            yield from _build_lb_rotation_commands(target, statuses, start_ps)
 
 
-def _list_targets(
+def _list_host_port_targets(
     model: Model,
     route: Reachability,
     runtime_tasks: Collection[str],
     commands: Sequence[DataPlaneCommand],
-    outages: Mapping[str, PeriodsPs],
+    outages: Mapping[str, TimeIntervalsPs],
     start_ps: int,
 ) -> list[HostPortTarget]:
     """Return every address at which a route has a task at some time."""
@@ -107,7 +109,7 @@ def _list_targets(
     return list(targets.values())
 
 
-def _build_listing_commands(
+def _build_lb_rotation_commands(
     target: HostPortTarget, status_changes: Iterable[tuple[int, bool]], start_ps: int
 ) -> Iterator[DataPlaneCommand]:
     """Keep the target's current owner listed for as long as the target is in rotation."""
@@ -147,7 +149,7 @@ def build_localhost_commands(
         route = resolve_target(model, node, address)
         if route.kind != "proxy":
             continue
-        (target,) = _list_targets(model, route, runtime_tasks, commands, {}, start_ps)
+        (target,) = _list_host_port_targets(model, route, runtime_tasks, commands, {}, start_ps)
         for at_ps, name in target.tasks:
             times_ps = np.full(len(model.nodes), NEVER_PS, np.int64)
             times_ps[model.nodes[node].index] = at_ps

@@ -24,7 +24,7 @@ from netsim.scenario.call_graph import iter_calls
 from netsim.simulation.dataplane.commands import NEVER_PS, CommandKind, DataPlaneCommand
 
 #: A time (ps), a network, and the change in a number of endpoints or names on that network.
-CountChange = tuple[int, str, int]
+NetworkCountChange = tuple[int, str, int]
 
 
 def build_network_move_commands(
@@ -41,7 +41,7 @@ def build_network_move_commands(
         o.connect or o.disconnect or o.list_network_updates() for o in model.scenario.operations
     ):
         return
-    history = _AttachmentHistory(model, commands, start_ps)
+    history = _NetworkAttachmentHistory(model, commands, start_ps)
     for source, target in dict.fromkeys(_list_sources_and_targets(model)):
         selector = network_selector(model, source, target)
         if selector == NetworkSelector.FIXED:
@@ -69,13 +69,13 @@ def _list_sources_and_targets(model: Model) -> Iterator[tuple[str, str]]:
         yield from ((task.name, call.to) for _, call in iter_calls(task.spec))
 
 
-class _AttachmentHistory:
+class _NetworkAttachmentHistory:
     """The networks of each container, and the names that each node can resolve, over time."""
 
     def __init__(self, model: Model, commands: Sequence[DataPlaneCommand], start_ps: int) -> None:
         self.model = model
         self.start_ps = start_ps
-        self._attachments: dict[str, list[CountChange]] = {}
+        self._attachments: dict[str, list[NetworkCountChange]] = {}
         self._name_commands: dict[str, list[DataPlaneCommand]] = {}
         self._backend_commands: dict[str, list[DataPlaneCommand]] = {}
         for command in commands:
@@ -135,7 +135,7 @@ class _AttachmentHistory:
                 current = first
                 yield at_ps, first
 
-    def _list_name_changes(self, node: int, name: str) -> Iterator[CountChange]:
+    def _list_name_changes(self, node: int, name: str) -> Iterator[NetworkCountChange]:
         """Yield when a node learns or forgets a name. A service's name counts once per task."""
         model = self.model
         if name in model.containers:

@@ -20,9 +20,9 @@ from netsim.network.model.entities import Model
 from netsim.simulation.runner.workload_size import WorkloadSize, load_unit_costs
 
 #: The cost items of setting up a data plane.
-SETUP_ITEMS = ("dataplane", "resource", "client", "backend_change")
+SETUP_COST_ITEM_NAMES = ("dataplane", "resource", "client", "backend_change")
 #: The cost items of the control plane. Under load it runs first, so it counts as setup.
-CONTROL_PLANE_ITEMS = (
+CONTROL_PLANE_COST_ITEM_NAMES = (
     "control_plane",
     "managed_task",
     "node_second",
@@ -31,7 +31,7 @@ CONTROL_PLANE_ITEMS = (
     "task_notification",
 )
 #: The cost items of simulating traffic event by event.
-TRAFFIC_ITEMS = (
+TRAFFIC_COST_ITEM_NAMES = (
     "simulated_second",
     "request",
     "event",
@@ -42,7 +42,10 @@ TRAFFIC_ITEMS = (
     "route",
 )
 #: The files that hold a container's memory limit, for cgroup v2 and v1.
-CGROUP_LIMIT_FILES = ("/sys/fs/cgroup/memory.max", "/sys/fs/cgroup/memory/memory.limit_in_bytes")
+CGROUP_MEMORY_LIMIT_FILES = (
+    "/sys/fs/cgroup/memory.max",
+    "/sys/fs/cgroup/memory/memory.limit_in_bytes",
+)
 
 
 class RunCost(NamedTuple):
@@ -90,11 +93,11 @@ def estimate_cost(size: WorkloadSize, engine: str) -> RunCost:
     def total(items: Iterable[str], unit: str) -> float:
         return sum(size[item] * unit_costs.get(f"{item}_{unit}", 0.0) for item in items)
 
-    setup_items = (*SETUP_ITEMS, *CONTROL_PLANE_ITEMS)
-    traffic_items = TRAFFIC_ITEMS if engine in ("fast", "reference") else ()
+    setup_items = (*SETUP_COST_ITEM_NAMES, *CONTROL_PLANE_COST_ITEM_NAMES)
+    traffic_items = TRAFFIC_COST_ITEM_NAMES if engine in ("fast", "reference") else ()
     setup_s, simulation_s = total(setup_items, "s"), total(traffic_items, "s")
     if engine == "swarm":
-        setup_s, simulation_s = 0.0, total(CONTROL_PLANE_ITEMS, "s")
+        setup_s, simulation_s = 0.0, total(CONTROL_PLANE_COST_ITEM_NAMES, "s")
     elif engine == "reference":
         simulation_s = size["event"] * unit_costs["interpreted_event_s"]
     return RunCost(
@@ -122,13 +125,13 @@ def get_memory_limit_bytes() -> float:
     limits = [math.inf]
     with suppress(AttributeError, ValueError, OSError):
         limits.append(os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE"))
-    for file in CGROUP_LIMIT_FILES:
+    for file in CGROUP_MEMORY_LIMIT_FILES:
         with suppress(OSError, ValueError):  # Without a limit, the file contains "max".
             limits.append(int(Path(file).read_text(encoding="ascii")))
     return min(limit for limit in limits if limit > 0)
 
 
-def check_memory(model: Model, cost: RunCost, replications: int, jobs: int) -> None:
+def check_fits_in_memory(model: Model, cost: RunCost, replications: int, jobs: int) -> None:
     """Check that a simulation fits in memory.
 
     Args:

@@ -23,11 +23,11 @@ from netsim.core.process_pool import create_process_pool
 
 POLL_INTERVAL_S = 0.2
 #: A task is given up after this many workers died while running it.
-MAX_WORKER_DEATHS = 3
+MAX_WORKER_DEATHS_PER_TASK = 3
 #: Long enough for a TCP handshake whose first packets are lost.
 DASK_CONNECT_TIMEOUT_S = 5.0
 #: Tasks whose number is below this can report their progress.
-PROGRESS_SLOTS = 10_000
+MAX_TASKS_REPORTING_PROGRESS = 10_000
 
 TaskResult = TypeVar("TaskResult")
 
@@ -48,7 +48,7 @@ class WorkerChannel:
     """
 
     stop_flag: Any = field(default_factory=ctypes.c_bool)
-    progress: Any = field(default_factory=ctypes.c_double * PROGRESS_SLOTS)
+    progress: Any = field(default_factory=ctypes.c_double * MAX_TASKS_REPORTING_PROGRESS)
 
     def should_stop(self) -> bool:
         """Return whether the running tasks should end early."""
@@ -59,7 +59,7 @@ class WorkerChannel:
 worker_channel = WorkerChannel()
 
 
-def _attach_channel(channel: WorkerChannel) -> None:
+def _init_worker_channel(channel: WorkerChannel) -> None:
     vars(worker_channel).update(vars(channel))
 
 
@@ -150,8 +150,8 @@ class WorkerPool:
     def _start_workers(self) -> Executor:
         if isinstance(self.workers, str):
             return self._connect_to_dask(self.workers)
-        self.channel = WorkerChannel(RawValue("b"), RawArray("d", PROGRESS_SLOTS))
-        executor = create_process_pool(self.workers, _attach_channel, self.channel)
+        self.channel = WorkerChannel(RawValue("b"), RawArray("d", MAX_TASKS_REPORTING_PROGRESS))
+        executor = create_process_pool(self.workers, _init_worker_channel, self.channel)
         self._cleanup.callback(executor.shutdown, cancel_futures=True)
         return executor
 
@@ -171,5 +171,5 @@ class WorkerPool:
                 "netsim: the Dask scheduler has no workers yet. To start one, run: dask worker %s",
                 address,
             )
-        executor: Executor = client.get_executor(pure=False, retries=MAX_WORKER_DEATHS)
+        executor: Executor = client.get_executor(pure=False, retries=MAX_WORKER_DEATHS_PER_TASK)
         return executor

@@ -46,7 +46,7 @@ faults: [{at: 1s, crash: node-3}]
 """
 
 #: The entry points that every simulation calls.
-CORE_ENTRY_POINTS = (
+ENTRY_POINTS_OF_EVERY_RUN = (
     loop.advance,
     aggregate_requests,
     requests.schedule_user_request,
@@ -54,7 +54,7 @@ CORE_ENTRY_POINTS = (
     meters.finalize_counters,
 )
 #: The entry points that most scenarios call, including the simulated node failure.
-COMMON_ENTRY_POINTS = (
+ENTRY_POINTS_OF_MOST_RUNS = (
     table._schedule_changes,
     table._rehash,
     meters.sample_links,
@@ -85,7 +85,7 @@ ENTRY_POINT_MODULES = (
     table,
 )
 #: The argument types of entry points, by parameter name. All other parameters are integers.
-TYPE_BY_PARAMETER: dict[str, jit_types.JitType] = {
+JIT_TYPE_BY_PARAMETER_NAME: dict[str, jit_types.JitType] = {
     "run": jit_types.get_record_type(RunState),
     "time_factor": jit_types.FLOAT,
     **dict.fromkeys(
@@ -101,11 +101,11 @@ TYPE_BY_PARAMETER: dict[str, jit_types.JitType] = {
 }
 
 #: Receives the fraction that is compiled and the estimated seconds left.
-CompileCallback = Callable[[float, float], None]
+CompileProgressCallback = Callable[[float, float], None]
 
 
 def precompile_engine(
-    on_progress: CompileCallback | None = None,
+    on_progress: CompileProgressCallback | None = None,
     scenario: Scenario | None = None,
     *,
     everything: bool = False,
@@ -121,15 +121,15 @@ def precompile_engine(
         The elapsed time in seconds.
     """
     start_s = time.perf_counter()
-    functions, units = list(CORE_ENTRY_POINTS), []
+    functions, units = list(ENTRY_POINTS_OF_EVERY_RUN), []
     if everything:
         functions += _list_entry_points(*ENTRY_POINT_MODULES)
         units = list(lazy_units.ALL_UNITS)
     elif scenario is not None:
-        functions += COMMON_ENTRY_POINTS
+        functions += ENTRY_POINTS_OF_MOST_RUNS
         functions += _list_entry_points(message_queues) if scenario.queues else []
         units = lazy_units.list_needed_units(scenario)
-    jobs = [*map(_create_job, dict.fromkeys(functions)), *(unit.job for unit in units)]
+    jobs = [*map(_create_compile_job, dict.fromkeys(functions)), *(unit.job for unit in units)]
     compile_ahead(jobs, on_progress)
     if everything:
         _compile_control_plane()
@@ -152,10 +152,10 @@ def _list_entry_points(*modules: ModuleType) -> list[CompiledFunction]:
     ]
 
 
-def _create_job(function: CompiledFunction) -> CompileJob:
+def _create_compile_job(function: CompiledFunction) -> CompileJob:
     names = inspect.signature(function).parameters
     return CompileJob(
         function,
-        tuple(TYPE_BY_PARAMETER.get(name, jit_types.INT) for name in names),
+        tuple(JIT_TYPE_BY_PARAMETER_NAME.get(name, jit_types.INT) for name in names),
         emit_python_entry,
     )

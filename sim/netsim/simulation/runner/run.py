@@ -23,7 +23,7 @@ from netsim.simulation.controlplane.simulate import simulate_control_plane as si
 from netsim.simulation.coupling.control_events import ControlPlaneCache
 from netsim.simulation.coupling.fixed_point import simulate_with_control_plane as simulate_coupled
 from netsim.simulation.dataplane.engine import DataPlane, create_interpreted_plane, simulate
-from netsim.simulation.runner.cost_model import RunCost, check_memory, estimate_cost
+from netsim.simulation.runner.cost_model import RunCost, check_fits_in_memory, estimate_cost
 from netsim.simulation.runner.executor import WorkerPool, worker_channel
 from netsim.simulation.runner.precompile import precompile_engine
 from netsim.simulation.runner.stopping import StoppingRule
@@ -31,7 +31,7 @@ from netsim.simulation.runner.workload_size import estimate_workload_size
 
 #: Receives the fraction of the work that is done, from 0 to 1.
 ProgressCallback = Callable[[float], None]
-ENGINES = ("fast", "reference", "flow", "auto")
+ENGINE_NAMES = ("fast", "reference", "flow", "auto")
 #: `auto` prefers the exact engine unless its estimated run time exceeds this.
 MAX_FAST_ENGINE_TIME_S = 300
 #: Garbage collection between replications may take at most this fraction of the run time.
@@ -78,9 +78,9 @@ def resolve_engine(name: str) -> str:
     """Validate an engine name, and replace `auto` with its usual choice, `fast`.
 
     Raises:
-        EngineError: The name is not in `ENGINES`.
+        EngineError: The name is not in `ENGINE_NAMES`.
     """
-    if name not in ENGINES:
+    if name not in ENGINE_NAMES:
         raise EngineError(f'unknown engine "{name}": use auto, fast, reference or flow')
     return "fast" if name == "auto" else name
 
@@ -135,7 +135,7 @@ def prepare_runs(
 
     Args:
         model: The model to simulate.
-        engine: The requested engine, one of `ENGINES`.
+        engine: The requested engine, one of `ENGINE_NAMES`.
         seed: The random seed.
         runs: The number of runs that are planned.
         local_jobs: The number of processes on this machine, or 0 if Dask is used.
@@ -153,7 +153,7 @@ def prepare_runs(
         engine = "flow"
     engine = check_engine(resolve_engine(engine), scenario)
     cost = estimate_cost(size, engine)
-    check_memory(model, cost, runs, local_jobs)
+    check_fits_in_memory(model, cost, runs, local_jobs)
     if engine == "fast":
         precompile_engine(on_compile, scenario)
     # Even without faults, a saturated link can delay heartbeats until a healthy node is marked
@@ -192,7 +192,7 @@ def run_replications(
         if on_progress is not None:
             on_progress((len(records) + replications_done) / rule.planned_runs)
 
-    with catch_interrupt() as interrupt, WorkerPool(workers) as pool:
+    with catch_first_ctrl_c() as interrupt, WorkerPool(workers) as pool:
         while True:
             records += simulate_batch(
                 job,
@@ -288,7 +288,7 @@ def _simulate_replication(
     return get_simulator(job.engine)(scenario, job.model, job.seed, index, report_clock, stop)
 
 
-_next_collection_s = 0.0
+_next_gc_time_s = 0.0
 
 
 def _free_previous_control_plane() -> None:
@@ -297,15 +297,15 @@ def _free_previous_control_plane() -> None:
     SimPy processes form reference cycles that hold large arrays. Python's collector counts
     objects and not bytes, so it would free them too late.
     """
-    global _next_collection_s
+    global _next_gc_time_s
     start_s = time.perf_counter()
-    if start_s >= _next_collection_s:
+    if start_s >= _next_gc_time_s:
         gc.collect()
-        _next_collection_s = start_s + (time.perf_counter() - start_s) / MAX_GC_TIME_FRACTION
+        _next_gc_time_s = start_s + (time.perf_counter() - start_s) / MAX_GC_TIME_FRACTION
 
 
 @contextmanager
-def catch_interrupt() -> Iterator[threading.Event]:
+def catch_first_ctrl_c() -> Iterator[threading.Event]:
     """Turn the first Ctrl-C into an event. The second one raises `KeyboardInterrupt` as usual.
 
     The previous signal handler is restored on exit. Outside the main thread, which cannot

@@ -15,8 +15,8 @@ from netsim.results.schema.manifest import PrecisionReport
 from netsim.scenario.schema.root import Scenario
 
 #: The metrics of each workload to which a target precision applies.
-REQUEST_METRICS = ("throughput_per_s", "latency_s.mean", "latency_s.p99")
-BULK_METRICS = ("goodput_bps",)
+REQUEST_PRECISION_METRICS = ("throughput_per_s", "latency_s.mean", "latency_s.p99")
+BULK_PRECISION_METRICS = ("goodput_bps",)
 DEFAULT_MAX_RUNS = 100
 HARD_MAX_RUNS = 10_000
 
@@ -84,7 +84,9 @@ class StoppingRule:
         for name, load in scenario.load.items():
             workloads = [record.workloads[name] for record in records]
             samples = compute_workload_samples(workloads, records[0].duration_ps)
-            for metric in REQUEST_METRICS if load.bulk is None else BULK_METRICS:
+            for metric in (
+                REQUEST_PRECISION_METRICS if load.bulk is None else BULK_PRECISION_METRICS
+            ):
                 if None not in samples[metric]:
                     samples_by_path[f"workloads.{name}.{metric}"] = samples[metric]
         self.runs_at_checks.append(len(records))

@@ -41,7 +41,7 @@ def load_unit_costs() -> dict[str, float]:
     return {name: float(row["value"]) for name, row in load_data_table("run_costs.yaml").items()}
 
 
-class _CallGroup(NamedTuple):
+class _EndpointPairTraffic(NamedTuple):
     """All requests of one workload from one endpoint to another."""
 
     source: str
@@ -70,7 +70,7 @@ def estimate_workload_size(model: Model) -> WorkloadSize:
     for load in scenario.load.values():
         rate = _estimate_request_rate(model, load)
         requests, events = rate * _simulated_time_s(scenario), 0.0
-        for calls in _list_call_groups(scenario, load, requests):
+        for calls in _list_endpoint_pair_traffic(scenario, load, requests):
             events += calls.requests * _count_events_per_request(model, calls)
             _add_counts(counts, connections := _count_connections(model, calls))
             clients[resolve_endpoint(scenario, calls.target, calls.source)] += connections["client"]
@@ -103,19 +103,19 @@ def _simulated_time_s(scenario: Scenario) -> float:
     return (scenario.duration + scenario.warmup_ps) / PS_PER_S
 
 
-def _list_call_groups(
+def _list_endpoint_pair_traffic(
     scenario: Scenario, load: WorkloadSpec, requests: float
-) -> Iterator[_CallGroup]:
+) -> Iterator[_EndpointPairTraffic]:
     """Yield a workload's own requests and all the service calls that they cause."""
     if load.bulk is not None:  # Each skb counts as a request. Transfers cause no calls.
-        yield _CallGroup(load.from_, load.to, requests, (0, 0), ConnectionPolicy("pool"))
+        yield _EndpointPairTraffic(load.from_, load.to, requests, (0, 0), ConnectionPolicy("pool"))
         return
-    yield _CallGroup(
+    yield _EndpointPairTraffic(
         load.from_, load.to, requests, load.sizes, load.connection, load.datagram is not None
     )
     for caused in RequestFanOut(scenario, load.to, load.from_, load.route).list_calls():
         call = caused.call
-        yield _CallGroup(
+        yield _EndpointPairTraffic(
             caused.caller,
             call.to,
             caused.expected_count * requests,
@@ -124,7 +124,7 @@ def _list_call_groups(
         )
 
 
-def _count_connections(model: Model, calls: _CallGroup) -> WorkloadSize:
+def _count_connections(model: Model, calls: _EndpointPairTraffic) -> WorkloadSize:
     """Count the clients, the connections tracked at one time and the distinct routes."""
     scenario = model.scenario
     tasks = len(model.services.get(calls.source, ())) or 1
@@ -244,7 +244,7 @@ def _estimate_skb_bytes(model: Model, load: WorkloadSpec) -> float:
     return float(path.packets_per_rx_batch * path.mss_bytes or load_tcp_constants().unit_bytes)
 
 
-def _count_events_per_request(model: Model, calls: _CallGroup) -> float:
+def _count_events_per_request(model: Model, calls: _EndpointPairTraffic) -> float:
     """Count the events of one request and its response, on the route to the first backend."""
     src, dst, _, sizes_bytes, connection, datagram = calls
     try:

@@ -12,7 +12,7 @@ from netsim.network.build import build_model
 from netsim.network.limits import check_limits
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RunRecord
 from netsim.scenario.problems import ScenarioError
-from netsim.simulation.controlplane.outcomes import evaluate_outcomes
+from netsim.simulation.controlplane.outcomes import evaluate_recovery_outcomes
 from netsim.simulation.controlplane.simulate import build_swarm, simulate_control_plane
 from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
 from netsim.simulation.dataplane.commands import NEVER_PS, CommandKind
@@ -292,9 +292,9 @@ def test_address_reused_from_crashed_host_is_unreachable_until_daemon_restart(
     }
     # The container's own host needs no forwarding entry.
     assert reached == ({3} if is_restarted else set())
-    assert evaluate_outcomes(cluster)[2].cause.code == "old_address"
+    assert evaluate_recovery_outcomes(cluster)[2].cause.code == "old_address"
     # The disconnect removed the stale endpoint.
-    assert evaluate_outcomes(cluster)[0].cause is None
+    assert evaluate_recovery_outcomes(cluster)[0].cause is None
 
 
 def test_connect_with_static_address_in_use_is_rejected(tmp_path: Path) -> None:
@@ -319,7 +319,7 @@ def test_containers_of_crashed_host_keep_name_and_address(tmp_path: Path) -> Non
         0,
     )
     cluster.env.run(until=75 * PS_PER_S)
-    (outcome,) = evaluate_outcomes(cluster)
+    (outcome,) = evaluate_recovery_outcomes(cluster)
     assert outcome.cause.code == "endpoints_stay"
     assert {"gossip_removed_s", "recovered_s"} <= outcome.missed_milestones
 

@@ -19,8 +19,8 @@ import simpy
 from netsim.core.arrays import Floats
 from netsim.scenario.schema.services import ContainerSpec, ServiceSpec
 from netsim.simulation.controlplane.agents.dockerd_cpu import MachineCpu
-from netsim.simulation.controlplane.agents.fair_share import SharedJob, compute_fair_share
-from netsim.simulation.controlplane.cpu_feedback import MIN_CPU_FRACTION
+from netsim.simulation.controlplane.agents.fair_share import FairShareJob, compute_fair_share
+from netsim.simulation.controlplane.cpu_feedback import MIN_GRANTED_CPU_FRACTION
 from netsim.simulation.controlplane.environment import PicosecondEnvironment, ProcessSteps
 from netsim.simulation.dataplane.commands import NEVER_PS
 
@@ -65,7 +65,7 @@ class BusyThreadCpu(MachineCpu):
             return None
         work_ps = math.inf if cpu_time_ps is None else float(cpu_time_ps * threads)
         max_cores = min(threads, self.node_cores[node], spec.resources.limits.cpus or math.inf)
-        job = SharedJob(node, work_ps, float(max_cores))
+        job = FairShareJob(node, work_ps, float(max_cores))
         return self.env.process(self._run_threads(job, on_done, delay_ps))
 
     def stop_threads(self, process: simpy.Process | None) -> None:
@@ -74,7 +74,7 @@ class BusyThreadCpu(MachineCpu):
             process.interrupt()
 
     def _run_threads(
-        self, job: SharedJob, on_done: Callable[[], None] | None, delay_ps: int
+        self, job: FairShareJob, on_done: Callable[[], None] | None, delay_ps: int
     ) -> ProcessSteps:
         period_ps = [self.env.now + delay_ps, NEVER_PS]
         if job.remaining < math.inf:
@@ -128,12 +128,14 @@ class BusyThreadCpu(MachineCpu):
                     granted_ps[last] - granted_ps[first]
                 )
                 total_ps += end_ps - start_ps
-                delay_ps += (end_ps - start_ps) * (1 / max(MIN_CPU_FRACTION, float(ratio)) - 1)
+                delay_ps += (end_ps - start_ps) * (
+                    1 / max(MIN_GRANTED_CPU_FRACTION, float(ratio)) - 1
+                )
                 yield total_ps, delay_ps
 
     def allocate_rates(self) -> None:
         """Divide the cores max-min fairly between nodes, and then between their containers."""
-        jobs_by_node: dict[int, list[SharedJob]] = {}
+        jobs_by_node: dict[int, list[FairShareJob]] = {}
         for job in self.jobs.values():
             jobs_by_node.setdefault(job.node, []).append(job)
         demands = {

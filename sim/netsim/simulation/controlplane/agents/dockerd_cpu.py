@@ -11,15 +11,15 @@ from itertools import pairwise
 import numpy as np
 
 from netsim.simulation.controlplane.agents.fair_share import (
-    SharedCapacity,
-    SharedJob,
+    FairShareJob,
+    FairShareResource,
     compute_fair_share,
 )
 from netsim.simulation.controlplane.cpu_feedback import SpareCpu
 from netsim.simulation.controlplane.environment import PicosecondEnvironment, ProcessSteps
 
 #: How often the background threads are sampled per expected change of their number.
-SAMPLES_PER_CHANGE = 4
+SAMPLES_PER_THREAD_COUNT_CHANGE = 4
 
 
 class BackgroundThreads:
@@ -68,10 +68,12 @@ class BackgroundThreads:
         """Return a time in which the number of threads is unlikely to change."""
         if not self.mean_count:
             return math.inf
-        return self.lifetime_ps / (SAMPLES_PER_CHANGE * (self.mean_count + self._count))
+        return self.lifetime_ps / (
+            SAMPLES_PER_THREAD_COUNT_CHANGE * (self.mean_count + self._count)
+        )
 
 
-class MachineCpu(SharedCapacity):
+class MachineCpu(FairShareResource):
     """The cores of a machine, shared among jobs and with the load.
 
     Attributes:
@@ -137,7 +139,7 @@ class DockerdCpu(MachineCpu):
 
     def run_work(self, node: int, work_ps: int, max_cores: float = 1.0) -> ProcessSteps:
         """Wait until a node's dockerd has used `work_ps` of CPU time on at most `max_cores`."""
-        yield from self.run_job(SharedJob(node, float(work_ps), max_cores))
+        yield from self.run_job(FairShareJob(node, float(work_ps), max_cores))
 
     def estimate_delays(self, spare: SpareCpu) -> Iterator[tuple[float, float]]:
         """Yield each busy period's length and its extra time if only `spare` is available (ps)."""

@@ -34,7 +34,7 @@ def compute_fair_share(capacity: float, groups: Iterable[tuple[float, float]]) -
 
 
 @dataclass(slots=True)
-class SharedJob:
+class FairShareJob:
     """Work of one node on a shared capacity.
 
     Attributes:
@@ -50,12 +50,12 @@ class SharedJob:
     rate: float = 0.0
 
 
-class SharedCapacity(ABC):
+class FairShareResource(ABC):
     """A capacity whose rates are reallocated whenever a job starts, ends or is interrupted."""
 
     def __init__(self, env: PicosecondEnvironment) -> None:
         self.env = env
-        self.jobs: dict[simpy.Event, SharedJob] = {}  # By the event that signals completion.
+        self.jobs: dict[simpy.Event, FairShareJob] = {}  # By the event that signals completion.
         self._updated_at_ps = env.now
         self._allocation_count = 0
 
@@ -67,7 +67,7 @@ class SharedCapacity(ABC):
     def get_allocation_lifetime_ps(self) -> float:
         """Return how long the current rates stay valid if no job starts or ends."""
 
-    def run_job(self, job: SharedJob) -> ProcessSteps:
+    def run_job(self, job: FairShareJob) -> ProcessSteps:
         """Wait until a job's work is done."""
         if job.remaining <= 0:
             return

@@ -11,16 +11,16 @@ import simpy
 
 from netsim.core.time_units import PS_PER_S
 from netsim.simulation.controlplane.agents.fair_share import (
-    SharedCapacity,
-    SharedJob,
+    FairShareJob,
+    FairShareResource,
     compute_fair_share,
 )
 from netsim.simulation.controlplane.context import SwarmContext
 from netsim.simulation.controlplane.link_feedback import LinkLoadTrace
-from netsim.simulation.controlplane.reachability import RX
+from netsim.simulation.controlplane.reachability import DIRECTION_RX
 
 
-class ImagePulls(SharedCapacity):
+class ImagePulls(FairShareResource):
     """All pulls in progress, as connections of equal weight on the registry's link.
 
     The pulls of one node together are limited by what faults and the load leave of its link.
@@ -54,14 +54,14 @@ class ImagePulls(SharedCapacity):
         succeeded = False
         try:
             work = float(size_bytes * 8 * PS_PER_S)
-            yield from self.run_job(SharedJob(node, work, float(self._get_available_bps(node))))
+            yield from self.run_job(FairShareJob(node, work, float(self._get_available_bps(node))))
             succeeded = True
         finally:
             del self._in_progress[node, image]
             ended.succeed(succeeded)
 
     def _get_link_bps(self, node: int) -> int:
-        limit_bps = int(self.underlay.rate_limit_bps[RX, node])
+        limit_bps = int(self.underlay.rate_limit_bps[DIRECTION_RX, node])
         return min(self.nic_rates_bps[node], limit_bps) if limit_bps else self.nic_rates_bps[node]
 
     def _get_guaranteed_bps(self, node: int) -> int:

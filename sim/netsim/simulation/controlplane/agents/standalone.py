@@ -22,7 +22,7 @@ from netsim.simulation.dataplane.commands import CommandKind
 
 #: The policies that start a container with dockerd. They differ only after a manual stop, which a
 #: scenario cannot express.
-RESTORED_POLICIES = ("always", "unless-stopped")
+POLICIES_RESTARTED_WITH_DAEMON = ("always", "unless-stopped")
 
 
 class EndpointAnnouncer(Protocol):
@@ -156,7 +156,11 @@ class StandaloneContainers(SwarmComponent):
         for container in containers:
             if container.is_running and not live_restore:
                 self._on_exit(container)
-        return [c for c in containers if not c.is_running and c.spec.restart in RESTORED_POLICIES]
+        return [
+            c
+            for c in containers
+            if not c.is_running and c.spec.restart in POLICIES_RESTARTED_WITH_DAEMON
+        ]
 
     def restore(self, containers: list[StandaloneContainer]) -> None:
         """Start containers without delay, as dockerd does when it starts."""

@@ -17,7 +17,7 @@ from netsim.simulation.controlplane.faults.bonds import BondDrivers
 from netsim.simulation.controlplane.faults.power import NodePower
 from netsim.simulation.controlplane.faults.targets import resolve_nodes, resolve_task
 from netsim.simulation.controlplane.managers.store import StoredTask
-from netsim.simulation.controlplane.reachability import RX, TX
+from netsim.simulation.controlplane.reachability import DIRECTION_RX, DIRECTION_TX
 from netsim.simulation.controlplane.swarm import SwarmCluster
 
 DEFAULT_FLAP_CYCLES = 5
@@ -103,7 +103,7 @@ class FaultInjector(SwarmComponent):
         """Add loss or delay to the links of the nodes, or limit their bandwidth."""
         underlay = self.underlay
         self._start_failover(fault.label, nodes)
-        links = np.ix_([TX] if fault.one_way else [TX, RX], nodes)
+        links = np.ix_([DIRECTION_TX] if fault.one_way else [DIRECTION_TX, DIRECTION_RX], nodes)
         saved = [
             column[links].copy()
             for column in (underlay.loss_rate, underlay.link_delay_ps, underlay.rate_limit_bps)

@@ -13,7 +13,7 @@ from netsim.simulation.dataplane.commands import NEVER_PS, CommandKind, DataPlan
 from netsim.simulation.dataplane.engine import MAX_DRAIN_PS
 
 #: Periods of time, each as its start and end (ps).
-PeriodsPs = list[tuple[int, int]]
+TimeIntervalsPs = list[tuple[int, int]]
 
 
 @dataclass(slots=True)
@@ -26,12 +26,12 @@ class HealthCheckTarget:
         is_initially_listed: Whether the address is in rotation at the start.
     """
 
-    listening_periods: PeriodsPs = field(default_factory=list)
-    outage_periods: PeriodsPs = field(default_factory=list)
+    listening_periods: TimeIntervalsPs = field(default_factory=list)
+    outage_periods: TimeIntervalsPs = field(default_factory=list)
     is_initially_listed: bool = False
 
 
-def _is_within(at_ps: int, periods: PeriodsPs) -> bool:
+def _is_within_any_period(at_ps: int, periods: TimeIntervalsPs) -> bool:
     return any(start_ps <= at_ps < end_ps for start_ps, end_ps in periods)
 
 
@@ -51,8 +51,8 @@ def run_health_checks(
     edges_ps = [*sorted({at_ps for period in periods for at_ps in period}), end_ps]
     at_ps, failures, is_listed = start_ps, 0, target.is_initially_listed
     while at_ps < end_ps:
-        is_reachable = not _is_within(at_ps, target.outage_periods)
-        passes = is_reachable and _is_within(at_ps, target.listening_periods)
+        is_reachable = not _is_within_any_period(at_ps, target.outage_periods)
+        passes = is_reachable and _is_within_any_period(at_ps, target.listening_periods)
         failures = 0 if passes else failures + 1
         if passes and not is_listed:
             yield at_ps + rtt_ps, True
@@ -66,7 +66,7 @@ def run_health_checks(
         at_ps += intervals * check.interval
 
 
-def build_node_check_commands(
+def build_ingress_health_check_commands(
     model: Model, commands: list[DataPlaneCommand]
 ) -> Iterator[DataPlaneCommand]:
     """Yield the commands that take ingress nodes out of rotation and put them back.
@@ -90,7 +90,9 @@ def build_node_check_commands(
             )
 
 
-def find_ingress_outages(model: Model, commands: list[DataPlaneCommand]) -> dict[str, PeriodsPs]:
+def find_ingress_outages(
+    model: Model, commands: list[DataPlaneCommand]
+) -> dict[str, TimeIntervalsPs]:
     """Return the periods in which external clients cannot reach each ingress node."""
     by_node: dict[str, list[DataPlaneCommand]] = {name: [] for name in model.entry_nodes()}
     for command in commands:

@@ -17,8 +17,8 @@ from netsim.core.data_files import extract_values, load_data_table
 from netsim.scenario.schema.ingress import VRRP_OWNER_PRIORITY, TrackScript, VrrpSpec
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
 from netsim.simulation.controlplane.environment import ProcessSteps
-from netsim.simulation.controlplane.managers.raft import LEADER, RaftGroup
-from netsim.simulation.controlplane.reachability import TX
+from netsim.simulation.controlplane.managers.raft import ROLE_LEADER, RaftGroup
+from netsim.simulation.controlplane.reachability import DIRECTION_TX
 
 NEVER_PS = 1 << 62
 
@@ -45,16 +45,16 @@ def load_vrrp_constants() -> VrrpConstants:
     return VrrpConstants(**{name: constants[name] for name in VrrpConstants.__slots__})
 
 
-def compute_skew_ps(config: VrrpSpec, priority: int) -> int:
+def compute_skew_time_ps(config: VrrpSpec, priority: int) -> int:
     """Return Skew_Time, which makes backups with a lower priority take over later."""
     constants = load_vrrp_constants()
     unit_ps = constants.skew_unit_ps if config.version == 2 else config.advert_int
     return (constants.skew_steps - priority) * unit_ps // constants.skew_steps
 
 
-def compute_master_down_ps(config: VrrpSpec, priority: int) -> int:
+def compute_master_down_interval_ps(config: VrrpSpec, priority: int) -> int:
     """Return Master_Down_Interval, the silence after which a backup takes over."""
-    return load_vrrp_constants().adverts_missed * config.advert_int + compute_skew_ps(
+    return load_vrrp_constants().adverts_missed * config.advert_int + compute_skew_time_ps(
         config, priority
     )
 
@@ -144,7 +144,7 @@ class VrrpGroup(SwarmComponent):
                 TrackScriptState(s, self._draw_phase_ps(s.interval)) for s in config.track_script
             ]
             instance = VrrpInstance(self.underlay.index[name], config.priority(name), scripts)
-            instance.timer_ps = self.env.now + compute_master_down_ps(
+            instance.timer_ps = self.env.now + compute_master_down_interval_ps(
                 config, instance.base_priority
             )
             self.instances.append(instance)
@@ -230,18 +230,24 @@ class VrrpGroup(SwarmComponent):
             return
         self._idle_since_ps = None
         master = self._list_masters()[0]
-        master.timer_ps = _skip_to(now_ps, master.timer_ps, self.config.advert_int)
+        master.timer_ps = _compute_next_timer_expiry_ps(
+            now_ps, master.timer_ps, self.config.advert_int
+        )
         last_advert_ps = master.timer_ps - self.config.advert_int
         for instance in self.instances:
             for script in instance.scripts:
-                script.next_run_ps = _skip_to(now_ps, script.next_run_ps, script.config.interval)
+                script.next_run_ps = _compute_next_timer_expiry_ps(
+                    now_ps, script.next_run_ps, script.config.interval
+                )
             if instance is not master and last_advert_ps > idle_since_ps:
                 self._restart_master_down_timer(
                     instance, last_advert_ps + self.underlay.base_delay_ps
                 )
 
     def _restart_master_down_timer(self, instance: VrrpInstance, start_ps: int) -> None:
-        instance.timer_ps = start_ps + compute_master_down_ps(self.config, instance.priority)
+        instance.timer_ps = start_ps + compute_master_down_interval_ps(
+            self.config, instance.priority
+        )
 
     def _fire_timers(self, instance: VrrpInstance) -> None:
         now_ps = self.env.now
@@ -303,7 +309,7 @@ class VrrpGroup(SwarmComponent):
     def _can_reach_leader(self, node: int) -> bool:
         """Return whether `docker node ls` succeeds on a node."""
         leader, peers = self.raft.get_known_leader(node), self.raft.peers
-        if leader is None or leader not in peers or peers[leader].role != LEADER:
+        if leader is None or leader not in peers or peers[leader].role != ROLE_LEADER:
             return False
         return leader == node or self.underlay.can_connect(node, leader)
 
@@ -328,7 +334,7 @@ class VrrpGroup(SwarmComponent):
                 self._advertise(receiver, receiver.priority)
                 self._send_gratuitous_arp(receiver.node)
         elif priority == 0:
-            receiver.timer_ps = arrival_ps + compute_skew_ps(self.config, receiver.priority)
+            receiver.timer_ps = arrival_ps + compute_skew_time_ps(self.config, receiver.priority)
         elif priority >= receiver.priority:
             receiver.preempt_at_ps = NEVER_PS
             self._restart_master_down_timer(receiver, arrival_ps)
@@ -344,11 +350,15 @@ class VrrpGroup(SwarmComponent):
     def _send_gratuitous_arp(self, node: int) -> None:
         """Send a burst of gratuitous ARPs, one of which is enough to update the router."""
         underlay = self.underlay
-        delivery = float((1 - underlay.loss_rate[TX, node]) * (1 - underlay.queue_drop_rate[node]))
+        delivery = float(
+            (1 - underlay.loss_rate[DIRECTION_TX, node]) * (1 - underlay.queue_drop_rate[node])
+        )
         burst_loss = (1 - delivery) ** self.config.garp_master_repeat
         can_send = underlay.fabric.switch_up and underlay.powered[node] and underlay.tx_up[node]
         if can_send and (not burst_loss or self._generator.random() >= burst_loss):
-            extra_ps = int(underlay.link_delay_ps[TX, node] + underlay.queue_delay_ps[node])
+            extra_ps = int(
+                underlay.link_delay_ps[DIRECTION_TX, node] + underlay.queue_delay_ps[node]
+            )
             self.env.process(self._deliver_arp(node, underlay.base_delay_ps + extra_ps))
         self._update_holder()
 
@@ -386,6 +396,6 @@ class VrrpGroup(SwarmComponent):
                 yield self.env.timeout(constants.arp_retransmit_ps)
 
 
-def _skip_to(now_ps: int, due_ps: int, period_ps: int) -> int:
+def _compute_next_timer_expiry_ps(now_ps: int, due_ps: int, period_ps: int) -> int:
     """Return the first expiry of a periodic timer that is not in the past."""
     return due_ps if due_ps >= now_ps else due_ps - (due_ps - now_ps) // period_ps * period_ps

@@ -18,7 +18,7 @@ from netsim.core.jit.records import view_ints_at
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
 from netsim.simulation.controlplane.gossip.attachments import NetworkAttachments
 from netsim.simulation.controlplane.gossip.memberlist import Memberlist
-from netsim.simulation.controlplane.gossip.views import is_attached
+from netsim.simulation.controlplane.gossip.views import is_networkdb_peer
 from netsim.simulation.controlplane.managers.store import StoredTask
 from netsim.simulation.controlplane.reachability import Bools
 from netsim.simulation.dataplane.commands import NEVER_PS, CommandKind, DataPlaneCommand
@@ -55,7 +55,7 @@ def create_backend_table(
 
 
 @entry_point
-def add_backends(table, members, task_ids, nodes, start, now_ps):
+def add_backends_to_node_views(table, members, task_ids, nodes, start, now_ps):
     """Apply pairs of a task and a node from `start` on, and return the index of the first skipped.
 
     This fast path handles only a new backend of a service that the node already has.
@@ -65,7 +65,7 @@ def add_backends(table, members, task_ids, nodes, start, now_ps):
         if not 0 <= task_id < len(table.is_irregular) or not table.is_added[task_id]:
             return index
         counts = view_ints_at(table.backend_counts_address[task_id], 0)
-        if not is_attached(members, node, table.owner[task_id]) or counts[node] == 0:
+        if not is_networkdb_peer(members, node, table.owner[task_id]) or counts[node] == 0:
             return index
         times_ps = view_ints_at(table.delivery_times_address[task_id], 0)
         times_ps[node] = min(times_ps[node], now_ps)
@@ -76,7 +76,7 @@ def add_backends(table, members, task_ids, nodes, start, now_ps):
 
 
 @entry_point
-def remove_backends(table, task_ids, nodes, start, now_ps):
+def remove_backends_from_node_views(table, task_ids, nodes, start, now_ps):
     """Remove tasks from `start` on from the nodes, and return the index of the first skipped.
 
     This fast path handles only tasks whose latest removal command has no time for the nodes yet.
@@ -194,9 +194,9 @@ class BackendViews(SwarmComponent):
     def deliver_batch(self, entry_ids: Ints, nodes: Ints) -> None:
         """Deliver pairs of an entry and a node. The pairs of one entry must be adjacent."""
         state, now_ps, start = self.members.state, self.env.now, 0
-        while (start := add_backends(self._table, state, entry_ids, nodes, start, now_ps)) < len(
-            nodes
-        ):
+        while (
+            start := add_backends_to_node_views(self._table, state, entry_ids, nodes, start, now_ps)
+        ) < len(nodes):
             entry_id = int(entry_ids[start])
             end = start + int((entry_ids[start:] == entry_id).sum())
             if not self._is_delivered(entry_id, nodes[start:end].tolist()):
@@ -217,7 +217,7 @@ class BackendViews(SwarmComponent):
             assert task.node is not None
             state = self.members.state
             accepts = np.array(
-                [is_attached(state, n, task.node) for n in receivers.tolist()], np.bool_
+                [is_networkdb_peer(state, n, task.node) for n in receivers.tolist()], np.bool_
             )
             if np.count_nonzero(accepts) < len(receivers):
                 self.attachments.drop_entries(receivers[~accepts], task.node)
@@ -257,7 +257,9 @@ class BackendViews(SwarmComponent):
         tasks, start = self.journal.tasks_by_node.get(dead_node, []), 0
         task_ids = np.array([task.id for task in tasks], np.int64)
         while (
-            start := remove_backends(self._table, task_ids, observers, start, self.env.now)
+            start := remove_backends_from_node_views(
+                self._table, task_ids, observers, start, self.env.now
+            )
         ) < len(tasks):
             holders = observers[~self._table.is_missing[task_ids[start], observers]]
             self._apply_locally(CommandKind.BACKEND_REMOVE, tasks[start], holders)

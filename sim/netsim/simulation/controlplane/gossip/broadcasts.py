@@ -18,7 +18,7 @@ from netsim.core.arrays import Floats, Ints
 from netsim.core.jit.compiled import entry_point
 from netsim.core.jit.records import Row
 from netsim.network.model.gossip_load import BITS_PER_BYTE
-from netsim.simulation.controlplane.gossip.draws import GossipRng, draw_below
+from netsim.simulation.controlplane.gossip.draws import GossipRng, draw_integer_below
 
 
 @cache
@@ -55,7 +55,7 @@ class BroadcastQueues(NamedTuple):
     histogram: Ints  # By node and n: the number of messages with n transmissions left.
     queue_length: Ints  # By node: the number of messages with any transmissions left.
     packet: Ints  # The messages in the packet that was filled last.
-    tie_picks: Ints  # The result of `pick_among_ties`.
+    tie_picks: Ints  # The result of `pick_distinct_random_indices`.
     delayed: Any  # An array of `DelayedMessage`.
     sent_bits: Floats  # By node, followed by the total. `GossipTraffic` resets it.
 
@@ -97,7 +97,7 @@ def grow_queues(queues: BroadcastQueues, message_count: int, packet_count: int) 
     )
 
 
-def has_capacity(queues, message_count, packet_count):
+def has_room_for_messages(queues, message_count, packet_count):
     """Return whether the queues are large enough without a call of `grow_queues`."""
     delayed_count = queues.counters.delayed_count + packet_count * len(queues.packet)
     return message_count <= queues.transmits_left.shape[1] and delayed_count <= len(queues.delayed)
@@ -113,7 +113,7 @@ def set_transmits_left(queues, node, message, count):
     queues.queue_length[node] += int(count > 0) - int(previous > 0)
 
 
-def pick_among_ties(queues, count, population):
+def pick_distinct_random_indices(queues, count, population):
     """Write `count` distinct random numbers below `population` to `tie_picks`, in ascending order.
 
     This is Floyd's sampling algorithm (CACM 30:9, 1987).
@@ -121,7 +121,7 @@ def pick_among_ties(queues, count, population):
     picks = queues.tie_picks
     for size in range(count):
         highest = population - count + size
-        pick = draw_below(queues.rng, highest + 1)
+        pick = draw_integer_below(queues.rng, highest + 1)
         for position in range(size):
             if picks[position] == pick:
                 pick = highest
@@ -142,7 +142,7 @@ def fill_packet(queues, node):
         cutoff, ties_needed = queues.histogram.shape[1] - 1, packet_size
         while queues.histogram[node, cutoff] <= ties_needed:
             cutoff, ties_needed = cutoff - 1, ties_needed - queues.histogram[node, cutoff]
-        pick_among_ties(queues, ties_needed, queues.histogram[node, cutoff])
+        pick_distinct_random_indices(queues, ties_needed, queues.histogram[node, cutoff])
     size = ties_taken = ties_seen = message = 0
     while size < packet_size:
         transmits_left = queues.transmits_left[node, message]

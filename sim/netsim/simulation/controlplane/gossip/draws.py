@@ -21,12 +21,12 @@ def draw_uniform(rng):
     return uniform(rng.key, rng.draw_count)
 
 
-def draw_below(rng, stop):
+def draw_integer_below(rng, stop):
     """Draw an integer from 0 to `stop - 1`."""
     return min(int(draw_uniform(rng) * stop), stop - 1)
 
 
-def draw_delivery(links, rng, src, dst):
+def draw_is_datagram_delivered(links, rng, src, dst):
     """Draw whether a datagram from one daemon reaches another."""
     if not can_reach_daemon(links, src, dst):
         return False

@@ -12,7 +12,10 @@ import numpy as np
 from netsim.core.arrays import Ints
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
 from netsim.simulation.controlplane.environment import ProcessSteps
-from netsim.simulation.controlplane.gossip.memberlist import HAS_STATE_CHANGES, HAS_SYNC_REQUESTS
+from netsim.simulation.controlplane.gossip.memberlist import (
+    STEP_HAS_STATE_CHANGES,
+    STEP_HAS_SYNC_REQUESTS,
+)
 from netsim.simulation.controlplane.gossip.networkdb import NetworkDB
 
 
@@ -74,12 +77,12 @@ class MembershipLoop(SwarmComponent):
     def _run_step(self, due_nodes: Ints) -> None:
         flags = self.members.run_step(due_nodes)
         self.networkdb.traffic.on_packets_sent()
-        if flags & HAS_STATE_CHANGES:
+        if flags & STEP_HAS_STATE_CHANGES:
             for member, declared_dead_by, revived_by in self.members.pop_state_changes():
                 if len(declared_dead_by):
                     self.on_member_dead(declared_dead_by, member)
                 for observer in revived_by.tolist():
                     self.networkdb.on_member_alive(observer, member)
-        if flags & HAS_SYNC_REQUESTS:
+        if flags & STEP_HAS_SYNC_REQUESTS:
             for node, peer in self.members.pop_sync_requests():
                 self.networkdb.recover_lost_entries(node, peer)

@@ -15,27 +15,27 @@ from netsim.network.model.gossip_load import push_pull_interval_ps
 from netsim.network.model.swarm_constants import SwarmTable
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
 from netsim.simulation.controlplane.gossip import broadcasts, probes, push_pull, suspicion, views
-from netsim.simulation.controlplane.gossip.draws import draw_delivery
+from netsim.simulation.controlplane.gossip.draws import draw_is_datagram_delivered
 from netsim.simulation.controlplane.gossip.ticks import GossipTicks
 from netsim.simulation.controlplane.gossip.views import (
-    ALIVE,
-    BECAME_ALIVE,
-    BECAME_DEAD,
-    DEAD,
-    GOSSIP_TARGETS,
+    CHANGE_BECAME_ALIVE,
+    CHANGE_BECAME_DEAD,
+    MEMBER_ALIVE,
+    MEMBER_DEAD,
     NEVER_PS,
     NO_NODE,
+    PICK_FROM_GOSSIP_TARGETS,
 )
 from netsim.simulation.controlplane.reachability import Bools, get_delay_ps
 
-#: Result flags of `step_members`. With NEEDS_CAPACITY, the step has done nothing.
-NEEDS_CAPACITY, HAS_STATE_CHANGES, HAS_SYNC_REQUESTS = 1, 2, 4
+#: Result flags of `run_memberlist_step`. With the first, the step has done nothing.
+STEP_NEEDS_LARGER_ARRAYS, STEP_HAS_STATE_CHANGES, STEP_HAS_SYNC_REQUESTS = 1, 2, 4
 #: The packets that one probe causes: a ping and an ack.
 PACKETS_PER_PROBE = 2
 
 
 @entry_point
-def count_slots_needed(state):
+def count_belief_slots_needed(state):
     """Return the slots needed if all open probes fail and one more member becomes tracked."""
     count = state.queues.counters.message_count + 1
     for node in range(len(state.nodes)):
@@ -47,11 +47,15 @@ def gossip_to_peers(state, node, now_ps):
     """Send a packet to a few random members, each as its own transmission (state.go, gossip)."""
     config, links, rng = state.config, state.links, state.queues.rng
     for index in range(
-        views.pick_members(state, rng, node, GOSSIP_TARGETS, config.gossip_nodes, now_ps)
+        views.pick_random_members(
+            state, rng, node, PICK_FROM_GOSSIP_TARGETS, config.gossip_nodes, now_ps
+        )
     ):
         peer = state.picked[index]
         delay_ps = (
-            get_delay_ps(links, node, peer) if draw_delivery(links, rng, node, peer) else NEVER_PS
+            get_delay_ps(links, node, peer)
+            if draw_is_datagram_delivered(links, rng, node, peer)
+            else NEVER_PS
         )
         suspicion.send_packet(state, node, peer, config.datagram_bytes, delay_ps, now_ps)
 
@@ -68,12 +72,12 @@ def deliver_delayed_messages(state, now_ps):
 
 
 @entry_point
-def step_members(state, due_nodes, now_ps):
+def run_memberlist_step(state, due_nodes, now_ps):
     """Run one step on all nodes, including the tick of `due_nodes`, and return result flags."""
     queues, nodes, live = state.queues, state.nodes, state.links.live
     max_packets = len(due_nodes) * (state.config.gossip_nodes + PACKETS_PER_PROBE)
-    if not broadcasts.has_capacity(queues, count_slots_needed(state), max_packets):
-        return NEEDS_CAPACITY
+    if not broadcasts.has_room_for_messages(queues, count_belief_slots_needed(state), max_packets):
+        return STEP_NEEDS_LARGER_ARRAYS
     deliver_delayed_messages(state, now_ps)
     for index in range(len(due_nodes)):
         if live[due_nodes[index]] and queues.queue_length[due_nodes[index]] > 0:
@@ -89,10 +93,10 @@ def step_members(state, due_nodes, now_ps):
             if probe.next_start_ps <= now_ps and probe.target == NO_NODE:
                 probes.start_probe(state, due_nodes[index], now_ps)
             push_pull.start_due_connections(state, due_nodes[index], now_ps)
-    return run_timers(state, now_ps)
+    return run_due_timers(state, now_ps)
 
 
-def run_timers(state, now_ps):
+def run_due_timers(state, now_ps):
     """Expire suspicions and advance connections on all nodes, and return result flags."""
     flags = 0
     for node in range(len(state.nodes)):
@@ -101,11 +105,11 @@ def run_timers(state, now_ps):
             suspicion.expire_suspicions(state, node, now_ps)
         if local.reconnect.due_ps <= now_ps:
             push_pull.advance_connection(state, node, local.reconnect, True, now_ps)  # noqa: FBT003
-            flags |= HAS_SYNC_REQUESTS if local.sync_peer != NO_NODE else 0
+            flags |= STEP_HAS_SYNC_REQUESTS if local.sync_peer != NO_NODE else 0
         if local.push_pull.due_ps <= now_ps:
             push_pull.advance_connection(state, node, local.push_pull, False, now_ps)  # noqa: FBT003
     for slot in range(state.queues.counters.message_count):
-        flags |= HAS_STATE_CHANGES if state.has_changes[slot] else 0
+        flags |= STEP_HAS_STATE_CHANGES if state.has_changes[slot] else 0
     return flags
 
 
@@ -116,11 +120,11 @@ def is_quiescent(state):
         local = state.nodes[node]
         if (
             (state.links.live[node] and state.queues.queue_length[node] > 0)
-            or push_pull.is_in_progress(state, node, local.reconnect)
-            or push_pull.is_in_progress(state, node, local.push_pull)
+            or push_pull.is_exchange_in_progress(state, node, local.reconnect)
+            or push_pull.is_exchange_in_progress(state, node, local.push_pull)
         ):
             return False
-    return state.queues.counters.delayed_count == 0 and views.is_in_agreement(
+    return state.queues.counters.delayed_count == 0 and views.has_consistent_membership(
         state, state.links.live
     )
 
@@ -146,7 +150,7 @@ class Memberlist(SwarmComponent):
 
     Attributes:
         state: The input of the compiled functions. It is replaced whenever its arrays grow.
-        nodes: The `LocalMember` record of each node.
+        nodes: The `MemberlistNodeState` record of each node.
     """
 
     def __init__(self, context: SwarmContext, sent_bits: Floats) -> None:
@@ -181,7 +185,7 @@ class Memberlist(SwarmComponent):
     def _create_nodes(self, count: int, push_pull_ps: int) -> Any:
         """Create the nodes' records, with random timer phases. Probes align with gossip ticks."""
         now_ps, tick_ps = self.env.now, self.constants.gossip_interval_ps
-        nodes = views.LocalMember.array(count)
+        nodes = views.MemberlistNodeState.array(count)
         phases = self.rng.create_generator("memberlist").random((3, count))
         ticks = (phases[0] * (self.constants.probe_interval_ps // tick_ps)).astype(np.int64)
         first_tick_ps = now_ps - now_ps % tick_ps + self.ticks.node_steps * self.ticks.step_ps
@@ -204,13 +208,13 @@ class Memberlist(SwarmComponent):
     def find_observers_of_death(self, members: Ints) -> Bools:
         """Return a mask of the nodes that consider all the given members dead."""
         observers: Bools = (
-            self.state.beliefs["state"][self.state.slot_by_member[members]] == DEAD
+            self.state.beliefs["state"][self.state.slot_by_member[members]] == MEMBER_DEAD
         ).all(axis=0)
         return observers
 
     def is_in_agreement(self, nodes: Bools) -> bool:
         """Return whether the given nodes consider each other alive and all others dead."""
-        return bool(views.is_in_agreement(self.state, nodes))
+        return bool(views.has_consistent_membership(self.state, nodes))
 
     def is_quiescent(self) -> bool:
         """Return whether further steps would change nothing on a healthy network."""
@@ -237,7 +241,7 @@ class Memberlist(SwarmComponent):
     def on_daemon_start(self, node: int) -> None:
         """Give a restarted node a new incarnation, in which it considers all members alive."""
         slot, local = self.track_member(node), self.nodes[node]
-        self.state.beliefs["state"][:, node] = ALIVE
+        self.state.beliefs["state"][:, node] = MEMBER_ALIVE
         self.state.beliefs["incarnation"][slot, node] += 1
         self._clear_queues(node)
         local.cluster_size, local.awareness, local.is_leaving = len(self.nodes), 0, 0
@@ -250,7 +254,7 @@ class Memberlist(SwarmComponent):
         Receivers declare the node dead without a suspicion period (memberlist.go, Leave).
         """
         slot, local = self.track_member(node), self.nodes[node]
-        local.is_leaving, self.state.beliefs["state"][slot, node] = 1, DEAD
+        local.is_leaving, self.state.beliefs["state"][slot, node] = 1, MEMBER_DEAD
         transmits = int(self.state.retransmit_limits[local.cluster_size])
         broadcasts.set_transmits_left(self.state.queues, node, slot, transmits)
         ticks = -(-transmits // self.constants.gossip_nodes)
@@ -259,11 +263,13 @@ class Memberlist(SwarmComponent):
     def track_member(self, member: int) -> int:
         """Start storing individual beliefs about a member, and return its slot."""
         self._grow(0)
-        return int(views.track_member(self.state, member))
+        return int(views.assign_belief_slot(self.state, member))
 
     def run_step(self, due_nodes: Ints) -> int:
-        """Run `step_members`, growing the arrays if necessary, and return its result flags."""
-        while (flags := step_members(self.state, due_nodes, self.env.now)) == NEEDS_CAPACITY:
+        """Run `run_memberlist_step`, growing the arrays if necessary, and return its result flags."""
+        while (
+            flags := run_memberlist_step(self.state, due_nodes, self.env.now)
+        ) == STEP_NEEDS_LARGER_ARRAYS:
             self._grow(len(due_nodes))
         return int(flags)
 
@@ -272,8 +278,8 @@ class Memberlist(SwarmComponent):
         state = self.state
         for slot in state.has_changes.nonzero()[0].tolist():
             changes = state.beliefs["changes"][slot]
-            dead = (changes & BECAME_DEAD).nonzero()[0]
-            alive = (changes & BECAME_ALIVE).nonzero()[0]
+            dead = (changes & CHANGE_BECAME_DEAD).nonzero()[0]
+            alive = (changes & CHANGE_BECAME_ALIVE).nonzero()[0]
             changes[:] = state.has_changes[slot] = 0
             yield int(state.member_by_slot[slot]), dead, alive
 
@@ -287,7 +293,7 @@ class Memberlist(SwarmComponent):
     def _grow(self, due_node_count: int) -> None:
         packet_count = due_node_count * (self.constants.gossip_nodes + PACKETS_PER_PROBE)
         queues = broadcasts.grow_queues(
-            self.state.queues, count_slots_needed(self.state), packet_count
+            self.state.queues, count_belief_slots_needed(self.state), packet_count
         )
         beliefs = broadcasts.pad_with_zeros(self.state.beliefs, queues.transmits_left.shape[1])
         self.state = self.state._replace(queues=queues, beliefs=beliefs)

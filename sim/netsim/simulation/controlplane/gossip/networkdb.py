@@ -20,16 +20,16 @@ from netsim.simulation.controlplane.environment import ProcessSteps
 from netsim.simulation.controlplane.gossip import broadcasts, views
 from netsim.simulation.controlplane.gossip.backend_views import BackendViews
 from netsim.simulation.controlplane.gossip.broadcasts import BroadcastQueues, pad_with_zeros
-from netsim.simulation.controlplane.gossip.draws import draw_delivery
+from netsim.simulation.controlplane.gossip.draws import draw_is_datagram_delivered
 from netsim.simulation.controlplane.gossip.memberlist import Memberlist
 from netsim.simulation.controlplane.gossip.traffic import GossipTraffic
-from netsim.simulation.controlplane.gossip.views import ATTACHED_MEMBERS, NO_NODE
+from netsim.simulation.controlplane.gossip.views import NO_NODE, PICK_FROM_NETWORKDB_PEERS
 from netsim.simulation.controlplane.managers.store import StoredTask
 from netsim.simulation.controlplane.reachability import Bools, get_delay_ps
 from netsim.simulation.dataplane.commands import CommandKind
 
-#: Returned by `step_table` if it has done nothing because its arrays are too small.
-NEEDS_CAPACITY = -1
+#: Returned by `run_networkdb_step` if it has done nothing because its arrays are too small.
+STEP_NEEDS_LARGER_ARRAYS = -1
 
 
 class EntryUpdate(Row, line=False):
@@ -69,14 +69,16 @@ def gossip_updates(table, members, node, delivery_count, now_ps):
     """
     queues, config = table.queues, members.config
     size = broadcasts.fill_packet(queues, node)
-    peer_count = views.pick_members(
-        members, queues.rng, node, ATTACHED_MEMBERS, config.gossip_nodes, now_ps
+    peer_count = views.pick_random_members(
+        members, queues.rng, node, PICK_FROM_NETWORKDB_PEERS, config.gossip_nodes, now_ps
     )
     for peer_index in range(peer_count):
         peer = members.picked[peer_index]
         broadcasts.count_sent_packet(queues, node, config.datagram_bytes, size)
         delay_ps = get_delay_ps(members.links, node, peer)
-        for index in range(size if draw_delivery(members.links, queues.rng, node, peer) else 0):
+        for index in range(
+            size if draw_is_datagram_delivered(members.links, queues.rng, node, peer) else 0
+        ):
             message = queues.packet[index]
             if delay_ps <= config.gossip_step_ps:
                 delivery_count = receive_update(table, members, peer, message, delivery_count)
@@ -87,11 +89,13 @@ def gossip_updates(table, members, node, delivery_count, now_ps):
 
 
 @entry_point
-def step_table(table, members, due_nodes, now_ps):
+def run_networkdb_step(table, members, due_nodes, now_ps):
     """Deliver delayed updates and let `due_nodes` gossip. Return the number of deliveries."""
     queues, live, delivery_count = table.queues, members.links.live, 0
-    if not broadcasts.has_capacity(queues, 0, len(due_nodes) * members.config.gossip_nodes):
-        return NEEDS_CAPACITY
+    if not broadcasts.has_room_for_messages(
+        queues, 0, len(due_nodes) * members.config.gossip_nodes
+    ):
+        return STEP_NEEDS_LARGER_ARRAYS
     for index in range(queues.counters.delayed_count):
         sent = queues.delayed[index]
         if (
@@ -112,7 +116,7 @@ def step_table(table, members, due_nodes, now_ps):
 
 
 @entry_point
-def clear_message(table, message):
+def remove_message_from_all_nodes(table, message):
     """Remove a message from all nodes, so that its index can be reused."""
     table.updates[message].owner, table.updates[message].version = NO_NODE, 0
     for node in range(len(table.received)):
@@ -135,7 +139,9 @@ def has_undelivered_updates(table, members, nodes):
 @entry_point
 def pick_sync_peer(table, members, node):
     """Return a random peer for a node's bulk sync, or `NO_NODE`."""
-    return views.pick_member(members, table.queues.rng, node, ATTACHED_MEMBERS, 0, 0)
+    return views.pick_random_member(
+        members, table.queues.rng, node, PICK_FROM_NETWORKDB_PEERS, 0, 0
+    )
 
 
 class NetworkDB(SwarmComponent):
@@ -228,7 +234,7 @@ class NetworkDB(SwarmComponent):
     def _retire_entry(self, entry_id: int) -> None:
         if entry_id in self.message_by_entry:
             self._free_messages.append(self.message_by_entry.pop(entry_id))
-            clear_message(self.table, self._free_messages[-1])
+            remove_message_from_all_nodes(self.table, self._free_messages[-1])
 
     def grow(self, due_node_count: int) -> None:
         """Enlarge the table for all messages, and for a step in which this many nodes gossip."""
@@ -277,8 +283,8 @@ class NetworkDB(SwarmComponent):
 
     def _run_step(self, due_nodes: Ints) -> None:
         while (
-            count := step_table(self.table, self.members.state, due_nodes, self.env.now)
-        ) == NEEDS_CAPACITY:
+            count := run_networkdb_step(self.table, self.members.state, due_nodes, self.env.now)
+        ) == STEP_NEEDS_LARGER_ARRAYS:
             self.grow(len(due_nodes))
         self.traffic.on_packets_sent()
         if count:

@@ -10,16 +10,20 @@ from __future__ import annotations
 import math
 
 from netsim.simulation.controlplane.gossip.broadcasts import count_sent_packet
-from netsim.simulation.controlplane.gossip.draws import draw_below, draw_delivery, draw_uniform
+from netsim.simulation.controlplane.gossip.draws import (
+    draw_integer_below,
+    draw_is_datagram_delivered,
+    draw_uniform,
+)
 from netsim.simulation.controlplane.gossip.suspicion import send_belief, send_packet, suspect_member
 from netsim.simulation.controlplane.gossip.views import (
-    ALIVE_MEMBERS,
-    DEAD,
+    MEMBER_DEAD,
+    MEMBER_SUSPECT,
     NEVER_PS,
     NO_NODE,
-    SUSPECT,
+    PICK_FROM_ALIVE_MEMBERS,
     get_belief,
-    pick_members,
+    pick_random_members,
 )
 from netsim.simulation.controlplane.reachability import (
     can_connect,
@@ -47,14 +51,17 @@ def pick_probe_target(state, node):
     probe, length, rng = state.nodes[node].probe, state.config.probe_round_length, state.queues.rng
     for _ in range(2 * length if state.nodes[node].cluster_size > 1 else 0):
         if probe.round_remaining == 0:
-            probe.round_offset = draw_below(rng, length)
-            probe.round_stride, probe.round_remaining = 1 + draw_below(rng, length - 1), length
+            probe.round_offset = draw_integer_below(rng, length)
+            probe.round_stride, probe.round_remaining = (
+                1 + draw_integer_below(rng, length - 1),
+                length,
+            )
         probe.round_remaining -= 1
         member = (probe.round_offset + probe.round_remaining * probe.round_stride) % length
         if (
             member < len(state.nodes)
             and member != node
-            and get_belief(state, node, member).state != DEAD
+            and get_belief(state, node, member).state != MEMBER_DEAD
         ):
             return member
     return NO_NODE
@@ -74,7 +81,7 @@ def start_probe(state, node, now_ps):
         return
     rtt_ps = send_ping(state, node, target, now_ps)
     if rtt_ps <= config.probe_timeout_ps:
-        pass_probe(local)
+        mark_probe_successful(local)
     else:
         probe.target, probe.ack_ps = target, sent_ps + rtt_ps if rtt_ps < NEVER_PS else NEVER_PS
         probe.indirect_ps, probe.tcp_attempt_ps = sent_ps + config.probe_timeout_ps, NEVER_PS
@@ -89,21 +96,23 @@ def send_ping(state, node, target, now_ps):
     """
     links, rng = state.links, state.queues.rng
     ping_ps = (
-        get_delay_ps(links, node, target) if draw_delivery(links, rng, node, target) else NEVER_PS
+        get_delay_ps(links, node, target)
+        if draw_is_datagram_delivered(links, rng, node, target)
+        else NEVER_PS
     )
-    if get_belief(state, node, target).state != SUSPECT:
+    if get_belief(state, node, target).state != MEMBER_SUSPECT:
         send_packet(state, node, target, 0, ping_ps, now_ps)
     elif ping_ps < NEVER_PS:
         send_belief(state, node, target, state.slot_by_member[target], ping_ps, now_ps)
     if ping_ps == NEVER_PS:
         return NEVER_PS
-    is_acked = draw_delivery(links, rng, target, node)
+    is_acked = draw_is_datagram_delivered(links, rng, target, node)
     rtt_ps = ping_ps + get_delay_ps(links, target, node) if is_acked else NEVER_PS
     send_packet(state, target, node, 0, rtt_ps, now_ps)
     return rtt_ps
 
 
-def pass_probe(local):
+def mark_probe_successful(local):
     """Close a node's probe as successful, which improves the node's awareness score."""
     local.awareness, local.probe.target = max(0, local.awareness - 1), NO_NODE
 
@@ -117,7 +126,7 @@ def continue_probe(state, node, now_ps):
         probe.tcp_backoff_ps, probe.tcp_succeeded = state.config.redial_ps, 0
         send_indirect_pings(state, node, now_ps)
     if probe.ack_ps <= min(now_ps, probe.deadline_ps):
-        pass_probe(local)
+        mark_probe_successful(local)
         return
     if probe.tcp_attempt_ps <= now_ps < probe.deadline_ps:
         probe.tcp_succeeded = try_tcp_ping(state, node, now_ps)
@@ -126,7 +135,7 @@ def continue_probe(state, node, now_ps):
     if probe.deadline_ps > now_ps:
         return
     if probe.tcp_succeeded:
-        pass_probe(local)
+        mark_probe_successful(local)
     else:
         local.awareness = min(state.config.awareness_max - 1, local.awareness + probe.missing_nacks)
         probe.target = NO_NODE
@@ -134,10 +143,12 @@ def continue_probe(state, node, now_ps):
         suspect_member(state, node, target, incarnation, node, probe.deadline_ps)
 
 
-def draw_exchange(state, src, dst):
+def draw_is_round_trip_delivered(state, src, dst):
     """Draw whether a datagram and its reply both arrive."""
     links, rng = state.links, state.queues.rng
-    return draw_delivery(links, rng, src, dst) and draw_delivery(links, rng, dst, src)
+    return draw_is_datagram_delivered(links, rng, src, dst) and draw_is_datagram_delivered(
+        links, rng, dst, src
+    )
 
 
 def send_indirect_pings(state, node, now_ps):
@@ -147,8 +158,8 @@ def send_indirect_pings(state, node, now_ps):
     all counts as one missing nack.
     """
     probe, config, links = state.nodes[node].probe, state.config, state.links
-    count = pick_members(
-        state, state.queues.rng, node, ALIVE_MEMBERS, config.indirect_checks, now_ps
+    count = pick_random_members(
+        state, state.queues.rng, node, PICK_FROM_ALIVE_MEMBERS, config.indirect_checks, now_ps
     )
     probe.missing_nacks = int(count == 0)
     if count > 0:
@@ -156,11 +167,11 @@ def send_indirect_pings(state, node, now_ps):
     for index in range(count):
         relay = state.picked[index]
         count_sent_packet(state.queues, relay, config.ping_bytes, 0)
-        relay_responds = draw_exchange(state, node, relay)
+        relay_responds = draw_is_round_trip_delivered(state, node, relay)
         reply_ps = now_ps + get_round_trip_ps(links, node, relay)
         if not relay_responds or reply_ps + config.probe_timeout_ps > probe.deadline_ps:
             probe.missing_nacks += 1
-        if relay_responds and draw_exchange(state, relay, probe.target):
+        if relay_responds and draw_is_round_trip_delivered(state, relay, probe.target):
             probe.ack_ps = min(
                 probe.ack_ps, reply_ps + get_round_trip_ps(links, relay, probe.target)
             )

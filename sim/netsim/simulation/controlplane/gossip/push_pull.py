@@ -9,21 +9,25 @@ reconnectNode). In all functions, `state` is a `MemberlistState`.
 from __future__ import annotations
 
 from netsim.simulation.controlplane.gossip.draws import draw_uniform
-from netsim.simulation.controlplane.gossip.suspicion import mark_alive, refute, suspect_member
+from netsim.simulation.controlplane.gossip.suspicion import (
+    mark_alive,
+    refute_own_failure,
+    suspect_member,
+)
 from netsim.simulation.controlplane.gossip.views import (
-    ALIVE,
-    ALIVE_MEMBERS,
-    DEAD,
+    MEMBER_ALIVE,
+    MEMBER_DEAD,
     NEVER_PS,
     NO_NODE,
+    PICK_FROM_ALIVE_MEMBERS,
     get_belief,
     pick_dead_member,
-    pick_member,
+    pick_random_member,
 )
 from netsim.simulation.controlplane.reachability import can_connect, get_round_trip_ps
 
 #: The stages of a connection. After reconnecting, a node announces its join before a bulk sync.
-DIALING, STREAMING, ANNOUNCING = range(3)
+STAGE_DIALING, STAGE_STREAMING_STATE, STAGE_ANNOUNCING_JOIN = range(3)
 
 
 def start_due_connections(state, node, now_ps):
@@ -31,7 +35,7 @@ def start_due_connections(state, node, now_ps):
     local, config = state.nodes[node], state.config
     if local.reconnect.next_start_ps <= now_ps and local.reconnect.due_ps == NEVER_PS:
         local.reconnect.next_start_ps = now_ps + config.reconnect_interval_ps
-        dial(
+        dial_peer(
             local.reconnect,
             pick_dead_member(state, node),
             now_ps,
@@ -39,14 +43,14 @@ def start_due_connections(state, node, now_ps):
         )
     if local.push_pull.next_start_ps <= now_ps:
         local.push_pull.next_start_ps = now_ps + config.scaled_push_pull_ps
-        peer = pick_member(state, state.queues.rng, node, ALIVE_MEMBERS, 0, now_ps)
-        dial(local.push_pull, peer, now_ps, now_ps + config.stream_timeout_ps)
+        peer = pick_random_member(state, state.queues.rng, node, PICK_FROM_ALIVE_MEMBERS, 0, now_ps)
+        dial_peer(local.push_pull, peer, now_ps, now_ps + config.stream_timeout_ps)
 
 
-def dial(connection, peer, now_ps, deadline_ps):
+def dial_peer(connection, peer, now_ps, deadline_ps):
     """Start connecting to a peer, unless the peer is `NO_NODE`."""
     if peer != NO_NODE:
-        connection.peer, connection.stage, connection.backoff_ps = peer, DIALING, 0
+        connection.peer, connection.stage, connection.backoff_ps = peer, STAGE_DIALING, 0
         connection.due_ps, connection.deadline_ps = now_ps, deadline_ps
 
 
@@ -55,22 +59,22 @@ def advance_connection(state, node, connection, is_reconnect, now_ps):
     config, peer = state.config, connection.peer
     connection.due_ps = NEVER_PS
     if not can_connect(state.links, node, peer):
-        if connection.stage == DIALING:
+        if connection.stage == STAGE_DIALING:
             schedule_redial(state, node, connection, now_ps)
         return
     duration_ps = 2 * get_round_trip_ps(state.links, node, peer)
-    if connection.stage == ANNOUNCING:
+    if connection.stage == STAGE_ANNOUNCING_JOIN:
         state.nodes[node].sync_peer = peer
-    elif connection.stage == STREAMING or duration_ps <= config.gossip_step_ps:
+    elif connection.stage == STAGE_STREAMING_STATE or duration_ps <= config.gossip_step_ps:
         merge_remote_state(state, node, peer, now_ps)
         merge_remote_state(state, peer, node, now_ps)
         if is_reconnect:
             transmits = state.retransmit_limits[state.nodes[node].cluster_size]
             ticks = transmits / config.gossip_nodes + draw_uniform(state.queues.rng)
-            connection.stage = ANNOUNCING
+            connection.stage = STAGE_ANNOUNCING_JOIN
             connection.due_ps = now_ps + int(ticks * config.gossip_interval_ps)
     elif duration_ps <= config.stream_timeout_ps:
-        connection.stage, connection.due_ps = STREAMING, now_ps + duration_ps
+        connection.stage, connection.due_ps = STAGE_STREAMING_STATE, now_ps + duration_ps
 
 
 def schedule_redial(state, node, connection, now_ps):
@@ -97,20 +101,22 @@ def merge_remote_state(state, node, peer, now_ps):
         member = state.member_by_slot[slot]
         mine, theirs = state.beliefs[slot, node], state.beliefs[slot, peer]
         if member == node:
-            if theirs.state != ALIVE:
-                refute(state, node, theirs.incarnation)
-        elif theirs.state == ALIVE and mine.state != ALIVE:
+            if theirs.state != MEMBER_ALIVE:
+                refute_own_failure(state, node, theirs.incarnation)
+        elif theirs.state == MEMBER_ALIVE and mine.state != MEMBER_ALIVE:
             mark_alive(state, node, member, theirs.incarnation)
         elif (
-            theirs.state != ALIVE and mine.state == ALIVE and theirs.incarnation >= mine.incarnation
+            theirs.state != MEMBER_ALIVE
+            and mine.state == MEMBER_ALIVE
+            and theirs.incarnation >= mine.incarnation
         ):
             suspect_member(state, node, member, mine.incarnation, node, now_ps)
-        if not theirs.is_forgotten and mine.state != DEAD:
+        if not theirs.is_forgotten and mine.state != MEMBER_DEAD:
             mine.is_forgotten = 0
 
 
-def is_in_progress(state, node, connection):
+def is_exchange_in_progress(state, node, connection):
     """Return whether a connection is open or about to succeed."""
     if connection.due_ps == NEVER_PS:
         return False
-    return connection.stage != DIALING or can_connect(state.links, node, connection.peer)
+    return connection.stage != STAGE_DIALING or can_connect(state.links, node, connection.peer)

@@ -21,20 +21,23 @@ from netsim.simulation.controlplane.gossip.broadcasts import (
     set_transmits_left,
 )
 from netsim.simulation.controlplane.gossip.views import (
-    ALIVE,
-    BECAME_ALIVE,
-    BECAME_DEAD,
-    DEAD,
+    CHANGE_BECAME_ALIVE,
+    CHANGE_BECAME_DEAD,
+    MEMBER_ALIVE,
+    MEMBER_DEAD,
+    MEMBER_SUSPECT,
     NEVER_PS,
-    SUSPECT,
+    assign_belief_slot,
     get_belief,
-    track_member,
 )
 
 #: `MemberBelief.accusers` packs the last three accusers, with the latest in the lowest bits. Three
 #: are enough to reach the shortest suspicion timeout.
-ACCUSER_BITS = 20
-LAST_ACCUSER_MASK, LAST_TWO_ACCUSERS_MASK = (1 << ACCUSER_BITS) - 1, (1 << 2 * ACCUSER_BITS) - 1
+BITS_PER_ACCUSER_ID = 20
+LAST_ACCUSER_MASK, LAST_TWO_ACCUSERS_MASK = (
+    (1 << BITS_PER_ACCUSER_ID) - 1,
+    (1 << 2 * BITS_PER_ACCUSER_ID) - 1,
+)
 
 
 def compute_timeout_range_ps(
@@ -73,29 +76,29 @@ def broadcast_belief(state, node, member):
     set_transmits_left(state.queues, node, state.slot_by_member[member], transmits)
 
 
-def has_accused(belief, accuser):
+def is_among_accusers(belief, accuser):
     """Return whether `accuser` has already started or confirmed a suspicion."""
     for index in range(min(3, belief.confirmations + 1)):  # noqa: SIM110
-        if belief.accusers >> (ACCUSER_BITS * index) & LAST_ACCUSER_MASK == accuser:
+        if belief.accusers >> (BITS_PER_ACCUSER_ID * index) & LAST_ACCUSER_MASK == accuser:
             return True
     return False
 
 
 def suspect_member(state, node, member, incarnation, accuser, since_ps):
     """Start suspecting a member, or shorten the timeout if a new accuser confirms the suspicion."""
-    belief, local = state.beliefs[track_member(state, member), node], state.nodes[node]
-    if incarnation < belief.incarnation or belief.state == DEAD:
+    belief, local = state.beliefs[assign_belief_slot(state, member), node], state.nodes[node]
+    if incarnation < belief.incarnation or belief.state == MEMBER_DEAD:
         return
-    if belief.state == ALIVE:
-        belief.state, belief.incarnation = SUSPECT, incarnation
+    if belief.state == MEMBER_ALIVE:
+        belief.state, belief.incarnation = MEMBER_SUSPECT, incarnation
         belief.suspected_ps, belief.confirmations = since_ps, 0
-    elif belief.confirmations < state.max_confirmations[local.cluster_size] and not has_accused(
-        belief, accuser
-    ):
+    elif belief.confirmations < state.max_confirmations[
+        local.cluster_size
+    ] and not is_among_accusers(belief, accuser):
         belief.confirmations += 1
     else:
         return
-    belief.accusers = (belief.accusers & LAST_TWO_ACCUSERS_MASK) << ACCUSER_BITS | accuser
+    belief.accusers = (belief.accusers & LAST_TWO_ACCUSERS_MASK) << BITS_PER_ACCUSER_ID | accuser
     timeout_ps = state.suspicion_timeouts_ps[local.cluster_size, belief.confirmations]
     belief.dead_at_ps = belief.suspected_ps + timeout_ps
     local.next_expiry_ps = min(local.next_expiry_ps, belief.dead_at_ps)
@@ -105,10 +108,10 @@ def suspect_member(state, node, member, incarnation, accuser, since_ps):
 def mark_dead(state, node, member, incarnation, now_ps):
     """Declare a member dead, unless the node knows of a later incarnation."""
     belief = get_belief(state, node, member)
-    if belief.state == DEAD or incarnation < belief.incarnation:
+    if belief.state == MEMBER_DEAD or incarnation < belief.incarnation:
         return
-    belief.state, belief.incarnation = DEAD, incarnation
-    belief.dead_at_ps, belief.changes = now_ps, BECAME_DEAD
+    belief.state, belief.incarnation = MEMBER_DEAD, incarnation
+    belief.dead_at_ps, belief.changes = now_ps, CHANGE_BECAME_DEAD
     state.has_changes[state.slot_by_member[member]] = True
     state.nodes[node].cluster_size -= 1
     broadcast_belief(state, node, member)
@@ -119,15 +122,15 @@ def mark_alive(state, node, member, incarnation):
     belief = get_belief(state, node, member)
     if incarnation <= belief.incarnation or state.nodes[member].is_leaving:
         return
-    if belief.state == DEAD:
-        belief.changes |= BECAME_ALIVE
+    if belief.state == MEMBER_DEAD:
+        belief.changes |= CHANGE_BECAME_ALIVE
         state.has_changes[state.slot_by_member[member]] = True
         state.nodes[node].cluster_size += 1
-    belief.state, belief.incarnation = ALIVE, incarnation
+    belief.state, belief.incarnation = MEMBER_ALIVE, incarnation
     broadcast_belief(state, node, member)
 
 
-def refute(state, node, incarnation):
+def refute_own_failure(state, node, incarnation):
     """Make a node that is reported as suspect or dead announce a higher incarnation."""
     belief, local = get_belief(state, node, node), state.nodes[node]
     if incarnation >= belief.incarnation and not local.is_leaving:
@@ -140,11 +143,11 @@ def handle_message(state, node, slot, member_state, incarnation, accuser, now_ps
     """Apply a message which says that the member in `slot` is alive, suspect or dead."""
     member = state.member_by_slot[slot]
     if member == node:
-        if member_state != ALIVE:
-            refute(state, node, incarnation)
-    elif member_state == ALIVE:
+        if member_state != MEMBER_ALIVE:
+            refute_own_failure(state, node, incarnation)
+    elif member_state == MEMBER_ALIVE:
         mark_alive(state, node, member, incarnation)
-    elif member_state == SUSPECT:
+    elif member_state == MEMBER_SUSPECT:
         suspect_member(state, node, member, incarnation, accuser, now_ps)
     else:
         mark_dead(state, node, member, incarnation, now_ps)
@@ -178,7 +181,7 @@ def expire_suspicions(state, node, now_ps):
     local.next_expiry_ps = NEVER_PS
     for slot in range(1, state.queues.counters.message_count):
         belief = state.beliefs[slot, node]
-        if belief.state == SUSPECT and belief.dead_at_ps <= now_ps:
+        if belief.state == MEMBER_SUSPECT and belief.dead_at_ps <= now_ps:
             mark_dead(state, node, state.member_by_slot[slot], belief.incarnation, now_ps)
-        elif belief.state == SUSPECT:
+        elif belief.state == MEMBER_SUSPECT:
             local.next_expiry_ps = min(local.next_expiry_ps, belief.dead_at_ps)

@@ -15,19 +15,19 @@ from netsim.core.arrays import Ints
 from netsim.core.jit.compiled import entry_point
 from netsim.core.jit.records import Row
 from netsim.simulation.controlplane.gossip.broadcasts import BroadcastQueues
-from netsim.simulation.controlplane.gossip.draws import draw_below
+from netsim.simulation.controlplane.gossip.draws import draw_integer_below
 from netsim.simulation.controlplane.reachability import Bools, UnderlayArrays
 
 #: Values of `MemberBelief.state`.
-ALIVE, SUSPECT, DEAD = 0, 1, 2
+MEMBER_ALIVE, MEMBER_SUSPECT, MEMBER_DEAD = 0, 1, 2
 #: Flags of `MemberBelief.changes`.
-BECAME_DEAD, BECAME_ALIVE = 1, 2
+CHANGE_BECAME_DEAD, CHANGE_BECAME_ALIVE = 1, 2
 NEVER_PS, NO_NODE = 1 << 62, -1
 #: The sets from which a node picks peers. memberlist gossips to members that are not dead or died
 #: recently, and NetworkDB to members that are not dead and whose attachments it knows.
-ALIVE_MEMBERS, GOSSIP_TARGETS, ATTACHED_MEMBERS = range(3)
+PICK_FROM_ALIVE_MEMBERS, PICK_FROM_GOSSIP_TARGETS, PICK_FROM_NETWORKDB_PEERS = range(3)
 #: How many random members are tried before all members are scanned.
-MAX_REJECTION_SAMPLES = 8
+MAX_RANDOM_PICKS_BEFORE_SCAN = 8
 
 
 class MemberBelief(Row, line=False):
@@ -38,7 +38,7 @@ class MemberBelief(Row, line=False):
     suspected_ps: int  # When the suspicion began.
     dead_at_ps: int  # When the suspicion times out, or when the member was declared dead.
     confirmations: int
-    accusers: int  # Packed; see `suspicion.ACCUSER_BITS`.
+    accusers: int  # Packed; see `suspicion.BITS_PER_ACCUSER_ID`.
     changes: int  # Flags that Python code has not processed yet.
     is_forgotten: int  # Whether the node has forgotten the member's network attachments.
     lacks_entries: int  # Whether the node has lost the member's NetworkDB entries.
@@ -61,7 +61,7 @@ class ProbeState(Row, line=False):
     deadline_ps: int
 
 
-class ExchangeConnection(Row, line=False):
+class StateExchangeConnection(Row, line=False):
     """A node's periodic TCP connection for exchanging state with a peer."""
 
     next_start_ps: int
@@ -72,7 +72,7 @@ class ExchangeConnection(Row, line=False):
     backoff_ps: int  # The delay before the latest attempt.
 
 
-class LocalMember(Row, line=False):
+class MemberlistNodeState(Row, line=False):
     """The state of one node's memberlist, apart from its beliefs."""
 
     cluster_size: int  # The number of members that the node does not consider dead.
@@ -81,8 +81,8 @@ class LocalMember(Row, line=False):
     next_expiry_ps: int  # A lower bound for the node's next suspicion timeout.
     sync_peer: int  # The peer with which it wants a bulk sync after reconnecting, or `NO_NODE`.
     probe: ProbeState
-    reconnect: ExchangeConnection
-    push_pull: ExchangeConnection
+    reconnect: StateExchangeConnection
+    push_pull: StateExchangeConnection
 
 
 class MemberlistConfig(Row, line=False):
@@ -113,12 +113,12 @@ class MemberlistState(NamedTuple):
     config: MemberlistConfig
     links: UnderlayArrays
     queues: BroadcastQueues
-    nodes: Any  # A `LocalMember` for each node.
+    nodes: Any  # A `MemberlistNodeState` for each node.
     slot_by_member: Ints
     member_by_slot: Ints
     beliefs: Any  # A `MemberBelief` for each slot and observer.
     has_changes: Bools  # By slot: whether any belief has `changes`.
-    picked: Ints  # The result of `pick_members`.
+    picked: Ints  # The result of `pick_random_members`.
     retransmit_limits: Ints  # By cluster size.
     max_confirmations: Ints  # By cluster size: the confirmations that give the shortest timeout.
     suspicion_timeouts_ps: Ints  # By cluster size and number of confirmations.
@@ -130,7 +130,7 @@ def get_belief(state, node, member):
 
 
 @entry_point
-def track_member(state, member):
+def assign_belief_slot(state, member):
     """Give a member its own slot if it has none, and return the slot."""
     if state.slot_by_member[member] == 0:
         slot = state.queues.counters.message_count
@@ -140,50 +140,52 @@ def track_member(state, member):
 
 
 @entry_point
-def is_attached(state, node, member):
+def is_networkdb_peer(state, node, member):
     """Return whether a node exchanges NetworkDB entries with a member."""
     belief = get_belief(state, node, member)
-    return belief.state != DEAD and belief.is_forgotten == 0
+    return belief.state != MEMBER_DEAD and belief.is_forgotten == 0
 
 
-def is_candidate(state, node, member, member_set, picked_count, now_ps):
+def can_pick_member(state, node, member, member_set, picked_count, now_ps):
     """Return whether a member is in a node's `member_set` and has not been picked yet."""
     for index in range(picked_count):
         if state.picked[index] == member:
             return False
     if member == node:
         return False
-    if member_set == ATTACHED_MEMBERS:
-        return is_attached(state, node, member)
+    if member_set == PICK_FROM_NETWORKDB_PEERS:
+        return is_networkdb_peer(state, node, member)
     belief = get_belief(state, node, member)
-    if member_set == ALIVE_MEMBERS:
-        return belief.state == ALIVE and member != state.nodes[node].probe.target
-    return belief.state != DEAD or belief.dead_at_ps > now_ps - state.config.gossip_to_dead_ps
+    if member_set == PICK_FROM_ALIVE_MEMBERS:
+        return belief.state == MEMBER_ALIVE and member != state.nodes[node].probe.target
+    return (
+        belief.state != MEMBER_DEAD or belief.dead_at_ps > now_ps - state.config.gossip_to_dead_ps
+    )
 
 
-def pick_member(state, rng, node, member_set, picked_count, now_ps):
-    """Return a random member for which `is_candidate` holds, or `NO_NODE`."""
+def pick_random_member(state, rng, node, member_set, picked_count, now_ps):
+    """Return a random member for which `can_pick_member` holds, or `NO_NODE`."""
     member_count = len(state.nodes)
-    for _ in range(MAX_REJECTION_SAMPLES):
-        member = draw_below(rng, member_count)
-        if is_candidate(state, node, member, member_set, picked_count, now_ps):
+    for _ in range(MAX_RANDOM_PICKS_BEFORE_SCAN):
+        member = draw_integer_below(rng, member_count)
+        if can_pick_member(state, node, member, member_set, picked_count, now_ps):
             return member
     candidate_count, selected = 0, NO_NODE
     for member in range(member_count):  # Reservoir sampling.
-        if is_candidate(state, node, member, member_set, picked_count, now_ps):
+        if can_pick_member(state, node, member, member_set, picked_count, now_ps):
             candidate_count += 1
-            if draw_below(rng, candidate_count) == 0:
+            if draw_integer_below(rng, candidate_count) == 0:
                 selected = member
     return selected
 
 
-def pick_members(state, rng, node, member_set, max_count, now_ps):
+def pick_random_members(state, rng, node, member_set, max_count, now_ps):
     """Write distinct random members to `state.picked`, and return their number.
 
     Sources: kRandomNodes in memberlist's util.go, and mRandomNodes in Moby's networkdb/cluster.go.
     """
     for count in range(max_count):
-        state.picked[count] = pick_member(state, rng, node, member_set, count, now_ps)
+        state.picked[count] = pick_random_member(state, rng, node, member_set, count, now_ps)
         if state.picked[count] == NO_NODE:
             return count
     return max_count
@@ -194,9 +196,9 @@ def pick_dead_member(state, node):
     dead_count = len(state.nodes) - state.nodes[node].cluster_size
     if dead_count == 0:
         return NO_NODE
-    to_skip = draw_below(state.queues.rng, dead_count)
+    to_skip = draw_integer_below(state.queues.rng, dead_count)
     for slot in range(1, state.queues.counters.message_count):
-        if state.beliefs[slot, node].state == DEAD and state.member_by_slot[slot] != node:
+        if state.beliefs[slot, node].state == MEMBER_DEAD and state.member_by_slot[slot] != node:
             if to_skip == 0:
                 return state.member_by_slot[slot]
             to_skip -= 1
@@ -204,13 +206,13 @@ def pick_dead_member(state, node):
 
 
 @entry_point
-def is_in_agreement(state, nodes):
+def has_consistent_membership(state, nodes):
     """Return whether the nodes in a mask consider each other alive and all others dead."""
     for member in range(len(nodes)):
         slot = state.slot_by_member[member]
         if slot == 0 and nodes[member]:
             continue
-        expected = ALIVE if nodes[member] else DEAD
+        expected = MEMBER_ALIVE if nodes[member] else MEMBER_DEAD
         for node in range(len(nodes)):
             if nodes[node] and state.beliefs[slot, node].state != expected:
                 return False

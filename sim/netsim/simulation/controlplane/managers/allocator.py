@@ -21,9 +21,9 @@ from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
 from netsim.simulation.controlplane.managers.store import StoredTask
 
 #: A network name, and a node name if each node has its own pool (otherwise "").
-PoolKey = tuple[str, str]
+AddressPoolKey = tuple[str, str]
 #: A network name and a node index.
-BalancerKey = tuple[str, int]
+LoadBalancerKey = tuple[str, int]
 
 
 class AddressAllocator(SwarmComponent):
@@ -40,7 +40,7 @@ class AddressAllocator(SwarmComponent):
         super().__init__(context)
         model = self.model
         self.swarm_addresses: dict[StoredTask, dict[str, int]] = {}
-        self.local_addresses: dict[StoredTask, dict[PoolKey, int]] = {}
+        self.local_addresses: dict[StoredTask, dict[AddressPoolKey, int]] = {}
         self.balancer_addresses = {
             (name, model.nodes[node].index): address_to_int(address)
             for name, network in model.networks.items()
@@ -48,9 +48,9 @@ class AddressAllocator(SwarmComponent):
             for node, address in network.load_balancer_ips.items()
         }
         self.waiting_tasks: list[StoredTask] = []
-        self._waiting_balancers: dict[BalancerKey, None] = {}  # An ordered set.
-        self._pools: dict[PoolKey, AddressPool] = {}
-        self._balancer_users: Counter[BalancerKey] = Counter()
+        self._waiting_balancers: dict[LoadBalancerKey, None] = {}  # An ordered set.
+        self._pools: dict[AddressPoolKey, AddressPool] = {}
+        self._balancer_users: Counter[LoadBalancerKey] = Counter()
         self._scheduled_tasks: set[StoredTask] = set()
         self._networks_by_version: dict[tuple[str, int], list[NetworkPlan]] = {}
         for task in model.containers.values():
@@ -179,13 +179,13 @@ class AddressAllocator(SwarmComponent):
                 pool.allocate()  # The ingress sandbox has the first address on each node.
         return self._pools[key]
 
-    def _get_pool_key(self, network: NetworkPlan, task: StoredTask) -> PoolKey:
+    def _get_pool_key(self, network: NetworkPlan, task: StoredTask) -> AddressPoolKey:
         assert task.node is not None
         return network.name, self.underlay.names[
             task.node
         ] if network.driver.has_subnet_per_node else ""
 
-    def _update_balancer(self, key: BalancerKey) -> None:
+    def _update_balancer(self, key: LoadBalancerKey) -> None:
         """Allocate a load balancer's address for its first task, and free it after its last."""
         if not self._balancer_users[key]:
             self._waiting_balancers.pop(key, None)
@@ -199,7 +199,7 @@ class AddressAllocator(SwarmComponent):
                 self.balancer_addresses[key] = address
                 self._waiting_balancers.pop(key, None)
 
-    def _list_balancers(self, task: StoredTask) -> list[BalancerKey]:
+    def _list_balancers(self, task: StoredTask) -> list[LoadBalancerKey]:
         assert task.node is not None
         return [
             (net.name, task.node)

@@ -24,7 +24,7 @@ from netsim.simulation.controlplane.agents.memory import (
 from netsim.simulation.dataplane.engine import DataPlane
 
 #: Takes the place of a service name for the samples of memory usage, which cover all services.
-_MEMORY_SAMPLE = ""
+_MEMORY_SAMPLE_PLACEHOLDER_NAME = ""
 
 
 class ScalingDecision(NamedTuple):
@@ -37,7 +37,7 @@ class ScalingDecision(NamedTuple):
 
 
 #: A control plane event that the load causes.
-LoadReaction = ScalingDecision | OomKills
+LoadTriggeredEvent = ScalingDecision | OomKills
 
 
 def compute_desired_replicas(rule: Autoscale, metric_total: float, replicas: int) -> int:
@@ -54,7 +54,7 @@ def compute_desired_replicas(rule: Autoscale, metric_total: float, replicas: int
     return min(max(replicas, rule.min), rule.max)
 
 
-class LoadReactionFinder:
+class LoadTriggeredEventFinder:
     """Samples a data plane until an autoscaling rule fires or a process runs out of memory.
 
     Args:
@@ -67,7 +67,7 @@ class LoadReactionFinder:
         self,
         model: Model,
         processes: Sequence[ContainerProcess],
-        reactions: Sequence[LoadReaction],
+        reactions: Sequence[LoadTriggeredEvent],
     ) -> None:
         self.model, services = model, model.scenario.services
         kills = [reaction for reaction in reactions if isinstance(reaction, OomKills)]
@@ -76,9 +76,9 @@ class LoadReactionFinder:
         self.replicas = {name: services[name].replicas for name in self.rules}
         self.cooldown_until_ps = dict.fromkeys(self.rules, 0)
         # Earlier passes have dealt with all samples up to this time and service.
-        self.last_handled_sample = (-1, _MEMORY_SAMPLE)
+        self.last_handled_sample = (-1, _MEMORY_SAMPLE_PLACEHOLDER_NAME)
         for reaction in reactions:
-            name = _MEMORY_SAMPLE
+            name = _MEMORY_SAMPLE_PLACEHOLDER_NAME
             if isinstance(reaction, ScalingDecision):
                 name = reaction.service
                 self.replicas[name] = reaction.replicas
@@ -88,10 +88,13 @@ class LoadReactionFinder:
 
     def run_until_reaction(
         self, plane: DataPlane, advance: Callable[[DataPlane, int], None]
-    ) -> LoadReaction | None:
+    ) -> LoadTriggeredEvent | None:
         """Run the data plane with `advance`; return the first new reaction, or None at the end."""
         duration_ps = self.model.scenario.duration
-        samples = [(at_ps, _MEMORY_SAMPLE) for at_ps in self.memory.list_sample_times(duration_ps)]
+        samples = [
+            (at_ps, _MEMORY_SAMPLE_PLACEHOLDER_NAME)
+            for at_ps in self.memory.list_sample_times(duration_ps)
+        ]
         for name, rule in self.rules.items():
             samples += [(at_ps, name) for at_ps in range(0, duration_ps, rule.interval)]
         for at_ps, name in sorted(samples):

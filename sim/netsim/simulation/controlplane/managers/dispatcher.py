@@ -13,7 +13,7 @@ from netsim.simulation.controlplane.environment import ProcessSteps
 from netsim.simulation.controlplane.managers.raft import RaftGroup
 
 #: The weight of one good or bad experience with a manager (SwarmKit remotes/remotes.go).
-OBSERVATION_WEIGHT = 10
+MANAGER_PREFERENCE_WEIGHT = 10
 
 
 @dataclass(eq=False, slots=True)
@@ -184,7 +184,7 @@ class Dispatcher(SwarmComponent):
                 unreachable_since_ps, wait_ps = self.env.now, self.constants.redial_ps
             elif self.env.now - unreachable_since_ps >= self.constants.rpc_timeout_ps:
                 break
-        self._rate_manager(session, -OBSERVATION_WEIGHT)
+        self._rate_manager(session, -MANAGER_PREFERENCE_WEIGHT)
         self._reconnect(session, session.backoff_ps)
 
     def _send_heartbeat(self, session: AgentSession) -> Generator[simpy.Event, object, int | None]:
@@ -250,10 +250,10 @@ class Dispatcher(SwarmComponent):
                 if session.epoch != epoch:
                     return
             if is_too_slow or not self.is_connected(node) or self._is_rate_limited(session):
-                self._rate_manager(session, -OBSERVATION_WEIGHT)
+                self._rate_manager(session, -MANAGER_PREFERENCE_WEIGHT)
                 session.manager = None
                 continue
-            self._rate_manager(session, OBSERVATION_WEIGHT)
+            self._rate_manager(session, MANAGER_PREFERENCE_WEIGHT)
             yield self.env.timeout(handshake_ps)
             yield from self.raft.commit()
             if session.epoch != epoch or not self.is_connected(node):

@@ -57,7 +57,7 @@ class Orchestrator(SwarmComponent):
     def should_restart(self, service: StoredService, task: StoredTask) -> bool:
         """Apply the restart policy's condition, maximum attempts and window to an exited task."""
         policy = service.spec.restart_policy
-        if _is_excluded_by_condition(policy.condition, task):
+        if _is_restart_excluded_by_condition(policy.condition, task):
             return False
         if not policy.max_attempts:
             return True
@@ -70,7 +70,11 @@ class Orchestrator(SwarmComponent):
     def report_not_restarted(self, task: StoredTask) -> None:
         """Log which setting of the restart policy prevents a task from being restarted."""
         policy = task.spec.restart_policy
-        key = "condition" if _is_excluded_by_condition(policy.condition, task) else "max_attempts"
+        key = (
+            "condition"
+            if _is_restart_excluded_by_condition(policy.condition, task)
+            else "max_attempts"
+        )
         setting = message("swarm.restart_policy", key=key, value=getattr(policy, key))
         self.log("not restarted", task.name, setting)
         succeeded = task.state == TaskState.COMPLETE
@@ -119,5 +123,5 @@ class Orchestrator(SwarmComponent):
             self.journal.record_slot_removal(name, slot)
 
 
-def _is_excluded_by_condition(condition: str, task: StoredTask) -> bool:
+def _is_restart_excluded_by_condition(condition: str, task: StoredTask) -> bool:
     return condition == "none" or (condition == "on-failure" and task.state == TaskState.COMPLETE)

@@ -18,7 +18,7 @@ from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
 from netsim.simulation.controlplane.environment import ProcessSteps
 
 #: A message, represented by the function that handles it at the receiver.
-Delivery = Callable[[], None]
+MessageDeliveryCallback = Callable[[], None]
 #: The capacity of a broken connection; enough for several minutes of vote requests.
 MAX_QUEUED_MESSAGES = 64
 
@@ -33,7 +33,7 @@ class RaftTransport(SwarmComponent):
 
     def __init__(self, context: SwarmContext) -> None:
         super().__init__(context)
-        self.backlogs: dict[tuple[int, int], list[Delivery]] = {}
+        self.backlogs: dict[tuple[int, int], list[MessageDeliveryCallback]] = {}
         self.stopped_nodes: set[int] = set()
 
     def is_connected(self, src: int, dst: int) -> bool:
@@ -58,7 +58,7 @@ class RaftTransport(SwarmComponent):
             elif dst == node:
                 self.backlogs[src, dst].clear()
 
-    def send(self, src: int, dst: int, deliver: Delivery) -> None:
+    def send(self, src: int, dst: int, deliver: MessageDeliveryCallback) -> None:
         """Send a message. It is dropped if retransmissions take longer than the send timeout."""
         if not self.is_running(src):
             return
@@ -68,7 +68,9 @@ class RaftTransport(SwarmComponent):
         elif retransmission_ps <= self.constants.raft_send_timeout_ps:
             self._transmit(src, dst, retransmission_ps, deliver)
 
-    def _transmit(self, src: int, dst: int, extra_delay_ps: int, deliver: Delivery) -> None:
+    def _transmit(
+        self, src: int, dst: int, extra_delay_ps: int, deliver: MessageDeliveryCallback
+    ) -> None:
         def arrive() -> None:
             if self._can_deliver(src, dst):
                 deliver()
@@ -80,14 +82,16 @@ class RaftTransport(SwarmComponent):
     def _can_deliver(self, src: int, dst: int) -> bool:
         return self.is_running(dst) and self.underlay.can_deliver(src, dst)
 
-    def _enqueue(self, src: int, dst: int, deliver: Delivery) -> None:
+    def _enqueue(self, src: int, dst: int, deliver: MessageDeliveryCallback) -> None:
         if (src, dst) not in self.backlogs:
             self.backlogs[src, dst] = []
             self.env.process(self._retry_until_flushed(src, dst, self.backlogs[src, dst]))
         if len(self.backlogs[src, dst]) < MAX_QUEUED_MESSAGES:
             self.backlogs[src, dst].append(deliver)
 
-    def _retry_until_flushed(self, src: int, dst: int, backlog: list[Delivery]) -> ProcessSteps:
+    def _retry_until_flushed(
+        self, src: int, dst: int, backlog: list[MessageDeliveryCallback]
+    ) -> ProcessSteps:
         constants, backoff_ps = self.constants, self.constants.stream_rto_ps
         while True:
             has_carrier = self.underlay.has_carrier(src)

@@ -18,7 +18,7 @@ from netsim.simulation.controlplane.reachability import Bools
 
 #: The term and index of the last entry of a log.
 LogPosition = tuple[int, int]
-FOLLOWER, CANDIDATE, LEADER = "follower", "candidate", "leader"
+ROLE_FOLLOWER, ROLE_CANDIDATE, ROLE_LEADER = "follower", "candidate", "leader"
 
 
 class RaftPeer:
@@ -37,7 +37,7 @@ class RaftPeer:
         self.group = group
         self.node = node
         self.name = group.underlay.names[node]
-        self.role = FOLLOWER
+        self.role = ROLE_FOLLOWER
         self.term = 1
         self.last_log: LogPosition = (1, 0)
         self.voted_for: int | None = None
@@ -53,19 +53,23 @@ class RaftPeer:
     def reset_election_timeout(self) -> None:
         """Restart the election timer with a new random timeout."""
         constants = self.group.constants
-        minimum = constants.campaign_ticks if self.role == CANDIDATE else constants.election_ticks
+        minimum = (
+            constants.campaign_ticks if self.role == ROLE_CANDIDATE else constants.election_ticks
+        )
         jitter = self.group.rng.randrange(self.name, "election", constants.election_spread)
         self.elapsed_ticks, self.timeout_ticks = 0, minimum + jitter
 
     def change_role(self, role: str, term: int, leader: int | None) -> None:
         """Become a follower, candidate or leader. A new term clears the peer's vote."""
-        group, was_leader = self.group, self.role == LEADER
+        group, was_leader = self.group, self.role == ROLE_LEADER
         if term != self.term:
             self.voted_for = None
         self.role, self.term, self.leader = role, term, leader
-        group.self_declared_leaders = [peer for peer in group.peers.values() if peer.role == LEADER]
+        group.self_declared_leaders = [
+            peer for peer in group.peers.values() if peer.role == ROLE_LEADER
+        ]
         self.reset_election_timeout()
-        if role == LEADER:
+        if role == ROLE_LEADER:
             self.recently_active = {self.node}
             self.append_entry()
             group.announce_election(self)
@@ -88,7 +92,7 @@ class RaftPeer:
         In hashicorp/raft, which has no lease, a follower checks for the leader's silence only
         when its free-running timer expires.
         """
-        if self.group.constants.lease_ticks or self.role == CANDIDATE:
+        if self.group.constants.lease_ticks or self.role == ROLE_CANDIDATE:
             return self.elapsed_ticks >= self.timeout_ticks
         self.timer_ticks += 1
         if self.timer_ticks < self.timeout_ticks:
@@ -123,8 +127,8 @@ class RaftGroup(SwarmComponent):
             self.add_member(node)
         leader = self.rng.choice("raft", "first leader", members)
         for peer in self.peers.values():
-            peer.change_role(FOLLOWER, 1, leader)
-        self.peers[leader].change_role(LEADER, 1, leader)
+            peer.change_role(ROLE_FOLLOWER, 1, leader)
+        self.peers[leader].change_role(ROLE_LEADER, 1, leader)
 
     def add_member(self, node: int) -> None:
         """Add a node as a follower whose log is up to date."""
@@ -209,7 +213,7 @@ class RaftGroup(SwarmComponent):
         self.transport.stopped_nodes.add(node)
         if peer := self.peers.get(node):
             self.snapshots.on_member_stop(node)
-            peer.leader, peer.role = None, FOLLOWER
+            peer.leader, peer.role = None, ROLE_FOLLOWER
             self._revoke_leadership(peer)
 
     def on_daemon_start(self, node: int) -> None:
@@ -288,14 +292,14 @@ class RaftGroup(SwarmComponent):
 
     def _tick(self, peer: RaftPeer) -> None:
         peer.elapsed_ticks += 1
-        if peer.role != LEADER:
+        if peer.role != ROLE_LEADER:
             if peer.tick_election_timer():
                 self._campaign(peer)
             return
         if peer.elapsed_ticks >= self.constants.election_ticks:  # CheckQuorum
             peer.elapsed_ticks = 0
             if not self._has_quorum(peer.recently_active):
-                peer.change_role(FOLLOWER, peer.term, None)
+                peer.change_role(ROLE_FOLLOWER, peer.term, None)
                 return
             peer.recently_active = {peer.node}
         self._broadcast(peer, self._handle_heartbeat)
@@ -304,25 +308,25 @@ class RaftGroup(SwarmComponent):
         if term < peer.term:  # With CheckQuorum, a stale leader is sent the newer term.
             self._send(peer.node, leader, partial(self._adopt_newer_term, peer.term))
             return
-        if term > peer.term or peer.role != FOLLOWER or peer.leader != leader:
-            peer.change_role(FOLLOWER, term, leader)
+        if term > peer.term or peer.role != ROLE_FOLLOWER or peer.leader != leader:
+            peer.change_role(ROLE_FOLLOWER, term, leader)
         peer.elapsed_ticks, peer.last_log = 0, log
 
         def acknowledge(receiver: RaftPeer) -> None:
-            if receiver.role == LEADER and receiver.term == term:
+            if receiver.role == ROLE_LEADER and receiver.term == term:
                 receiver.recently_active.add(peer.node)
 
         self._send(peer.node, leader, acknowledge)
 
     def _adopt_newer_term(self, term: int, peer: RaftPeer) -> None:
         if term > peer.term:
-            peer.change_role(FOLLOWER, term, None)
+            peer.change_role(ROLE_FOLLOWER, term, None)
 
     def _campaign(self, peer: RaftPeer) -> None:
-        peer.change_role(CANDIDATE, peer.term + 1, None)
+        peer.change_role(ROLE_CANDIDATE, peer.term + 1, None)
         peer.voted_for, peer.votes_granted, peer.votes_rejected = peer.node, {peer.node}, set()
         if self.quorum == 1:
-            peer.change_role(LEADER, peer.term, peer.node)
+            peer.change_role(ROLE_LEADER, peer.term, peer.node)
         else:
             self._broadcast(peer, self._handle_vote_request)
 
@@ -330,9 +334,9 @@ class RaftGroup(SwarmComponent):
         self, candidate: int, term: int, log: LogPosition, peer: RaftPeer
     ) -> None:
         if (
-            (peer.is_in_lease and peer.role != CANDIDATE)
+            (peer.is_in_lease and peer.role != ROLE_CANDIDATE)
             or term < peer.term
-            or (peer.role == LEADER and term == peer.term)
+            or (peer.role == ROLE_LEADER and term == peer.term)
         ):
             return
         # Even a candidate that is rejected resets the timers, and so delays the next election.
@@ -346,10 +350,10 @@ class RaftGroup(SwarmComponent):
 
     def _count_vote(self, voter: int, term: int, candidate: RaftPeer, *, granted: bool) -> None:
         """Make a candidate the leader or a follower once a quorum has voted for or against it."""
-        if candidate.role != CANDIDATE or candidate.term != term:
+        if candidate.role != ROLE_CANDIDATE or candidate.term != term:
             return
         votes = candidate.votes_granted if granted else candidate.votes_rejected
         votes.add(voter)
         if self._has_quorum(votes):
-            role, leader = (LEADER, candidate.node) if granted else (FOLLOWER, None)
+            role, leader = (ROLE_LEADER, candidate.node) if granted else (ROLE_FOLLOWER, None)
             candidate.change_role(role, term, leader)

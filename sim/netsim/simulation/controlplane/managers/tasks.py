@@ -14,7 +14,7 @@ from netsim.simulation.controlplane.managers.store import StoredService, StoredT
 from netsim.simulation.controlplane.pending_reasons import RecoveryBlockers
 
 #: How many tasks a service may have beyond twice its replicas before ended ones are pruned.
-TASK_PRUNING_SLACK = 64
+EXTRA_TASKS_BEFORE_PRUNING = 64
 
 
 class TaskLifecycle(SwarmComponent):
@@ -165,7 +165,7 @@ class TaskLifecycle(SwarmComponent):
         self.failovers.on_task_exit(task)
         self._on_task_end(task)
         self.scheduler.trigger()
-        if len(service.tasks) > 2 * service.replicas + TASK_PRUNING_SLACK:
+        if len(service.tasks) > 2 * service.replicas + EXTRA_TASKS_BEFORE_PRUNING:
             service.tasks = [t for t in service.tasks if t.desired_state <= TaskState.RUNNING]
 
     def _unlist(self, task: StoredTask) -> None:

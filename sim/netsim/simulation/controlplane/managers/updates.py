@@ -18,7 +18,7 @@ TASK_POLL_INTERVAL_PS = 20_000_000_000
 MONITOR_POLL_INTERVAL_PS = 5 * TASK_POLL_INTERVAL_PS
 
 
-class Updater(SwarmComponent):
+class ServiceUpdater(SwarmComponent):
     """Runs the updates of all services. A new update of a service cancels the one in progress."""
 
     def __init__(
