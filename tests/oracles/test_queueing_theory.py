@@ -18,7 +18,7 @@ from netsim.network.build import build_model
 from netsim.results.records.run_record import RunRecord
 from netsim.scenario.schema.load import ArrivalRate
 from netsim.simulation.dataplane.engine import simulate
-from netsim.simulation.dataplane.random_streams import make_gap_sampler
+from netsim.simulation.dataplane.random_streams import make_interarrival_sampler
 from tests.helpers import load_scenario_text
 
 SEED = 1
@@ -82,7 +82,7 @@ def test_constant_service_time_matches_lindley_recursion(load: float, tmp_path: 
     (record,) = simulate_runs(
         tmp_path, "cpu: 0s, io_wait: 10ms, workers: 1", rate, duration_s, runs=1
     )
-    gap = make_gap_sampler(ArrivalRate("poisson", ((0, rate),)), SEED, 0, "users")
+    gap = make_interarrival_sampler(ArrivalRate("poisson", ((0, rate),)), SEED, 0, "users")
     now, free, waits = gap(0) / rate, 0.0, []
     for index in itertools.count(1):
         wait = max(0.0, free - now)

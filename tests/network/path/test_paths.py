@@ -12,7 +12,7 @@ from netsim.network.path.reachability import UnreachableError, resolve_target
 from netsim.network.path.routes import link_specs, reply_path, request_path
 from netsim.network.path.stage import PacketPath, PacketStage, StageContext
 from netsim.network.path.trace import trace
-from netsim.simulation.dataplane.setup.route import stage_cost_ps
+from netsim.simulation.dataplane.setup.route import compute_stage_cost_ps
 
 SCENARIO = """
 netsim: 1
@@ -75,7 +75,7 @@ def test_path_within_a_container_uses_only_loopback() -> None:
 def softirq_ns(stages: tuple[PacketStage, ...], payload_bytes: int, packets: int) -> dict[str, int]:
     """Return the softirq time of each stage in nanoseconds."""
     return {
-        s.stage: stage_cost_ps(s, payload_bytes, packets) // 1000
+        s.stage: compute_stage_cost_ps(s, payload_bytes, packets) // 1000
         for s in stages
         if s.context == StageContext.SOFTIRQ
     }

@@ -8,14 +8,14 @@ from __future__ import annotations
 
 from netsim.network.model.entities import Task
 from netsim.simulation.dataplane.engine import DataPlane
-from netsim.simulation.dataplane.setup.server import Server
+from netsim.simulation.dataplane.setup.server import SimulatedServer
 
 
 def add_task(plane: DataPlane, task: Task) -> None:
     """Add a task that does not listen yet, but sends the load that comes from its service."""
     world, builder = plane.topology, plane.memory.builder
     world.model.tasks[task.name] = task
-    server = world.servers[task.name] = Server(world.resources, task)
+    server = world.servers[task.name] = SimulatedServer(world.resources, task)
     server.listens_at_start = False
     world._add_call_clients(server)
     world.add_delivery_clients(server)

@@ -10,7 +10,7 @@ import pytest
 from netsim.core.time_units import PS_PER_S
 from netsim.scenario.schema.load import ArrivalRate
 from netsim.simulation.dataplane.arrival_process import PiecewiseLinearRate, invert_rate_integral
-from netsim.simulation.dataplane.random_streams import make_gap_sampler
+from netsim.simulation.dataplane.random_streams import make_interarrival_sampler
 
 S = 10**12
 
@@ -45,7 +45,10 @@ def times(
 ) -> list[int]:
     return list(
         arrival_times(
-            make_gap_sampler(ArrivalRate(kind, points, cv), 1, rep, "users"), points, start, end
+            make_interarrival_sampler(ArrivalRate(kind, points, cv), 1, rep, "users"),
+            points,
+            start,
+            end,
         )
     )
 

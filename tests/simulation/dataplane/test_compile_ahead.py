@@ -89,9 +89,9 @@ def test_what_few_scenarios_need_is_compiled_for_them_alone(
     assert not any(
         is_part(function, _create_compile_job(one)) for one in (loop.advance, table._start_service)
     )
-    assert units.list_needed_units(loads(MINIMAL_SCENARIO)) == []
-    assert unit in units.list_needed_units(loads(MINIMAL_SCENARIO.replace(before, after)))
-    assert unit in units.ALL_UNITS
+    assert units.list_needed_lazy_units(loads(MINIMAL_SCENARIO)) == []
+    assert unit in units.list_needed_lazy_units(loads(MINIMAL_SCENARIO.replace(before, after)))
+    assert unit in units.ALL_LAZY_UNITS
 
 
 def test_nothing_is_kept_where_no_folder_can_be_made(

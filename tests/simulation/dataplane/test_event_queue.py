@@ -39,7 +39,7 @@ def _play(memory: Any, what: Any, times: Any, orders: Any, found: Any) -> None:
             found[i, 0], found[i, 1], found[i, 2] = (
                 event.time_ps,
                 event.sort_order,
-                event.subject_id,
+                event.subject_row_id,
             )
 
 

@@ -8,7 +8,7 @@ import pytest
 
 from netsim.network.build import build_model
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
-from netsim.simulation.dataplane.engine import DataPlane, SampleArray
+from netsim.simulation.dataplane.engine import DataPlane, MeasurementArray
 from netsim.simulation.dataplane.setup.topology import Topology
 from tests.helpers import SECOND_PS, load_scenario_text
 
@@ -35,7 +35,7 @@ CHANGES = [
 ]
 
 
-def looks(text: str, folder: Path, *at_ms: int, works: bool = False) -> list[SampleArray]:
+def looks(text: str, folder: Path, *at_ms: int, works: bool = False) -> list[MeasurementArray]:
     scenario = load_scenario_text(text, folder)
     plane = DataPlane(Topology(scenario, build_model(scenario), 1, 0))
     plane.apply(

@@ -30,7 +30,7 @@ class ServiceRow(NamedTuple):
     workers: ResourceMetrics | None
 
 
-class NodeRow(NamedTuple):
+class NodeUtilizationRow(NamedTuple):
     """A node with its hardware, its metrics and the number of tasks of each service."""
 
     name: str
@@ -62,7 +62,7 @@ def list_services(result: ResultData) -> dict[str, ServiceRow]:
     return rows
 
 
-def list_nodes(result: ResultData) -> list[NodeRow]:
+def list_nodes(result: ResultData) -> list[NodeUtilizationRow]:
     """Return the row of each node, from the highest CPU utilization to the lowest."""
     tasks_by_node: dict[str, Counter[str]] = defaultdict(Counter)
     for service, node_by_pool in _group_worker_pools(result).items():
@@ -71,7 +71,7 @@ def list_nodes(result: ResultData) -> list[NodeRow]:
     # A result lists the nodes group by group.
     groups = (group for group in result.setup.nodes for _ in range(group.count))
     rows = [
-        NodeRow(name, group, metrics, tasks_by_node[name])
+        NodeUtilizationRow(name, group, metrics, tasks_by_node[name])
         for (name, metrics), group in zip(result.node_metrics.items(), groups, strict=False)
     ]
     return sorted(rows, key=lambda row: -round(row.metrics.cpu.value or 0.0, 3))

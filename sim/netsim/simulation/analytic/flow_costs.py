@@ -170,7 +170,7 @@ class FlowCostCalculator:
     ) -> tuple[str, int, float]:
         """Return the link that an skb takes, its bytes on the wire and its time there in ps."""
         stations = self._world.resources
-        name = hop.select_lane(flow_hash, stations.active_lanes.get(hop.resource or ""))
+        name = hop.select_parallel_link(flow_hash, stations.active_lanes.get(hop.resource or ""))
         fragments = hop.count_fragments(payload_bytes)
         overhead_bytes = hop.overhead_bytes + (fragments - 1) * FRAGMENT_OVERHEAD_BYTES
         wire_bytes = max(payload_bytes + packets * overhead_bytes, MIN_FRAME_BYTES * packets)

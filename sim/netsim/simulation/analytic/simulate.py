@@ -32,7 +32,7 @@ from netsim.simulation.dataplane.request_stats import (
     FIRST_BREAKDOWN_COLUMN,
     RequestAggregator,
     build_request_rows,
-    choose_slice_ps,
+    choose_time_slice_ps,
 )
 from netsim.simulation.dataplane.setup.topology import Topology
 
@@ -97,7 +97,7 @@ def simulate(
     opener.plane.advance(scenario.duration)
     flows = list(opener.flows.values())
     open_flows = [flow for flow in flows if flow.routes is not None]
-    width_ps = choose_slice_ps(scenario.duration)
+    width_ps = choose_time_slice_ps(scenario.duration)
     boundaries_s = [
         time_ps / PS_PER_S
         for time_ps in (*range(0, scenario.duration, width_ps), scenario.duration)

@@ -76,7 +76,11 @@ class CommandJournal:
         if listed is None or task not in self.task_names or (task in listed) == is_running:
             return
         (listed.add if is_running else listed.remove)(task)
-        kind = CommandKind.DISCOVERY_ADD if is_running else CommandKind.DISCOVERY_REMOVE
+        kind = (
+            CommandKind.DISCOVERED_BACKEND_ADD
+            if is_running
+            else CommandKind.DISCOVERED_BACKEND_REMOVE
+        )
         name = self.task_names[task]
         self.commands.append(DataPlaneCommand(kind, name, self.env.now, value=int(is_running)))
 

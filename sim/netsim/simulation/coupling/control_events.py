@@ -148,7 +148,7 @@ def _build_initial_commands(
     for task in runtime_tasks:
         times_ps = np.full(len(model.nodes), start_ps, np.int64)
         yield DataPlaneCommand(CommandKind.BACKEND_REMOVE, task.name, times_ps=times_ps)
-        yield DataPlaneCommand(CommandKind.DISCOVERY_REMOVE, task.name, start_ps)
+        yield DataPlaneCommand(CommandKind.DISCOVERED_BACKEND_REMOVE, task.name, start_ps)
     for name, container in model.containers.items():
         for network in model.scenario.container_networks(name):
             if network not in container.spec.networks and network != DEFAULT_BRIDGE:

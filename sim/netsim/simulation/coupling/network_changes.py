@@ -53,7 +53,7 @@ def build_network_move_commands(
             moves = history.follow_default_route(source, target, is_published_port=is_port)
         for at_ps, network in moves:
             yield DataPlaneCommand(
-                CommandKind.SWITCH_NETWORK,
+                CommandKind.CHANGE_CLIENT_NETWORK,
                 source,
                 max(at_ps, start_ps),
                 network=network,

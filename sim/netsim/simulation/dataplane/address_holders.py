@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from netsim.core.jit.records import NO_ROW
 from netsim.simulation.dataplane.command_registry import register_handler
 from netsim.simulation.dataplane.commands import AddressHolder, CommandKind, DataPlaneCommand
-from netsim.simulation.dataplane.handlers.route_cache import ASK_PYTHON
+from netsim.simulation.dataplane.handlers.route_cache import CACHE_ENTRY_INVALIDATED
 
 if TYPE_CHECKING:
     from netsim.simulation.dataplane.engine import DataPlane
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 @register_handler(CommandKind.ADDRESS_REUSED)
 def _apply_address_reuse(plane: DataPlane, command: DataPlaneCommand) -> None:
     """Record who now answers at a task's address, and invalidate the cached routes to it."""
-    memory, nodes = plane.memory, plane.collect_notified_nodes(command)
+    memory, nodes = plane.memory, plane.find_nodes_aware_of_command(command)
     builder, kind = memory.builder, AddressHolder(command.value)
     holder_name = command.groups[0][0] if kind == AddressHolder.TASK else command.subject
     builder.address_holders |= {
@@ -31,15 +31,18 @@ def _apply_address_reuse(plane: DataPlane, command: DataPlaneCommand) -> None:
             newest_worker_id=NO_ROW,
             free_worker_id=NO_ROW,
             waiting_attempts=NO_ROW,
-            limits_id=NO_ROW,
+            task_limits_id=NO_ROW,
             is_unreachable=kind == AddressHolder.UNUSED,
         )
         memory.sync_from_builder()
     for row, (client, network) in enumerate(builder.client_and_network_by_row):
         reach = client.get_reachability(network)
         if reach.network == command.network and command.subject in reach.candidates:
-            for entry_index, node_name in enumerate(reach.entry_nodes or (client.node,)):
+            for ingress_node_index, node_name in enumerate(reach.entry_nodes or (client.node,)):
                 if node_name in nodes:
                     memory.cache_routes(
-                        row, entry_index, reach.candidates.index(command.subject), ASK_PYTHON
+                        row,
+                        ingress_node_index,
+                        reach.candidates.index(command.subject),
+                        CACHE_ENTRY_INVALIDATED,
                     )

@@ -11,10 +11,14 @@ from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand, 
 from netsim.simulation.dataplane.handlers import changes as handlers
 from netsim.simulation.dataplane.handlers import cpu, lazy_units, message_queues, rate_changes
 from netsim.simulation.dataplane.handlers.opcodes import PeerState
-from netsim.simulation.dataplane.keys import KeyTag, derive_key, hash_name
-from netsim.simulation.dataplane.link_state import MILLION, decode_lane_mask, validate_cpu_steal
-from netsim.simulation.dataplane.random_streams import DRAW_STEPS
-from netsim.simulation.dataplane.setup.client import Client
+from netsim.simulation.dataplane.keys import ChildKeyKind, derive_key, hash_name
+from netsim.simulation.dataplane.link_state import (
+    MILLION,
+    decode_bond_cable_mask,
+    validate_cpu_steal,
+)
+from netsim.simulation.dataplane.random_streams import PROBABILITY_SCALE
+from netsim.simulation.dataplane.setup.client import SimulatedClient
 from netsim.simulation.dataplane.tables import NO_FLOATING_VIP, UNSET, VIP_UNASSIGNED, has_exited
 
 if TYPE_CHECKING:
@@ -103,7 +107,7 @@ def _remove_sandbox(plane: DataPlane, command: DataPlaneCommand) -> None:
     _end_task(plane, command)
 
 
-def _restart_client(memory: DataPlaneMemory, client: Client) -> None:
+def _restart_client(memory: DataPlaneMemory, client: SimulatedClient) -> None:
     """Mark a client's process as running again."""
     row = memory.run.clients[memory.builder.client_ids[client]]
     row.process_epoch += has_exited(row.process_epoch)
@@ -157,7 +161,7 @@ def _set_cpu_steal(plane: DataPlane, command: DataPlaneCommand) -> None:
     before, after = node.cpu_steal_ppm, validate_cpu_steal(command)
     node.cpu_steal_ppm = plane.link_conditions.cpu_steal_ppm[command.subject] = after
     if before != after:
-        memory.reserve_event_copies()
+        memory.reserve_rows_to_reschedule_events()
         time_factor = (MILLION - before) / (MILLION - after)
         memory.call(
             rate_changes.change_cpu_speed, memory.builder.node_ids[command.subject], time_factor
@@ -165,7 +169,7 @@ def _set_cpu_steal(plane: DataPlane, command: DataPlaneCommand) -> None:
 
 
 @register_handler(CommandKind.EXTERNAL_LB_REMOVE, CommandKind.EXTERNAL_LB_ADD)
-def _set_rotation(plane: DataPlane, command: DataPlaneCommand) -> None:
+def _set_external_lb_rotation(plane: DataPlane, command: DataPlaneCommand) -> None:
     """Take a node out of the external load balancer's rotation, or put it back."""
     memory = plane.memory
     node, is_out = (
@@ -192,13 +196,13 @@ def _move_floating_vip(plane: DataPlane, command: DataPlaneCommand) -> None:
     CommandKind.BACKEND_REMOVE,
     CommandKind.HOST_PORT_ADD,
     CommandKind.HOST_PORT_REMOVE,
-    CommandKind.DISCOVERY_ADD,
-    CommandKind.DISCOVERY_REMOVE,
+    CommandKind.DISCOVERED_BACKEND_ADD,
+    CommandKind.DISCOVERED_BACKEND_REMOVE,
 )
 def _change_backend_lists(plane: DataPlane, command: DataPlaneCommand) -> None:
     """Schedule a change of the backend lists of IPVS, DNS, host ports or API discovery."""
     plane.topology.flow_tables.apply_backend_command(command)
-    plane.memory.update_addresses()
+    plane.memory.update_external_array_addresses()
 
 
 @register_handler(CommandKind.DOCKERD_WORK)
@@ -212,7 +216,7 @@ def _run_dockerd_work(plane: DataPlane, command: DataPlaneCommand) -> None:
     node = command.subject
     if node not in plane.link_conditions.down_nodes:
         plane.dockerd_job_count += 1
-        key = derive_key(hash_name(node), KeyTag.DOCKERD, plane.dockerd_job_count)
+        key = derive_key(hash_name(node), ChildKeyKind.DOCKERD, plane.dockerd_job_count)
         plane.memory.reserve_event_and_thread()
         plane.memory.call(
             handlers.start_dockerd_work, plane.memory.builder.node_ids[node], key, command.value
@@ -248,7 +252,7 @@ def _set_link_state(plane: DataPlane, command: DataPlaneCommand) -> None:
     for link, old in zip(links, before, strict=True):
         new = memory.run.links[link].rate_bps
         if old and new and old != new:
-            memory.reserve_event_copies()
+            memory.reserve_rows_to_reschedule_events()
             memory.call(rate_changes.change_link_rate, link, old / new)
 
 
@@ -260,15 +264,15 @@ def _set_background_traffic(plane: DataPlane, command: DataPlaneCommand) -> None
 
 
 @register_handler(CommandKind.BOND_ACTIVE_CABLES)
-def _set_bond_lanes(plane: DataPlane, command: DataPlaneCommand) -> None:
+def _set_active_bond_cables(plane: DataPlane, command: DataPlaneCommand) -> None:
     """Set which cables of a node's bond carry traffic."""
     node = plane.topology.model.nodes[command.subject]
-    used = decode_lane_mask(command.value, node.link_count)
+    used = decode_bond_cable_mask(command.value, node.link_count)
     for resource in (node.tx_resource, node.switch_resource):
         links, first = plane.memory.run.links, plane.memory.builder.link_ids[f"{resource}1"]
-        links[first].active_lane_count = len(used)
+        links[first].active_parallel_link_count = len(used)
         for index, lane in enumerate(used):
-            links[first + index].lane_offset = lane
+            links[first + index].substitute_link_offset = lane
 
 
 def _update_link_rate(plane: DataPlane, resource: str) -> tables.Transmitter:
@@ -295,12 +299,15 @@ def update_links(plane: DataPlane) -> None:
         link.is_down = (
             node in conditions.down_nodes or not state.up or cable in conditions.unplugged_cables
         )
-        link.loss_probability, link.fault_delay_ps = round(state.loss * DRAW_STEPS), state.delay_ps
-        link.checks_partition = (
+        link.loss_probability, link.fault_delay_ps = (
+            round(state.loss * PROBABILITY_SCALE),
+            state.delay_ps,
+        )
+        link.drops_across_partition = (
             is_switch_port and node in conditions.nodes and bool(conditions.partition_by_node)
         )
         fault_count += bool(
-            link.is_down or state.loss or link.fault_delay_ps or link.checks_partition
+            link.is_down or state.loss or link.fault_delay_ps or link.drops_across_partition
         )
     run = memory.run
     run.link_fault_count = (
@@ -309,4 +316,4 @@ def update_links(plane: DataPlane) -> None:
         + (run.external_loss_probability + run.external_reorder_probability > 0)
     )
     if run.link_fault_count:
-        run.link_fault_code_address = memory.get_unit_address(lazy_units.run_faulty_link)
+        run.link_fault_code_address = memory.get_lazy_unit_address(lazy_units.run_faulty_link)

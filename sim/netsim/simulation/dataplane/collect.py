@@ -170,13 +170,13 @@ def _count_open_requests(memory: DataPlaneMemory) -> None:
         used[free] = False
         free = next_free_ids[free]
     open_rows = table[used & (table["parent_attempt_id"] < 0) & (table["is_measured"] == 1)]
-    routes = memory.view_table("workloads", tables.WorkloadRow)["first_route_row_id"][
+    routes = memory.view_table("workloads", tables.WorkloadRow)["first_app_route_totals_id"][
         open_rows["workload_id"]
     ]
     route_rows = open_rows[routes >= 0], (routes + open_rows["app_route_index"])[routes >= 0]
     for rows, workload in ((open_rows, open_rows["workload_id"]), route_rows):
         memory.topology.request_stats.add(
             build_request_rows(
-                workload, rows["measured_index"], rows["start_ps"], IN_FLIGHT, IN_FLIGHT
+                workload, rows["index_among_measured"], rows["start_ps"], IN_FLIGHT, IN_FLIGHT
             )
         )

@@ -40,8 +40,8 @@ class CommandKind(IntEnum):
     HOST_PORT_ADD = 8
     HOST_PORT_REMOVE = 9
     # The managers' list of running tasks. Callers with API discovery see it at their next poll.
-    DISCOVERY_ADD = 43
-    DISCOVERY_REMOVE = 44
+    DISCOVERED_BACKEND_ADD = 43
+    DISCOVERED_BACKEND_REMOVE = 44
 
     # Tasks. `subject` is the task.
     TASK_LISTENING = 10
@@ -76,7 +76,7 @@ class CommandKind(IntEnum):
     NETWORK_DISCONNECT = 41
     # New connections from `subject` to the target in `groups` use `network`, starting with the
     # next DNS answer. If `network` is empty, the target's published ports refuse connections.
-    SWITCH_NETWORK = 42
+    CHANGE_CLIENT_NETWORK = 42
 
 
 class AddressHolder(IntEnum):
@@ -113,7 +113,7 @@ class DataPlaneCommand:
 
 
 #: The commands that are passed on at once, because they carry their own effective times.
-SELF_TIMED_COMMANDS = frozenset(
+COMMANDS_WITH_PER_NODE_TIMES = frozenset(
     {
         CommandKind.BACKEND_ADD,
         CommandKind.BACKEND_WEIGHT,
@@ -125,7 +125,7 @@ SELF_TIMED_COMMANDS = frozenset(
         CommandKind.HOST_PORT_ADD,
         CommandKind.HOST_PORT_REMOVE,
         CommandKind.ADDRESS_REUSED,
-        CommandKind.DISCOVERY_ADD,
-        CommandKind.DISCOVERY_REMOVE,
+        CommandKind.DISCOVERED_BACKEND_ADD,
+        CommandKind.DISCOVERED_BACKEND_REMOVE,
     }
 )

@@ -17,13 +17,13 @@ from netsim.simulation.dataplane.command_registry import register_handler
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from netsim.simulation.dataplane.handlers.changes import break_disconnected_connections
 from netsim.simulation.dataplane.handlers.opcodes import DisconnectFlag
-from netsim.simulation.dataplane.setup.client import Client
+from netsim.simulation.dataplane.setup.client import SimulatedClient
 
 if TYPE_CHECKING:
     from netsim.simulation.dataplane.engine import DataPlane
 
 #: What the clients on a node lack while it does not have the DNS record or FDB entry.
-FLAG_BY_COMMAND = {
+DISCONNECT_FLAG_BY_COMMAND = {
     CommandKind.DNS_RECORD_ADD: DisconnectFlag.DNS_RECORD,
     CommandKind.DNS_RECORD_REMOVE: DisconnectFlag.DNS_RECORD,
     CommandKind.FDB_ENTRY_ADD: DisconnectFlag.FDB_ENTRY,
@@ -32,18 +32,21 @@ FLAG_BY_COMMAND = {
 REMOVAL_COMMANDS = (CommandKind.DNS_RECORD_REMOVE, CommandKind.FDB_ENTRY_REMOVE)
 
 
-def _get_client_row(plane: DataPlane, client: Client, network: str) -> tables.ClientRow:
+def _get_client_row(plane: DataPlane, client: SimulatedClient, network: str) -> tables.ClientRow:
     """Return a client's row for one of its networks."""
     return plane.memory.run.clients[plane.memory.builder.client_ids_by_network[client, network]]
 
 
 def _iter_affected_clients(
     plane: DataPlane, command: DataPlaneCommand
-) -> Iterator[tuple[Client, tables.ClientRow, int]]:
-    """Yield each client that uses a container's endpoint, its row, and its `DisconnectFlag`.
+) -> Iterator[tuple[SimulatedClient, tables.ClientRow, int]]:
+    """Yield the clients that send from or to the container that a command names.
+
+    Each item is the client, its table row for the network, and the `DisconnectFlag` that it gets if
+    the container is disconnected.
 
     Raises:
-        ValueError: If the subject is a task of a service.
+        ValueError: If the command names a task of a service.
     """
     if plane.topology.model.tasks[command.subject].service is not None:
         raise ValueError(
@@ -59,12 +62,16 @@ def _iter_affected_clients(
                     _get_client_row(plane, client, network),
                     DisconnectFlag.CLIENT_ENDPOINT
                     if is_source
-                    else _get_target_flag(client, network),
+                    else _get_target_disconnect_flag(client, network),
                 )
 
 
-def _get_target_flag(client: Client, network: str) -> int:
-    """Return the `DisconnectFlag` for a lost target. With a published port, its node remains."""
+def _get_target_disconnect_flag(client: SimulatedClient, network: str) -> int:
+    """Return what a client loses when its target container is disconnected from a network.
+
+    A client that uses a published port loses only that port, because the node is still reachable.
+    Any other client loses the target's endpoint.
+    """
     return (
         DisconnectFlag.PUBLISHED_PORT
         if uses_node_address(client.topology.model, client.get_reachability(network))
@@ -85,7 +92,7 @@ def _connect_or_disconnect(plane: DataPlane, command: DataPlaneCommand) -> None:
         plane.memory.call(break_disconnected_connections)
 
 
-@register_handler(CommandKind.SWITCH_NETWORK)
+@register_handler(CommandKind.CHANGE_CLIENT_NETWORK)
 def _switch_network(plane: DataPlane, command: DataPlaneCommand) -> None:
     """Switch new connections to another network, after the next DNS lookup if there is one."""
     builder, new = plane.memory.builder, command.network
@@ -93,25 +100,28 @@ def _switch_network(plane: DataPlane, command: DataPlaneCommand) -> None:
         if client.source != command.subject or client.settings.target not in command.groups[0]:
             continue
         row = _get_client_row(plane, client, client.networks[0])
-        _, old = builder.client_and_network_by_row[row.resolved_row_id]
+        _, old = builder.client_and_network_by_row[row.next_network_client_id]
         port = (
             DisconnectFlag.PUBLISHED_PORT
-            if _get_target_flag(client, old) == DisconnectFlag.PUBLISHED_PORT
+            if _get_target_disconnect_flag(client, old) == DisconnectFlag.PUBLISHED_PORT
             else 0
         )
         _get_client_row(plane, client, old).disconnect_flags |= port
         if new:
             _get_client_row(plane, client, new).disconnect_flags &= ~port
-            row.resolved_row_id = builder.client_ids_by_network[client, new]
+            row.next_network_client_id = builder.client_ids_by_network[client, new]
             if not is_resolved_by_name(client.get_reachability(new)):
-                row.active_row_id = row.resolved_row_id
+                row.current_network_client_id = row.next_network_client_id
     plane.memory.call(break_disconnected_connections)
 
 
-@register_handler(*FLAG_BY_COMMAND)
+@register_handler(*DISCONNECT_FLAG_BY_COMMAND)
 def _update_name_or_fdb(plane: DataPlane, command: DataPlaneCommand) -> None:
     """Add or remove a container's DNS record or FDB entry on the nodes that know by now."""
-    notified_nodes, flag = plane.collect_notified_nodes(command), FLAG_BY_COMMAND[command.kind]
+    notified_nodes, flag = (
+        plane.find_nodes_aware_of_command(command),
+        DISCONNECT_FLAG_BY_COMMAND[command.kind],
+    )
     for client, row, endpoint_flag in _iter_affected_clients(plane, command):
         if endpoint_flag != DisconnectFlag.CLIENT_ENDPOINT and client.node in notified_nodes:
             row.disconnect_flags = (

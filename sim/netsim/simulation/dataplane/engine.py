@@ -19,7 +19,11 @@ from netsim.scenario.schema.root import Scenario
 from netsim.simulation.dataplane import address_holders, apply_commands, endpoints  # noqa: F401
 from netsim.simulation.dataplane.collect import collect_run_record
 from netsim.simulation.dataplane.command_registry import COMMAND_HANDLERS
-from netsim.simulation.dataplane.commands import NEVER_PS, SELF_TIMED_COMMANDS, DataPlaneCommand
+from netsim.simulation.dataplane.commands import (
+    COMMANDS_WITH_PER_NODE_TIMES,
+    NEVER_PS,
+    DataPlaneCommand,
+)
 from netsim.simulation.dataplane.handlers import meters
 from netsim.simulation.dataplane.link_state import LinkConditions
 from netsim.simulation.dataplane.memory import DataPlaneMemory
@@ -31,7 +35,7 @@ DRAIN_STEP_PS = PS_PER_S // 10
 #: Receives the simulation time in picoseconds, and returns True to stop the run.
 StopCallback = Callable[[int], bool]
 #: Measurements with one row for each link or machine.
-SampleArray = npt.NDArray[np.int64]
+MeasurementArray = npt.NDArray[np.int64]
 
 
 class DataPlane:
@@ -94,7 +98,7 @@ class DataPlane:
         """
         for command in commands:
             handler = COMMAND_HANDLERS[command.kind]
-            if command.kind in SELF_TIMED_COMMANDS or command.at_ps <= self.now_ps:
+            if command.kind in COMMANDS_WITH_PER_NODE_TIMES or command.at_ps <= self.now_ps:
                 handler(self, command)
             else:
                 self.schedule_command(command)
@@ -104,7 +108,7 @@ class DataPlane:
         self._command_count += 1
         heappush(self._pending_commands, (command.at_ps, self._command_count, command))
 
-    def collect_notified_nodes(self, command: DataPlaneCommand) -> set[str]:
+    def find_nodes_aware_of_command(self, command: DataPlaneCommand) -> set[str]:
         """Return the nodes that know of a command by now, and requeue it for the rest."""
         nodes = self.topology.model.nodes
         times = np.full(len(nodes), command.at_ps) if command.times_ps is None else command.times_ps

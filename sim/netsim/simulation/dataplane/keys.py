@@ -21,7 +21,7 @@ class EventPhase:
     CONTROL, FINISH, TIMEOUT, ARRIVAL = range(4)
 
 
-class KeyTag:
+class ChildKeyKind:
     """The kinds of child key that `derive_key` can make. Their values are part of every result."""
 
     (
@@ -69,6 +69,6 @@ def hash_name(name: str) -> int:
 @entry_point
 @wraps_at_64_bits
 def derive_key(key: int, tag: int, number: int) -> int:
-    """Derive the key of a child from its parent's key, its `KeyTag` and a number below 2**40."""
+    """Derive a child's key from its parent's key, a `ChildKeyKind` and a number below 2**40."""
     child = np.uint64(tag + (number << 8)) * np.uint64(0x9E3779B97F4A7C15)
     return np.int64(mix64(np.uint64(key) + child + np.uint64(0x632BE59BD9B4E019)) >> np.uint64(2))  # type: ignore[return-value]

@@ -98,7 +98,7 @@ class LinkConditions:
         return self.states[node][is_switch_port] if node in self.states else _HEALTHY_LINK
 
 
-def decode_lane_mask(mask: int, cable_count: int) -> list[int]:
+def decode_bond_cable_mask(mask: int, cable_count: int) -> list[int]:
     """Return the indexes of a bond's active cables. Raise `ValueError` for an invalid mask."""
     if not 0 < mask < 1 << cable_count:
         raise ValueError(f"expected a nonzero bit mask for {cable_count} cables, got {mask}")

@@ -31,7 +31,7 @@ from netsim.simulation.dataplane.handlers.arrivals import schedule_arrival
 from netsim.simulation.dataplane.handlers.bulk import schedule_bulk_flow
 from netsim.simulation.dataplane.handlers.opcodes import ExternalLbPolicy, LoopStatus
 from netsim.simulation.dataplane.handlers.requests import schedule_user_request
-from netsim.simulation.dataplane.random_streams import DRAW_STEPS, make_stream_key
+from netsim.simulation.dataplane.random_streams import PROBABILITY_SCALE, make_stream_key
 from netsim.simulation.dataplane.setup.builder import TableBuilder
 from netsim.simulation.dataplane.setup.packet_stream import PacketStream
 from netsim.simulation.dataplane.setup.row_buffer import RowCells, pack_cells
@@ -40,21 +40,23 @@ from netsim.simulation.dataplane.setup.topology import Topology
 EVENTS_PER_BATCH = 2_000_000  # Events between two progress reports and checks for Ctrl-C.
 
 #: The tables whose rows are reused, and the offset of the field that links their free rows.
-FREE_LIST_LINKS = {
+FREE_LIST_FIELD_OFFSETS = {
     **dict.fromkeys(("skbs", "attempts", "requests", "transfers", "connections"), 0),
     **dict.fromkeys(("pool_slots", "threads", "workers"), 0),
     "queue_entries": tables.QueueEntry.PLACES["next_id"],
-    "events": tables.ScheduledEvent.PLACES["next_id"],
+    "events": tables.QueuedEvent.PLACES["next_id"],
 }
 #: Each table of latency breakdowns, and the table whose row IDs it shares.
-BREAKDOWN_OWNERS = {f"{owner}_breakdowns": f"{owner}s" for owner in ("skb", "attempt", "request")}
-FINISHED_BUFFER_ROWS = 4096
+OWNER_TABLE_BY_BREAKDOWN_TABLE = {
+    f"{owner}_breakdowns": f"{owner}s" for owner in ("skb", "attempt", "request")
+}
+FINISHED_REQUEST_BUFFER_ROWS = 4096
 #: Queue messages that are delivered between two checks for free rows.
 MESSAGES_PER_BATCH = 16
 #: The initial capacity of each route table in cells: the minimum, and the amount per node.
 MIN_ROUTE_CELLS, ROUTE_CELLS_PER_NODE = 1 << 16, 1 << 12
 #: The initial number of route cache entries: the minimum, and the amount per node.
-MIN_CACHE_ENTRIES, CACHE_ENTRIES_PER_NODE = 1 << 12, 1 << 8
+MIN_ROUTE_CACHE_ENTRIES, ROUTE_CACHE_ENTRIES_PER_NODE = 1 << 12, 1 << 8
 #: Stands in the builder's tables for a row that compiled code has created.
 PLACEHOLDER_ROW = pack_cells(())
 #: The contents of a table in the builder: whole rows, or single integers.
@@ -91,7 +93,7 @@ class DataPlaneMemory:
         cells: The array. It is replaced when a table outgrows its space.
         run: The root row at the start of the array.
         reserve_rows: The most rows of any table that one event can allocate.
-        pool_capacities: The capacity in rows of each table in `FREE_LIST_LINKS`.
+        pool_capacities: The capacity in rows of each table in `FREE_LIST_FIELD_OFFSETS`.
     """
 
     def __init__(
@@ -105,8 +107,8 @@ class DataPlaneMemory:
         self.builder = builder = TableBuilder(topology, streams)
         self.reserve_rows = 256 + 4 * builder.max_calls_per_request
         first = max(1024, 4 * self.reserve_rows)
-        self.pool_capacities = dict.fromkeys(FREE_LIST_LINKS, 2 * first)
-        self.max_finished = FINISHED_BUFFER_ROWS + self.reserve_rows
+        self.pool_capacities = dict.fromkeys(FREE_LIST_FIELD_OFFSETS, 2 * first)
+        self.max_finished = FINISHED_REQUEST_BUFFER_ROWS + self.reserve_rows
         self.stack_rows = 4 * first
         #: The tables that both the builder and compiled code append to during the run.
         self.route_tables = {
@@ -114,10 +116,11 @@ class DataPlaneMemory:
             "hops": builder.route_tables.hops,
             "stages": builder.route_tables.stages,
             "route_sets": builder.route_sets,
-            "route_patterns": builder.patterns.rows,
+            "route_templates": builder.templates.rows,
         }
         self.route_cache_size = max(
-            MIN_CACHE_ENTRIES, CACHE_ENTRIES_PER_NODE << len(topology.model.nodes).bit_length()
+            MIN_ROUTE_CACHE_ENTRIES,
+            ROUTE_CACHE_ENTRIES_PER_NODE << len(topology.model.nodes).bit_length(),
         )
         self.histograms: npt.NDArray[np.int32] = np.zeros(
             len(builder.resources.rows) * BUCKET_COUNT, np.int32
@@ -143,8 +146,8 @@ class DataPlaneMemory:
             else:
                 self.flush_finished_requests()
 
-    def get_unit_address(self, unit: LazyUnit) -> int:
-        """Return the address at which handlers call a lazy unit, compiling it if needed."""
+    def get_lazy_unit_address(self, unit: LazyUnit) -> int:
+        """Return the memory address of an optional handler, compiling it first if needed."""
         return unit.address if self.interpreter is None else self.interpreter.address(unit)
 
     def view_table(self, name: str, row_class: type[Row]) -> Any:
@@ -158,7 +161,9 @@ class DataPlaneMemory:
         run.now_ps = -topology.scenario.warmup_ps
         run.duration_ps, run.slice_ps = duration, topology.slice_ps
         run.slice_count = -(-duration // topology.slice_ps)
-        run.slice_end_ps = run.tie_time_ps = -tables.NEVER  # The first event then finds its slice.
+        run.slice_end_ps = (
+            run.tied_events_time_ps
+        ) = -tables.NEVER  # The first event then finds its slice.
         run.vip_holder_id = tables.NO_FLOATING_VIP
         run.random_key = make_stream_key(topology.seed, topology.replication, "", "draws") >> 2
         run.external_lb_policy = getattr(
@@ -166,8 +171,10 @@ class DataPlaneMemory:
             topology.model.outside.load_balancer.effective_algorithm.upper().replace("-", "_"),
         )
         run.external_lb_random_key = topology.make_stream_key(OUTSIDE, "entry")
-        run.external_loss_probability = round(topology.scenario.outside.loss * DRAW_STEPS)
-        run.external_reorder_probability = round(topology.scenario.outside.reorder * DRAW_STEPS)
+        run.external_loss_probability = round(topology.scenario.outside.loss * PROBABILITY_SCALE)
+        run.external_reorder_probability = round(
+            topology.scenario.outside.reorder * PROBABILITY_SCALE
+        )
         run.initial_cwnd_packets, run.max_skb_bytes = tcp.initial_window_packets, tcp.unit_bytes
         run.receive_window_bytes, run.send_buffer_bytes = (
             tcp.window_limit_bytes,
@@ -190,8 +197,8 @@ class DataPlaneMemory:
         )
         run.dns_ttl_ps, run.dns_retry_ps, run.max_dns_attempts = dns.ttl_ps, dns.retry_ps, dns.tries
         run.max_call_depth = compute_call_depth_limit(topology.scenario)
-        for field, unit in lazy_units.select_initial_units(topology.scenario).items():
-            setattr(run, field, self.get_unit_address(unit))
+        for field, unit in lazy_units.select_initial_lazy_units(topology.scenario).items():
+            setattr(run, field, self.get_lazy_unit_address(unit))
         run.prefetched_until_ps = (
             -tables.NEVER
             if run.prefetch_code_address and self.interpreter is None
@@ -232,12 +239,15 @@ class DataPlaneMemory:
         return {
             **{name: len(rows) for name, rows in contents.items()},
             **self.pool_capacities,
-            **{name: self.pool_capacities[owner] for name, owner in BREAKDOWN_OWNERS.items()},
+            **{
+                name: self.pool_capacities[owner]
+                for name, owner in OWNER_TABLE_BY_BREAKDOWN_TABLE.items()
+            },
             "busy_ps_by_slice": len(self.builder.resources.rows) * self.run.slice_count,
             "event_heap": self.pool_capacities["events"],
             "wheel_buckets": tables.WHEEL_BUCKET_COUNT,
             "bucket_bitmap": tables.WHEEL_BUCKET_COUNT >> 6,
-            "tie_buffer": 4 * tables.MAX_TIES + 3 * tables.SIMD_WIDTH,
+            "tied_events_buffer": 4 * tables.MAX_SIMULTANEOUS_EVENTS + 3 * tables.SIMD_WIDTH,
             "prefetch_queue": tables.MAX_PREFETCH_ITEMS,
             "finished_requests": self.max_finished,
             "operation_stack": self.stack_rows,
@@ -246,7 +256,7 @@ class DataPlaneMemory:
 
     def _resize_tables(self, *, move: bool = False) -> None:
         """Resize all tables and copy in the builder's new rows. `move` forces a reallocation."""
-        self._pad_builder_routes()
+        self._pad_builder_route_tables()
         used_cells, contents = self.used_cells, self._get_builder_contents()
         counts = self._count_required_rows(contents)
         self.used_cells = {name: counts[name] * width for name, width in ROW_WIDTHS.items()}
@@ -270,12 +280,12 @@ class DataPlaneMemory:
                     table.rows,
                     self.capacity_cells[name] // width - table.rows,
                 )
-        for name, link_offset in FREE_LIST_LINKS.items():
+        for name, link_offset in FREE_LIST_FIELD_OFFSETS.items():
             self._extend_free_list(name, link_offset, used_cells.get(name, 0) // ROW_WIDTHS[name])
-        self.update_addresses()
+        self.update_external_array_addresses()
 
     def _compute_capacity_cells(self, name: str) -> int:
-        """Return a table's capacity in cells. Spare cells are free until they are written."""
+        """Return how many integers to reserve for a table, including room to grow."""
         size = self.used_cells[name]
         if name in self.route_tables:
             size = max(
@@ -340,7 +350,7 @@ class DataPlaneMemory:
         """Copy the builder's new rows and pending updates into memory."""
         builder = self.builder
         self.reserve_rows = max(self.reserve_rows, 256 + 4 * builder.max_calls_per_request)
-        self.max_finished = max(self.max_finished, FINISHED_BUFFER_ROWS + self.reserve_rows)
+        self.max_finished = max(self.max_finished, FINISHED_REQUEST_BUFFER_ROWS + self.reserve_rows)
         if len(builder.floats) > len(self.floats):
             self.floats = np.concatenate([self.floats, builder.floats[len(self.floats) :]])
         if missing_cells := len(builder.resources.rows) * BUCKET_COUNT - len(self.histograms):
@@ -351,8 +361,8 @@ class DataPlaneMemory:
                 setattr(getattr(self.run, table)[row], name, value)
         builder.pending_updates.clear()
 
-    def _pad_builder_routes(self) -> None:
-        """Pad the builder's route tables for the rows that compiled code has created."""
+    def _pad_builder_route_tables(self) -> None:
+        """Add placeholders for the route rows that compiled code created, to keep IDs equal."""
         for name, table in self.route_tables.items():
             created_count = getattr(self.run, name).free - len(table.rows)
             if created_count > 0:
@@ -375,42 +385,46 @@ class DataPlaneMemory:
                 rows.left -= len(new)
                 self.used_cells[name] = rows.free * width
 
-    def build_routes(self, client_id: int, entry_index: int, candidate_index: int) -> None:
-        """Build and cache the route set that the event loop could not create by itself.
+    def build_routes(self, client_id: int, ingress_node_index: int, backend_index: int) -> None:
+        """Build the packet routes from a client to a backend when the event loop cannot do so.
 
-        That happens if the pattern is not known yet, the route tables are full, or the candidate's
-        address has been reused.
+        The loop needs this help if no template for such routes exists yet, if the route tables are
+        full, or if the backend's IP address has been given to another container.
         """
         builder = self.builder
         requester, network = builder.client_and_network_by_row[client_id]
         reach = requester.get_reachability(network)
         entry, name = (
-            reach.entry_nodes[entry_index] if reach.entry_nodes else None,
-            reach.candidates[candidate_index],
+            reach.entry_nodes[ingress_node_index] if reach.entry_nodes else None,
+            reach.candidates[backend_index],
         )
         name, holder = builder.address_holders.get(
             (entry or requester.node, reach.network, name), (name, AddressHolder.TASK)
         )
         target = builder.encode_target(name)
         while (
-            route_set_id := self.call(route_cache.create_route_set, client_id, entry_index, target)
+            route_set_id := self.call(
+                route_cache.create_route_set, client_id, ingress_node_index, target
+            )
         ) < 0:
-            self._pad_builder_routes()
+            self._pad_builder_route_tables()
             if not self._grow_route_tables():
-                pattern, is_node_specific = builder.patterns.build_pattern(
+                template, is_node_specific = builder.templates.build_template(
                     requester, reach, entry, name
                 )
                 self._copy_new_routes()
                 self.call(
-                    route_cache.cache_route_entry,
+                    route_cache.store_in_route_cache,
                     client_id,
-                    entry_index,
+                    ingress_node_index,
                     target,
-                    route_cache.NODE_PATTERN if is_node_specific else route_cache.CLASS_PATTERN,
-                    pattern,
+                    route_cache.CACHE_KIND_NODE_TEMPLATE
+                    if is_node_specific
+                    else route_cache.CACHE_KIND_SHARED_TEMPLATE,
+                    template,
                 )
         if holder != AddressHolder.TASK:  # No task answers at the address.
-            self._pad_builder_routes()
+            self._pad_builder_route_tables()
             row = pack_cells(
                 view_rows(self.cells, self.run.route_sets, route_set_id, route_set_id + 1)[
                     0
@@ -420,23 +434,23 @@ class DataPlaneMemory:
                 row, server_id=builder.placeholder_server_ids[holder]
             )
             self._copy_new_routes()
-        self.cache_routes(client_id, entry_index, candidate_index, route_set_id)
+        self.cache_routes(client_id, ingress_node_index, backend_index, route_set_id)
 
     def cache_routes(
-        self, client_id: int, entry_index: int, candidate_index: int, route_set_id: int
+        self, client_id: int, ingress_node_index: int, backend_index: int, route_set_id: int
     ) -> None:
-        """Cache a client's route set to a candidate. `ASK_PYTHON` invalidates the entry."""
+        """Store the ID of the packet routes from a client to a backend in the route cache."""
         self._grow_route_tables()
         requester, network = self.builder.client_and_network_by_row[client_id]
         target = self.builder.encode_target(
-            requester.get_reachability(network).candidates[candidate_index]
+            requester.get_reachability(network).candidates[backend_index]
         )
         self.call(
-            route_cache.cache_route_entry,
+            route_cache.store_in_route_cache,
             client_id,
-            entry_index,
+            ingress_node_index,
             target,
-            route_cache.TARGET_ROUTES,
+            route_cache.CACHE_KIND_ROUTES_TO_TARGET,
             route_set_id,
         )
 
@@ -451,7 +465,7 @@ class DataPlaneMemory:
 
     def grow_tables(self) -> None:
         """Double every table that has few free rows left."""
-        for name in FREE_LIST_LINKS:
+        for name in FREE_LIST_FIELD_OFFSETS:
             left = (
                 getattr(self.run, name).left
                 if name != "events"
@@ -462,14 +476,14 @@ class DataPlaneMemory:
         self.topology.flow_tables.table.reserve_records(2 * self.reserve_rows)
         self._resize_tables()
 
-    def reserve_event_copies(self) -> None:
+    def reserve_rows_to_reschedule_events(self) -> None:
         """Make sure that the event table can hold a second copy of every event."""
         events = self.run.events
         if events.left < events.rows - events.left + self.reserve_rows:
             self.pool_capacities["events"] *= 2
             self._resize_tables()
 
-    def update_addresses(self) -> None:
+    def update_external_array_addresses(self) -> None:
         """Store the current addresses of the flow tables, histograms and floats in `run`."""
         self.run.flow_tables_address = self.topology.flow_tables.table.memory.ctypes.data
         self.run.histograms_address = self.histograms.ctypes.data
@@ -523,13 +537,13 @@ class DataPlaneMemory:
                 return True
             if status == LoopStatus.NEEDS_ROUTES:
                 self.build_routes(
-                    self.run.missing_client_id,
-                    self.run.missing_entry_index,
-                    self.run.missing_candidate_index,
+                    self.run.uncached_route_client_id,
+                    self.run.uncached_route_ingress_index,
+                    self.run.uncached_route_backend_index,
                 )
-            elif status == LoopStatus.NEEDS_ROWS:
+            elif status == LoopStatus.NEEDS_LARGER_TABLES:
                 self.grow_tables()
-            elif status == LoopStatus.NEEDS_FLUSH:
+            elif status == LoopStatus.NEEDS_STATISTICS_FLUSH:
                 self.flush_finished_requests()
             elif progress(self.run.now_ps):
                 return False

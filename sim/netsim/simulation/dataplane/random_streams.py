@@ -24,8 +24,8 @@ if TYPE_CHECKING:
     from netsim.scenario.schema.load import ArrivalRate
 
 #: The resolution of uniform draws. Probabilities in tables are integer multiples of its inverse.
-DRAW_STEPS = 1 << 52
-DRAW_STEP = 1.0 / DRAW_STEPS
+PROBABILITY_SCALE = 1 << 52
+PROBABILITY_RESOLUTION = 1.0 / PROBABILITY_SCALE
 MAX_DRAWN_DURATION_PS = (
     100 * 86_400 * 10**12
 )  # A drawn duration of more than 100 days is treated as never.
@@ -52,7 +52,7 @@ def _uniform(key: int, index: int) -> float:
     z = mix64(
         mix64(begin + (np.uint64(index) + np.uint64(1)) * np.uint64(0x9E3779B97F4A7C15)) ^ begin
     )
-    return (np.float64(z >> np.uint64(12)) + 0.5) * DRAW_STEP
+    return (np.float64(z >> np.uint64(12)) + 0.5) * PROBABILITY_RESOLUTION
 
 
 #: Returns draw `index` of the stream with this key: a 52-bit number strictly between 0 and 1.
@@ -88,19 +88,19 @@ def sample_distribution(
     return mean * math.exp(math.sqrt(sigma2) * normal - 0.5 * sigma2)
 
 
-GAP_DISTRIBUTIONS = {
+INTERARRIVAL_DISTRIBUTIONS = {
     "poisson": DistributionKind.EXPONENTIAL,
     "constant": DistributionKind.CONSTANT,
     "lognormal": DistributionKind.LOGNORMAL,
 }
 
 
-def make_gap_sampler(
+def make_interarrival_sampler(
     arrivals: ArrivalRate, seed: int, replication: int, workload: str
 ) -> Callable[[int], float]:
     """Return a function from a request's index to the gap before it. The gaps have a mean of 1."""
     key, kind = (
         make_stream_key(seed, replication, workload, "arrivals"),
-        GAP_DISTRIBUTIONS[arrivals.kind],
+        INTERARRIVAL_DISTRIBUTIONS[arrivals.kind],
     )
     return lambda index: sample_distribution(int(kind), 1.0, arrivals.cv, 0.0, 0.0, key, index)

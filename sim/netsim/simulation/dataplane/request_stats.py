@@ -20,25 +20,25 @@ from netsim.results.records.histogram import BUCKET_COUNT, get_bucket_index
 from netsim.results.records.latency_components import COMPONENT_COUNT
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog, WorkloadRecord
 
-MAX_SLICES = 64
+MAX_TIME_SLICES = 64
 MIN_OUTAGE_BUCKET_PS = PS_PER_S // 10
 MAX_OUTAGE_BUCKETS = 65_536
 
 #: The outcome and finish time of a request that is still in flight when the run ends.
 IN_FLIGHT = -1
 #: The columns of a finished request.
-COLUMN_WORKLOAD, COLUMN_INDEX, COLUMN_START_PS, COLUMN_FINISH_PS = range(4)
+COLUMN_WORKLOAD, COLUMN_REQUEST_INDEX, COLUMN_START_PS, COLUMN_FINISH_PS = range(4)
 COLUMN_OUTCOME, COLUMN_ATTEMPTS, COLUMN_BYTES = range(4, 7)
 FIRST_BREAKDOWN_COLUMN = 7
 REQUEST_ROW_CELLS = FIRST_BREAKDOWN_COLUMN + COMPONENT_COUNT
 
 
-def choose_slice_ps(duration_ps: int) -> int:
+def choose_time_slice_ps(duration_ps: int) -> int:
     """Return the shortest time slice of 1, 2 or 5 times a power of ten that gives at most 64."""
     unit = 1
     while True:
         for width in (unit, 2 * unit, 5 * unit):
-            if -(-duration_ps // width) <= MAX_SLICES:
+            if -(-duration_ps // width) <= MAX_TIME_SLICES:
                 return width
         unit *= 10
 
@@ -53,7 +53,7 @@ def choose_outage_bucket_ps(duration_ps: int) -> int:
 
 def build_request_rows(
     workload: ArrayLike,
-    measured_index: ArrayLike,
+    index_among_measured: ArrayLike,
     start_ps: ArrayLike,
     finish_ps: ArrayLike,
     outcome: ArrayLike,
@@ -62,9 +62,9 @@ def build_request_rows(
 ) -> Ints:
     """Build rows for `RequestAggregator.add` with empty breakdowns. Scalars are broadcast."""
     columns = np.broadcast_arrays(
-        workload, measured_index, start_ps, finish_ps, outcome, attempts, size_bytes
+        workload, index_among_measured, start_ps, finish_ps, outcome, attempts, size_bytes
     )
-    rows = np.zeros((len(columns[COLUMN_INDEX]), REQUEST_ROW_CELLS), np.int64)
+    rows = np.zeros((len(columns[COLUMN_REQUEST_INDEX]), REQUEST_ROW_CELLS), np.int64)
     for column, values in enumerate(columns):
         rows[:, column] = values
     return rows
@@ -85,7 +85,7 @@ class RequestAggregator:
         self.names = list(names)
         self.duration_ps = duration_ps
         self.slice_ps, self.outage_ps = (
-            choose_slice_ps(duration_ps),
+            choose_time_slice_ps(duration_ps),
             choose_outage_bucket_ps(duration_ps),
         )
         count, slices = len(self.names), -(-duration_ps // self.slice_ps)
@@ -164,7 +164,7 @@ class RequestAggregator:
             return None
         rows = np.concatenate([np.zeros((0, REQUEST_ROW_CELLS), np.int64), *self.kept_rows])
         rows = rows[rows[:, COLUMN_WORKLOAD] == workload]
-        rows = rows[np.argsort(rows[:, COLUMN_INDEX], kind="stable")]
+        rows = rows[np.argsort(rows[:, COLUMN_REQUEST_INDEX], kind="stable")]
         return RequestLog(
             rows[:, COLUMN_START_PS].copy(),
             rows[:, COLUMN_FINISH_PS].copy(),

@@ -67,7 +67,7 @@ ENTRY_POINTS_OF_MOST_RUNS = (
     changes.drop_link_backlog,
     changes.start_dockerd_work,
     route_cache.create_route_set,
-    route_cache.cache_route_entry,
+    route_cache.store_in_route_cache,
 )
 #: The modules of the data plane that have entry points.
 ENTRY_POINT_MODULES = (
@@ -124,11 +124,11 @@ def precompile_engine(
     functions, units = list(ENTRY_POINTS_OF_EVERY_RUN), []
     if everything:
         functions += _list_entry_points(*ENTRY_POINT_MODULES)
-        units = list(lazy_units.ALL_UNITS)
+        units = list(lazy_units.ALL_LAZY_UNITS)
     elif scenario is not None:
         functions += ENTRY_POINTS_OF_MOST_RUNS
         functions += _list_entry_points(message_queues) if scenario.queues else []
-        units = lazy_units.list_needed_units(scenario)
+        units = lazy_units.list_needed_lazy_units(scenario)
     jobs = [*map(_create_compile_job, dict.fromkeys(functions)), *(unit.job for unit in units)]
     compile_ahead(jobs, on_progress)
     if everything:

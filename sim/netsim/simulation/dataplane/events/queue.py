@@ -15,24 +15,24 @@ from netsim.core.jit.compiled import always_inline, find_lowest_set_bit
 from netsim.core.jit.records import NO_ROW, view_ints
 from netsim.simulation.dataplane.events.heap import heap_push, heap_replace_root
 from netsim.simulation.dataplane.events.ties import (
-    collect_ties,
-    drain_ties,
-    peek_tie,
-    pop_tie,
-    try_insert_tie,
+    collect_simultaneous_events,
+    drain_tied_events,
+    peek_tied_event,
+    pop_tied_event,
+    try_insert_tied_event,
 )
 from netsim.simulation.dataplane.tables import (
+    EVENT_IN_HEAP,
+    EVENT_IN_TIE_BATCH,
+    EVENT_IN_WHEEL,
+    EVENT_NOT_QUEUED,
     HEAP_ENTRY_CELLS,
-    IN_HEAP,
-    IN_TIES,
-    IN_WHEEL,
-    NOT_QUEUED,
     WHEEL_BUCKET_COUNT,
+    QueuedEvent,
     RunState,
-    ScheduledEvent,
 )
 
-MAX_BUCKET_WALK = 8  # An event that would be further down its bucket goes to the heap.
+MAX_BUCKET_SCAN_EVENTS = 8  # An event that would be further down its bucket goes to the heap.
 TUNING_INTERVAL_EVENTS = 4096  # Events between two adjustments of the bucket width.
 MAX_BUCKET_WIDTH_LOG2 = 50
 
@@ -48,7 +48,7 @@ def enqueue_event(
     time_ps: int,
     sort_order: int,
     op: int,
-    subject_id: int,
+    subject_row_id: int,
     first_operand: int,
     second_operand: int,
 ) -> None:
@@ -58,7 +58,7 @@ def enqueue_event(
     run.events.free = event.next_id
     run.events.left -= 1
     event.opcode = op
-    event.subject_id = subject_id
+    event.subject_row_id = subject_row_id
     event.first_operand = first_operand
     event.second_operand = second_operand
     event.time_ps = time_ps
@@ -66,22 +66,24 @@ def enqueue_event(
     insert_event(run, event_id, event)
 
 
-def insert_event(run: RunState, event_id: int, event: ScheduledEvent) -> None:
+def insert_event(run: RunState, event_id: int, event: QueuedEvent) -> None:
     """Insert a filled event row into the wheel, or into the heap if the wheel cannot take it."""
     time_ps, sort_order = event.time_ps, event.sort_order
-    event.location = IN_WHEEL
+    event.location = EVENT_IN_WHEEL
     if not try_insert_in_wheel(run, event_id, event, time_ps, sort_order):
-        event.location = IN_HEAP
+        event.location = EVENT_IN_HEAP
         heap_push(run, time_ps, sort_order, event_id)
 
 
 def try_insert_in_wheel(
-    run: RunState, event_id: int, event: ScheduledEvent, time_ps: int, sort_order: int
+    run: RunState, event_id: int, event: QueuedEvent, time_ps: int, sort_order: int
 ) -> bool:
     """Insert an event into its wheel bucket. Return False if it is too far ahead or crowded."""
     memory = view_ints(run)
-    if time_ps <= run.tie_time_ps:
-        return time_ps == run.tie_time_ps and try_insert_tie(run, event_id, event, sort_order)
+    if time_ps <= run.tied_events_time_ps:
+        return time_ps == run.tied_events_time_ps and try_insert_tied_event(
+            run, event_id, event, sort_order
+        )
     bucket = time_ps >> run.bucket_width_log2
     if np.uint64(bucket - (run.now_ps >> run.bucket_width_log2)) >= np.uint64(WHEEL_BUCKET_COUNT):
         return False
@@ -90,7 +92,7 @@ def try_insert_in_wheel(
     word, bit = memory[word_cell], np.int64(1 << (slot & 63))
     if (word & bit) == 0:
         memory[word_cell] = word | bit
-        run.occupied_word_mask |= np.int64(1 << (slot >> 6))  # type: ignore[assignment]
+        run.nonempty_bitmap_words_mask |= np.int64(1 << (slot >> 6))  # type: ignore[assignment]
         memory[head] = event_id
         event.next_id = NO_ROW
         return True
@@ -100,7 +102,7 @@ def try_insert_in_wheel(
         event.next_id = next_id
         memory[head] = event_id
         return True
-    for _ in range(MAX_BUCKET_WALK):
+    for _ in range(MAX_BUCKET_SCAN_EVENTS):
         next_id = previous.next_id
         following = run.events[next_id]
         if next_id == NO_ROW or time_ps <= following.time_ps:
@@ -114,7 +116,7 @@ def try_insert_in_wheel(
 def peek_wheel(run: RunState) -> int:
     """Return the ID of the earliest event in the wheel, or `NO_ROW` if the wheel is empty."""
     memory = view_ints(run)
-    bits = run.occupied_word_mask
+    bits = run.nonempty_bitmap_words_mask
     if bits == 0:
         return NO_ROW
     slot = (run.now_ps >> run.bucket_width_log2) & (WHEEL_BUCKET_COUNT - 1)
@@ -133,14 +135,14 @@ def peek_wheel(run: RunState) -> int:
     ]
 
 
-def sort_tied_head(run: RunState, event_id: int) -> int:
-    """Move the simultaneous events at the head of a bucket to the ties, and return the first."""
+def sort_simultaneous_head_events(run: RunState, event_id: int) -> int:
+    """Sort the simultaneous events at the front of the wheel, and return the first one's ID."""
     event = run.events[event_id]
-    set_bucket_head(run, event, collect_ties(run, event_id))
-    return peek_tie(run)
+    set_bucket_head(run, event, collect_simultaneous_events(run, event_id))
+    return peek_tied_event(run)
 
 
-def set_bucket_head(run: RunState, event: ScheduledEvent, head_id: int) -> None:
+def set_bucket_head(run: RunState, event: QueuedEvent, head_id: int) -> None:
     """Make `head_id` the first event of the bucket that holds `event`. `NO_ROW` empties it."""
     memory = view_ints(run)
     slot = (event.time_ps >> run.bucket_width_log2) & (WHEEL_BUCKET_COUNT - 1)
@@ -149,19 +151,19 @@ def set_bucket_head(run: RunState, event: ScheduledEvent, head_id: int) -> None:
         word_cell = run.bucket_bitmap.first + (slot >> 6)
         memory[word_cell] &= ~(np.int64(1 << (slot & 63)))
         if memory[word_cell] == 0:
-            run.occupied_word_mask &= ~(np.int64(1 << (slot >> 6)))  # type: ignore[assignment]
+            run.nonempty_bitmap_words_mask &= ~(np.int64(1 << (slot >> 6)))  # type: ignore[assignment]
 
 
 def peek_next_event(run: RunState) -> int:
     """Return the ID of the earliest event without removing it, or `NO_ROW` if there is none."""
     memory = view_ints(run)
-    event_id = peek_tie(run)
+    event_id = peek_tied_event(run)
     if event_id == NO_ROW:
         event_id = peek_wheel(run)
         if event_id != NO_ROW:
             next_id = run.events[event_id].next_id
             if next_id != NO_ROW and run.events[next_id].time_ps == run.events[event_id].time_ps:
-                event_id = sort_tied_head(run, event_id)
+                event_id = sort_simultaneous_head_events(run, event_id)
     if run.heap_size == 0:
         return event_id
     heap_cell = run.event_heap.first
@@ -176,14 +178,14 @@ def peek_next_event(run: RunState) -> int:
 
 
 @always_inline
-def pop_event(run: RunState, event_id: int) -> ScheduledEvent:
+def pop_event(run: RunState, event_id: int) -> QueuedEvent:
     """Remove the earliest event. The returned row stays valid until another event is queued."""
     memory = view_ints(run)
     event = run.events[event_id]
-    if event.location == IN_WHEEL:
+    if event.location == EVENT_IN_WHEEL:
         set_bucket_head(run, event, event.next_id)
-    elif event.location == IN_TIES:
-        pop_tie(run)
+    elif event.location == EVENT_IN_TIE_BATCH:
+        pop_tied_event(run)
     else:
         size = run.heap_size - 1
         run.heap_size = size
@@ -192,7 +194,7 @@ def pop_event(run: RunState, event_id: int) -> ScheduledEvent:
             heap_replace_root(
                 run, size, memory[last_cell], memory[last_cell + 1], memory[last_cell + 2]
             )
-    event.location = NOT_QUEUED
+    event.location = EVENT_NOT_QUEUED
     event.next_id = run.events.free
     run.events.free = event_id
     run.events.left += 1
@@ -202,13 +204,13 @@ def pop_event(run: RunState, event_id: int) -> ScheduledEvent:
 def tune_bucket_width(run: RunState) -> None:
     """Resize the wheel's buckets to about the mean time between the most recent events."""
     memory = view_ints(run)
-    gap = (run.now_ps - run.tuned_at_ps) // TUNING_INTERVAL_EVENTS
-    run.tuned_at_ps = run.now_ps
-    run.events_until_tuning = TUNING_INTERVAL_EVENTS
+    gap = (run.now_ps - run.wheel_tuned_at_ps) // TUNING_INTERVAL_EVENTS
+    run.wheel_tuned_at_ps = run.now_ps
+    run.events_until_wheel_tuning = TUNING_INTERVAL_EVENTS
     shift = min(max(gap, 0).bit_length(), MAX_BUCKET_WIDTH_LOG2)
     if abs(shift - run.bucket_width_log2) < 2:
         return
-    chain = drain_ties(run, NO_ROW)
+    chain = drain_tied_events(run, NO_ROW)
     for word in range(WHEEL_BUCKET_COUNT >> 6):
         word_cell = run.bucket_bitmap.first + word
         while memory[word_cell] != 0:
@@ -220,7 +222,7 @@ def tune_bucket_width(run: RunState) -> None:
                 following = event.next_id
                 event.next_id = chain
                 chain, event_id = event_id, following
-    run.occupied_word_mask = 0
+    run.nonempty_bitmap_words_mask = 0
     run.bucket_width_log2 = shift
     while chain >= 0:
         event = run.events[chain]

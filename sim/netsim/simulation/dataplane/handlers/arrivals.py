@@ -8,7 +8,7 @@ from netsim.simulation.dataplane.arrival_process import invert_rate_integral
 from netsim.simulation.dataplane.handlers.opcodes import Opcode
 from netsim.simulation.dataplane.handlers.primitives import schedule_event
 from netsim.simulation.dataplane.handlers.requests import select_workload_client, start_request
-from netsim.simulation.dataplane.keys import EventPhase, KeyTag, derive_key
+from netsim.simulation.dataplane.keys import ChildKeyKind, EventPhase, derive_key
 from netsim.simulation.dataplane.random_streams import sample_distribution
 from netsim.simulation.dataplane.tables import NEVER, RunState
 
@@ -18,7 +18,7 @@ def mark_if_measured(run: RunState, request_id: int) -> None:
     request = run.requests[request_id]
     if 0 <= request.start_ps < run.duration_ps:
         request.is_measured = 1
-        request.measured_index = run.started_request_count
+        request.index_among_measured = run.started_request_count
         run.started_request_count += 1
         run.open_request_count += 1
 
@@ -26,14 +26,14 @@ def mark_if_measured(run: RunState, request_id: int) -> None:
 def draw_arrival_time_ps(run: RunState, workload_id: int, index: int) -> int:
     """Return the start time of the workload's request `index`, or `NEVER` after its end."""
     workload = run.workloads[workload_id]
-    floats, profile_index = float64_view_at(run.floats_address), workload.rate_profile_float_index
+    floats, profile_index = float64_view_at(run.floats_address), workload.rate_profile_offset
     gap = sample_distribution(
-        workload.gap_distribution,
+        workload.interarrival_distribution,
         1.0,
-        floats[workload.gap_cv_float_index],
+        floats[workload.interarrival_cv_offset],
         0.0,
         0.0,
-        workload.gap_stream_key,
+        workload.interarrival_random_key,
         index,
     )
     first, points = profile_index + 3, int(floats[profile_index])
@@ -53,7 +53,7 @@ def schedule_arrival(run: RunState, workload_id: int, index: int) -> None:
     """Schedule the start of request `index`, unless the workload has ended by then."""
     time_ps = draw_arrival_time_ps(run, workload_id, index)
     if time_ps < NEVER:
-        key = derive_key(run.workloads[workload_id].key, KeyTag.ARRIVAL, index)
+        key = derive_key(run.workloads[workload_id].entity_key, ChildKeyKind.ARRIVAL, index)
         schedule_event(
             run, time_ps, EventPhase.ARRIVAL, key, Opcode.REQUEST_ARRIVAL, workload_id, index
         )
@@ -63,12 +63,12 @@ def handle_arrival(run: RunState, workload_id: int, index: int) -> None:
     """Start request `index` if its client is running, and schedule the next arrival."""
     workload = run.workloads[workload_id]
     schedule_arrival(run, workload_id, index + 1)
-    if workload.sockets_offset >= 0:
+    if workload.socket_list_offset >= 0:
         request_id = call_at(run.udp_code_address, run, Opcode.REQUEST_ARRIVAL, workload_id, index)
         if request_id != NO_ROW:
             mark_if_measured(run, request_id)
         return
-    key = derive_key(workload.key, KeyTag.ARRIVAL, index)
+    key = derive_key(workload.entity_key, ChildKeyKind.ARRIVAL, index)
     client_id = select_workload_client(run, workload, index)
     if client_id != NO_ROW:
         mark_if_measured(run, start_request(run, client_id, key, workload_id, index))

@@ -4,7 +4,7 @@ import numpy as np
 
 from netsim.core.jit.records import NO_ROW, clear_row, float64_view_at
 from netsim.simulation.dataplane.handlers.primitives import allocate_row, clear_breakdown
-from netsim.simulation.dataplane.keys import KeyTag, derive_key
+from netsim.simulation.dataplane.keys import ChildKeyKind, derive_key
 from netsim.simulation.dataplane.random_streams import (
     MAX_DRAWN_DURATION_PS,
     DistributionKind,
@@ -16,27 +16,27 @@ from netsim.simulation.dataplane.tables import NEVER, UNSET, AttemptKind, Client
 
 def draw_uniform(run: RunState, key: int, purpose_key: int, index: int = 0) -> float:
     """Draw a uniform number in (0, 1) that depends only on the entity, purpose and index."""
-    return uniform(derive_key(key ^ run.random_key ^ purpose_key, KeyTag.DRAW, index), 0)
+    return uniform(derive_key(key ^ run.random_key ^ purpose_key, ChildKeyKind.DRAW, index), 0)
 
 
 def draw_duration_ps(
-    run: RunState, kind: int, float_index: int, key: int, purpose_key: int, index: int = 0
+    run: RunState, kind: int, parameters_offset: int, key: int, purpose_key: int, index: int = 0
 ) -> int:
     """Draw a duration from a distribution, reproducibly like `draw_uniform`.
 
-    The mean, coefficient of variation, minimum and maximum start at `float_index` in the float
-    array.
+    The mean, coefficient of variation, minimum and maximum start at `parameters_offset` in the
+    float array.
     """
     floats = float64_view_at(run.floats_address)
     if kind == DistributionKind.CONSTANT:
-        return int(floats[float_index])
-    stream = derive_key(key ^ run.random_key ^ purpose_key, KeyTag.DRAW, index)
+        return int(floats[parameters_offset])
+    stream = derive_key(key ^ run.random_key ^ purpose_key, ChildKeyKind.DRAW, index)
     value = sample_distribution(
         kind,
-        floats[float_index],
-        floats[float_index + 1],
-        floats[float_index + 2],
-        floats[float_index + 3],
+        floats[parameters_offset],
+        floats[parameters_offset + 1],
+        floats[parameters_offset + 2],
+        floats[parameters_offset + 3],
         stream,
         0,
     )
@@ -50,12 +50,12 @@ def create_attempt(run: RunState, request_id: int, client_id: int, key: int) -> 
     clear_row(attempt)
     clear_breakdown(run.attempt_breakdowns[attempt_id])
     attempt.request_id = request_id
-    attempt.key = key
+    attempt.entity_key = key
     attempt.accounted_until_ps = run.now_ps
     attempt.slot_id = NO_ROW
     attempt.connection_id = NO_ROW
     attempt.worker_id = NO_ROW
-    attempt.abandoned_slot_id = NO_ROW
+    attempt.abandoned_pool_slot_id = NO_ROW
     attempt.client_id = client_id
     attempt.reference_count = 1  # The waiting client holds the first reference.
     attempt.deferred_outcome = UNSET
@@ -109,8 +109,8 @@ def has_server_exited(run: RunState, attempt_id: int) -> bool:
     attempt = run.attempts[attempt_id]
     process_epoch = run.servers[get_server_id(run, attempt_id)].process_epoch
     if attempt.kind == AttemptKind.DATAGRAM:
-        return attempt.receiver_epoch != process_epoch
-    return run.connections[attempt.connection_id].server_epoch != process_epoch
+        return attempt.receiver_process_epoch != process_epoch
+    return run.connections[attempt.connection_id].server_process_epoch != process_epoch
 
 
 def is_connection_open(run: RunState, attempt_id: int) -> bool:

@@ -20,7 +20,7 @@ from netsim.simulation.dataplane.handlers.latency_breakdown import merge_attempt
 from netsim.simulation.dataplane.handlers.messages import begin_transfer, try_deliver_segment
 from netsim.simulation.dataplane.handlers.opcodes import MessageKind, Opcode, PacketKind
 from netsim.simulation.dataplane.handlers.requests import (
-    create_single_attempt,
+    create_unretried_request,
     record_finished_request,
     select_workload_client,
 )
@@ -32,14 +32,14 @@ from netsim.simulation.dataplane.handlers.tcp_send import (
     get_batch_packets,
     get_route_set,
 )
-from netsim.simulation.dataplane.keys import EventPhase, KeyTag, derive_key
+from netsim.simulation.dataplane.keys import ChildKeyKind, EventPhase, derive_key
 from netsim.simulation.dataplane.tables import UNREAD_SIZE_BITS, AttemptKind, RunState
 
 
 @entry_point
 def schedule_bulk_flow(run: RunState, workload_id: int, flow_index: int, time_ps: int) -> None:
     """Schedule the start of one flow of a bulk workload."""
-    key = derive_key(run.workloads[workload_id].key, KeyTag.FLOW, flow_index)
+    key = derive_key(run.workloads[workload_id].entity_key, ChildKeyKind.FLOW, flow_index)
     primitives.schedule_event(
         run, time_ps, EventPhase.ARRIVAL, key, Opcode.START_BULK_FLOW, workload_id, flow_index
     )
@@ -51,8 +51,8 @@ def start_bulk_flow(run: RunState, workload_id: int, flow_index: int) -> int:
     client_id = select_workload_client(run, workload, flow_index)
     if client_id == NO_ROW:
         return NO_ROW
-    key = derive_key(workload.key, KeyTag.FLOW, flow_index)
-    attempt_id = create_single_attempt(
+    key = derive_key(workload.entity_key, ChildKeyKind.FLOW, flow_index)
+    attempt_id = create_unretried_request(
         run, client_id, key, workload_id, flow_index, AttemptKind.BULK
     )
     attempt = run.attempts[attempt_id]
@@ -61,7 +61,7 @@ def start_bulk_flow(run: RunState, workload_id: int, flow_index: int) -> int:
         flow_index < workload.bulk_bytes % workload.flow_count
     )
     primitives.push_operation(
-        run, Opcode.USE_SLOT, attempt_id, create_slot(run, client_id, flow_index + 1)
+        run, Opcode.USE_POOL_SLOT, attempt_id, create_slot(run, client_id, flow_index + 1)
     )
     return attempt.request_id
 
@@ -78,7 +78,7 @@ def send_bulk_data(run: RunState, attempt_id: int) -> None:
     attempt = run.attempts[attempt_id]
     conn, server_id = run.connections[attempt.connection_id], get_server_id(run, attempt_id)
     transfer_id = begin_transfer(
-        run, attempt_id, attempt.bulk_bytes, KeyTag.REQUEST, MessageKind.BULK
+        run, attempt_id, attempt.bulk_bytes, ChildKeyKind.REQUEST, MessageKind.BULK
     )
     transfer = run.transfers[transfer_id]
     transfer.writer_thread_id = get_client_thread_id(run, attempt_id)
@@ -98,13 +98,13 @@ def is_bulk_skb(run: RunState, skb_id: int) -> bool:
 def receive_bulk_skb(run: RunState, skb_id: int) -> None:
     """Deliver an skb of a bulk flow to the receiving socket, and wake the reader."""
     skb = run.skbs[skb_id]
-    transfer_id, size_bytes, segment_id, sent_at_ps = (
+    transfer_id, size_bytes, transmission_id, sent_at_ps = (
         skb.owner_id,
-        skb.transfer_bytes,
-        skb.segment_id,
+        skb.carried_or_acked_bytes,
+        skb.transmission_id,
         skb.sent_at_ps,
     )
-    if try_deliver_segment(run, transfer_id, size_bytes, segment_id, sent_at_ps):
+    if try_deliver_segment(run, transfer_id, size_bytes, transmission_id, sent_at_ps):
         transfer = run.transfers[transfer_id]
         attempt = run.attempts[transfer.attempt_id]
         if primitives.is_measuring(run):
@@ -117,13 +117,13 @@ def receive_bulk_skb(run: RunState, skb_id: int) -> None:
                 COMPONENT_COUNT,
             )
         if transfer.reader_thread_id == NO_ROW:
-            acknowledge_bulk_data(run, transfer_id, size_bytes, segment_id, sent_at_ps)
+            acknowledge_bulk_data(run, transfer_id, size_bytes, transmission_id, sent_at_ps)
         else:
             primitives.append_entry(
                 run,
                 transfer.unread_skbs,
                 size_bytes + (skb.gro_skb_count << UNREAD_SIZE_BITS),
-                segment_id,
+                transmission_id,
                 sent_at_ps,
             )
             if transfer.unread_skbs.head == transfer.unread_skbs.tail:
@@ -164,19 +164,23 @@ def start_skb_read(run: RunState, transfer_id: int, *, is_awake: bool) -> None:
 def finish_skb_read(run: RunState, transfer_id: int) -> None:
     """Acknowledge the skb that the reader has finished, and read the next one."""
     unread = run.transfers[transfer_id].unread_skbs
-    size_and_count, segment_id, sent_at_ps = primitives.pop_front(run, unread)
+    size_and_count, transmission_id, sent_at_ps = primitives.pop_front(run, unread)
     acknowledge_bulk_data(
-        run, transfer_id, size_and_count & ((1 << UNREAD_SIZE_BITS) - 1), segment_id, sent_at_ps
+        run,
+        transfer_id,
+        size_and_count & ((1 << UNREAD_SIZE_BITS) - 1),
+        transmission_id,
+        sent_at_ps,
     )
     if unread.head != NO_ROW:
         start_skb_read(run, transfer_id, is_awake=True)
 
 
 def acknowledge_bulk_data(
-    run: RunState, transfer_id: int, size_bytes: int, segment_id: int, sent_at_ps: int
+    run: RunState, transfer_id: int, size_bytes: int, transmission_id: int, sent_at_ps: int
 ) -> None:
     """Acknowledge data that the receiver has read, and complete the flow after the last byte."""
-    if acknowledge_segment(run, transfer_id, size_bytes, segment_id, sent_at_ps):
+    if acknowledge_segment(run, transfer_id, size_bytes, transmission_id, sent_at_ps):
         attempt_id = run.transfers[transfer_id].attempt_id
         attempt = run.attempts[attempt_id]
         if not attempt.is_finished:

@@ -36,8 +36,8 @@ from netsim.simulation.dataplane.handlers.requests import (
 )
 from netsim.simulation.dataplane.handlers.tcp_send import close_connection
 from netsim.simulation.dataplane.tables import (
+    EVENT_NOT_QUEUED,
     NEVER,
-    NOT_QUEUED,
     UNSET,
     AttemptKind,
     RunState,
@@ -69,14 +69,14 @@ def stop_workers(run: RunState, server_id: int) -> None:
     while worker_id != NO_ROW:
         worker = run.workers[worker_id]
         if worker.busy_since_ps != NEVER:
-            primitives.record_busy_time(run, server.resource_id, worker.busy_since_ps, now_ps)
-            primitives.record_drop(run, server.resource_id)
+            primitives.record_busy_time(run, server.counters_id, worker.busy_since_ps, now_ps)
+            primitives.record_drop(run, server.counters_id)
             worker.busy_since_ps = NEVER
         worker_id = worker.older_worker_id
     server.free_worker_id = NO_ROW
     while server.waiting_attempts.head != NO_ROW:
         _, attempt_id, _ = primitives.pop_front(run, server.waiting_attempts)
-        primitives.record_drop(run, server.resource_id)
+        primitives.record_drop(run, server.counters_id)
         primitives.release_attempt(run, attempt_id)
 
 
@@ -85,8 +85,8 @@ def restart_workers(run: RunState, server_id: int) -> None:
     """Mark a restarted task as running, and make all its workers idle, oldest first."""
     server = run.servers[server_id]
     server.process_epoch += 1
-    if server.limits_id != NO_ROW:
-        run.task_limits[server.limits_id].open_connections = 0
+    if server.task_limits_id != NO_ROW:
+        run.task_limits[server.task_limits_id].open_connections = 0
     worker_id = server.newest_worker_id
     while worker_id != NO_ROW:
         worker = run.workers[worker_id]
@@ -174,7 +174,7 @@ def drop_buffered_datagrams(
             or attempt.is_finished
         ):
             continue
-        if attempt.receiver_epoch != UNSET and get_server_id(run, attempt_id) == server_id:
+        if attempt.receiver_process_epoch != UNSET and get_server_id(run, attempt_id) == server_id:
             if is_out_of_rows(run, reserve_rows, max_finished):
                 return False
             abandon_attempt(run, attempt_id)
@@ -204,7 +204,7 @@ def break_server_connections(
             conn.peer_state = PeerState.RESET
             if conn.server_phase != ServerPhase.IDLE:
                 track_server_reset(run, conn_id)
-            send_reset(run, conn_id, conn.key)
+            send_reset(run, conn_id, conn.entity_key)
     return True
 
 
@@ -261,13 +261,13 @@ def power_off_node(run: RunState, node_id: int) -> None:
     """Drop the skbs inside a node and its receive rings. `drop_link_backlog` empties its links."""
     for event_id in range(run.events.rows):
         event = run.events[event_id]
-        if event.location == NOT_QUEUED:
+        if event.location == EVENT_NOT_QUEUED:
             continue
         if event.opcode in (
             Opcode.LINK_ARRIVAL,
-            Opcode.RING_ARRIVAL,
+            Opcode.RX_RING_ARRIVAL,
             Opcode.SKB_DELIVERED,
-        ) and is_inside_node(run, event.subject_id, node_id):
+        ) and is_inside_node(run, event.subject_row_id, node_id):
             event.opcode = Opcode.SKB_LOST
     node = run.nodes[node_id]
     node.is_down = 1
@@ -276,7 +276,7 @@ def power_off_node(run: RunState, node_id: int) -> None:
         dequeue_processed_skbs(run, ring)
         while ring.waiting_skbs.head != NO_ROW:
             primitives.pop_front(run, ring.waiting_skbs)
-            primitives.record_drop(run, ring.resource_id)
+            primitives.record_drop(run, ring.counters_id)
         ring.backlog_packets = 0
 
 
@@ -287,9 +287,9 @@ def drop_link_backlog(run: RunState, link_id: int) -> None:
     dequeue_departed(run, link_id)
     while link.older_skbs.head != NO_ROW:
         primitives.pop_front(run, link.older_skbs)
-        primitives.record_drop(run, link.resource_id)
+        primitives.record_drop(run, link.counters_id)
     if link.newest_packets:
-        primitives.record_drop(run, link.resource_id)
+        primitives.record_drop(run, link.counters_id)
         link.newest_packets = 0
     if link.switch_buffer_id != NO_ROW:
         run.switch_buffers[link.switch_buffer_id].used_bytes -= link.backlog_bytes

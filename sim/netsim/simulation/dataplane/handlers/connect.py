@@ -1,4 +1,4 @@
-"""Reuses or opens the connection for an attempt, and chooses its entry node and routes."""
+"""Reuses or opens the connection for an attempt, and chooses its ingress node and routes."""
 
 from netsim.core.jit.records import NO_ROW
 from netsim.network.linux.conntrack import steps
@@ -9,7 +9,7 @@ from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers.attempt import get_client
 from netsim.simulation.dataplane.handlers.connection_pool import clear_slot_connection
 from netsim.simulation.dataplane.handlers.dns import (
-    count_lost_queries,
+    draw_lost_dns_queries,
     pick_dns_address,
     start_dns_lookup,
 )
@@ -22,13 +22,17 @@ from netsim.simulation.dataplane.handlers.primitives import push_operation, sche
 from netsim.simulation.dataplane.handlers.requests import end_attempt, refuse_attempt
 from netsim.simulation.dataplane.handlers.route_cache import find_route_set
 from netsim.simulation.dataplane.handlers.tcp_send import close_gracefully, create_connection
-from netsim.simulation.dataplane.keys import EventPhase, KeyTag, derive_key
+from netsim.simulation.dataplane.keys import ChildKeyKind, EventPhase, derive_key
 from netsim.simulation.dataplane.random_streams import uniform
-from netsim.simulation.dataplane.tables import DNS_NONE, AttemptKind, ClientRow, RunState
+from netsim.simulation.dataplane.tables import DNS_MODE_NONE, AttemptKind, ClientRow, RunState
 
 
-def choose_entry_node(
-    run: RunState, nodes_offset: int, count: int, machine_index: int, address_list_id: int = NO_ROW
+def choose_ingress_node(
+    run: RunState,
+    nodes_offset: int,
+    count: int,
+    machine_index: int,
+    dns_address_list_id: int = NO_ROW,
 ) -> int:
     """Return the index of the node that the external load balancer would choose.
 
@@ -39,27 +43,27 @@ def choose_entry_node(
         nodes_offset: The start of the list of nodes in `run.int_lists`.
         count: The length of that list.
         machine_index: The external machine that connects, for source hashing.
-        address_list_id: The list of nodes that currently serve a host-mode port, or `NO_ROW`.
+        dns_address_list_id: The list of nodes that currently serve a host-mode port, or `NO_ROW`.
 
     Returns:
         An index into the list, or `NO_ROW` if no node is in rotation.
     """
-    if address_list_id == NO_ROW and run.out_of_rotation_count == 0:
+    if dns_address_list_id == NO_ROW and run.out_of_rotation_count == 0:
         return apply_external_lb_policy(run, count, machine_index)
     tables = tables_at(run.flow_tables_address)
     available_count, listed_count = (
         0,
         count
-        if address_list_id == NO_ROW
-        else count_dns_records(tables, address_list_id, count, run.now_ps),
+        if dns_address_list_id == NO_ROW
+        else count_dns_records(tables, dns_address_list_id, count, run.now_ps),
     )
     for i in range(listed_count):
         available_count += is_in_rotation(
             run,
             nodes_offset,
             i
-            if address_list_id == NO_ROW
-            else find_nth_dns_record(tables, address_list_id, count, i),
+            if dns_address_list_id == NO_ROW
+            else find_nth_dns_record(tables, dns_address_list_id, count, i),
         )
     remaining = (
         apply_external_lb_policy(run, available_count, machine_index) if available_count else 0
@@ -67,8 +71,8 @@ def choose_entry_node(
     for i in range(listed_count):
         index = (
             i
-            if address_list_id == NO_ROW
-            else find_nth_dns_record(tables, address_list_id, count, i)
+            if dns_address_list_id == NO_ROW
+            else find_nth_dns_record(tables, dns_address_list_id, count, i)
         )
         remaining -= is_in_rotation(run, nodes_offset, index)
         if remaining < 0:
@@ -77,12 +81,12 @@ def choose_entry_node(
 
 
 def is_in_rotation(run: RunState, nodes_offset: int, index: int) -> bool:
-    """Return whether the external load balancer uses the node at this index of a list."""
+    """Return whether the external load balancer sends connections to a listed node."""
     return run.nodes[run.int_lists[nodes_offset + index]].is_out_of_rotation == 0
 
 
 def apply_external_lb_policy(run: RunState, count: int, machine_index: int) -> int:
-    """Return the external load balancer's choice among `count` available nodes."""
+    """Return the index of the node that the external load balancer picks among `count`."""
     if run.external_lb_policy == ExternalLbPolicy.ROUND_ROBIN:
         return run.external_lb_choice_count % count
     if run.external_lb_policy == ExternalLbPolicy.FIRST:
@@ -96,7 +100,12 @@ def apply_external_lb_policy(run: RunState, count: int, machine_index: int) -> i
 
 
 def use_pool_slot(run: RunState, attempt_id: int, slot_id: int) -> bool:
-    """Reuse a pool slot's connection or start to open one. False means a missing route."""
+    """Send an attempt over its pool slot's open connection, or start to open a new one.
+
+    Returns:
+        False if the packet route to the backend has not been built yet. The event loop then has
+        Python build it and repeats the operation.
+    """
     attempt, now_ps = run.attempts[attempt_id], run.now_ps
     client, slot = run.clients[attempt.client_id], run.pool_slots[slot_id]
     attempt.slot_id = slot_id
@@ -118,7 +127,7 @@ def use_pool_slot(run: RunState, attempt_id: int, slot_id: int) -> bool:
         if steps.use_connection(tables_at(run.flow_tables_address), conn.flow_id, now_ps):
             push_operation(run, Opcode.SEND_REQUEST, attempt_id)
         else:
-            key = derive_key(attempt.key, KeyTag.RESET, 0)
+            key = derive_key(attempt.entity_key, ChildKeyKind.RESET, 0)
             schedule_event(
                 run,
                 now_ps + max(1, conn.handshake_rtt_ps),
@@ -135,7 +144,7 @@ def use_pool_slot(run: RunState, attempt_id: int, slot_id: int) -> bool:
             run, attempt_id
         )  # Bulk flows and datagrams resolve the name once, at no cost.
         return open_connection(run, attempt_id)
-    if client.dns_mode == DNS_NONE or (
+    if client.dns_mode == DNS_MODE_NONE or (
         client.dns_cache_mode and now_ps < client.dns_valid_until_ps
     ):
         return open_connection(run, attempt_id)
@@ -144,20 +153,25 @@ def use_pool_slot(run: RunState, attempt_id: int, slot_id: int) -> bool:
 
 
 def handle_dns_answer(run: RunState, attempt_id: int) -> bool:
-    """Connect to the address from DNS, or fail the attempt. False means a missing route."""
+    """Connect to the address that DNS returned, or fail the attempt if there is none.
+
+    Returns:
+        False if the packet route to the backend has not been built yet. The event loop then has
+        Python build it and repeats the operation.
+    """
     attribute_cpu_wait(run, attempt_id)
     attempt, client = run.attempts[attempt_id], get_client(run, attempt_id)
     if attempt.is_query_forwarded:
         attempt.is_query_forwarded = 0
-        run.task_limits[run.servers[client.server_id].limits_id].forwarded_queries -= 1
+        run.task_limits[run.servers[client.server_id].task_limits_id].forwarded_queries -= 1
     if attempt.is_finished:
         return True
     attempt.is_resolving = 0
-    disconnect_flags = run.clients[client.resolved_row_id].disconnect_flags
+    disconnect_flags = run.clients[client.next_network_client_id].disconnect_flags
     if (
         attempt.is_query_refused
         or disconnect_flags & DisconnectFlag.BLOCKS_DNS
-        or count_lost_queries(run, attempt_id) == run.max_dns_attempts
+        or draw_lost_dns_queries(run, attempt_id) == run.max_dns_attempts
         or not pick_dns_address(run, attempt_id)
     ):
         end_attempt(run, attempt_id, RequestOutcome.DNS)
@@ -166,41 +180,48 @@ def handle_dns_answer(run: RunState, attempt_id: int) -> bool:
 
 
 def open_connection(run: RunState, attempt_id: int) -> bool:
-    """Allocate a port and a connection, and start the handshake. False means a missing route."""
+    """Open a new connection for an attempt, or fail it if no backend or port is left.
+
+    Returns:
+        False if the packet route to the backend has not been built yet. The event loop then has
+        Python build it and repeats the operation.
+    """
     attempt = run.attempts[attempt_id]
     client, slot = run.clients[attempt.client_id], run.pool_slots[attempt.slot_id]
     machine_index = (slot.number - 1) % client.machine_count
-    network_row = run.clients[client.active_row_id]
-    entry_index = (
-        choose_entry_node(
-            run, network_row.entry_nodes_offset, network_row.entry_node_count, machine_index
+    network_row = run.clients[client.current_network_client_id]
+    ingress_node_index = (
+        choose_ingress_node(
+            run, network_row.ingress_node_list_offset, network_row.ingress_node_count, machine_index
         )
-        if network_row.entry_node_count > 0
+        if network_row.ingress_node_count > 0
         else 0
     )
-    candidate_index, route_set_id = client.resolved_candidate_index, NO_ROW
-    if network_row.uses_host_port and network_row.candidate_count > 0:
-        candidate_index = choose_entry_node(
+    backend_index, route_set_id = client.resolved_backend_index, NO_ROW
+    if network_row.uses_host_port and network_row.backend_count > 0:
+        backend_index = choose_ingress_node(
             run,
-            network_row.entry_nodes_offset,
-            network_row.candidate_count,
+            network_row.ingress_node_list_offset,
+            network_row.backend_count,
             machine_index,
-            network_row.address_list_id,
+            network_row.dns_address_list_id,
         )
-    can_connect = network_row.candidate_count > 0 and entry_index >= 0 and candidate_index >= 0
+    can_connect = network_row.backend_count > 0 and ingress_node_index >= 0 and backend_index >= 0
     if can_connect:
-        route_set_id = find_route_set(run, client.active_row_id, entry_index, candidate_index)
+        route_set_id = find_route_set(
+            run, client.current_network_client_id, ingress_node_index, backend_index
+        )
         if route_set_id == NO_ROW:
             return False
     client.opened_connection_count += 1
-    if network_row.entry_node_count > 0 and entry_index >= 0:
+    if network_row.ingress_node_count > 0 and ingress_node_index >= 0:
         run.external_lb_choice_count += 1
     if not can_connect:
         refuse_attempt(run, attempt_id, RequestOutcome.NO_BACKEND)
         return True
     if network_row.uses_host_port:
         run.external_lb_choice_count += 1
-    flow_id = allocate_flow(run, network_row, entry_index, machine_index, route_set_id)
+    flow_id = allocate_flow(run, network_row, ingress_node_index, machine_index, route_set_id)
     if flow_id < 0:
         refuse_attempt(run, attempt_id, RequestOutcome.PORTS_EXHAUSTED)
         return True
@@ -210,49 +231,64 @@ def open_connection(run: RunState, attempt_id: int) -> bool:
     )
     conn = run.connections[slot.connection_id]
     conn.reference_count += 1  # The pool slot holds a reference too.
-    conn.entry_index = entry_index
-    conn.candidate_index = candidate_index
-    conn.client_id = client.active_row_id
+    conn.ingress_node_index = ingress_node_index
+    conn.backend_index = backend_index
+    conn.client_id = client.current_network_client_id
     conn.flow_id = flow_id
-    conn.key = derive_key(client.flow_hash_key, KeyTag.RESET, client.opened_connection_count)
+    conn.entity_key = derive_key(
+        client.flow_hash_key, ChildKeyKind.RESET, client.opened_connection_count
+    )
     attempt.syn_sent_at_ps = run.now_ps
     if attempt.kind != AttemptKind.DATAGRAM:
         push_operation(run, Opcode.SEND_SYN, attempt_id)
     return True
 
 
-def reselect_entry_node(run: RunState, attempt_id: int, conn_id: int, client: ClientRow) -> bool:
-    """Send a retransmitted SYN through another entry node if the first one has left the rotation.
+def reselect_ingress_node(run: RunState, attempt_id: int, conn_id: int, client: ClientRow) -> bool:
+    """Send a retransmitted SYN to another ingress node if the first one is no longer used.
 
-    False means a missing route.
+    Returns:
+        False if the packet route to the backend has not been built yet. The event loop then has
+        Python build it and repeats the operation.
     """
-    conn, entry_node_count = run.connections[conn_id], client.entry_node_count
-    if entry_node_count == 0 or is_in_rotation(run, client.entry_nodes_offset, conn.entry_index):
+    conn, ingress_node_count = run.connections[conn_id], client.ingress_node_count
+    if ingress_node_count == 0 or is_in_rotation(
+        run, client.ingress_node_list_offset, conn.ingress_node_index
+    ):
         return True
     machine_index = (
         run.pool_slots[run.attempts[attempt_id].slot_id].number - 1
     ) % client.machine_count
-    entry_index = choose_entry_node(run, client.entry_nodes_offset, entry_node_count, machine_index)
-    if entry_index < 0:
+    ingress_node_index = choose_ingress_node(
+        run, client.ingress_node_list_offset, ingress_node_count, machine_index
+    )
+    if ingress_node_index < 0:
         return True
-    route_set_id = find_route_set(run, conn.client_id, entry_index, client.resolved_candidate_index)
+    route_set_id = find_route_set(
+        run, conn.client_id, ingress_node_index, client.resolved_backend_index
+    )
     if route_set_id == NO_ROW:
         return False
     run.external_lb_choice_count += 1
     steps.end_connection(tables_at(run.flow_tables_address), conn.flow_id, run.now_ps, 0)
     conn.route_set_id = route_set_id
-    conn.entry_index = entry_index
-    conn.last_verdict = 0
-    conn.flow_id = allocate_flow(run, client, entry_index, machine_index, route_set_id)
+    conn.ingress_node_index = ingress_node_index
+    conn.last_conntrack_verdict = 0
+    conn.flow_id = allocate_flow(run, client, ingress_node_index, machine_index, route_set_id)
     return True
 
 
 def allocate_flow(
-    run: RunState, client: ClientRow, entry_index: int, machine_index: int, route_set_id: int
+    run: RunState, client: ClientRow, ingress_node_index: int, machine_index: int, route_set_id: int
 ) -> int:
-    """Allocate an ephemeral port. Return the flow's record in the flow tables, or `NO_PORT`."""
+    """Reserve an ephemeral source port for a new connection.
+
+    Returns:
+        The ID of the connection's record in the conntrack and IPVS tables, or `NO_PORT` if all
+        ports are in use.
+    """
     owner_key, balancer_id, destination_key = (
-        client.port_owner_key,
+        client.ephemeral_port_owner_key,
         NO_ROW,
         run.route_sets[route_set_id].destination_key,
     )
@@ -261,8 +297,8 @@ def allocate_flow(
         owner_key = machine_index
         source_address += machine_index
     if client.ipvs_mode:
-        balancer_id = run.int_lists[client.balancers_offset + entry_index]
-        destination_key = run.int_lists[client.destination_keys_offset + entry_index]
+        balancer_id = run.int_lists[client.ipvs_service_list_offset + ingress_node_index]
+        destination_key = run.int_lists[client.destination_key_list_offset + ingress_node_index]
     tables = tables_at(run.flow_tables_address)
     return steps.begin_connection(
         tables,

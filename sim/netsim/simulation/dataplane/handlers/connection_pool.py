@@ -13,12 +13,12 @@ from netsim.simulation.dataplane.handlers.primitives import (
     release_connection,
 )
 from netsim.simulation.dataplane.handlers.tcp_send import close_connection, close_gracefully
-from netsim.simulation.dataplane.keys import KeyTag, derive_key
+from netsim.simulation.dataplane.keys import ChildKeyKind, derive_key
 from netsim.simulation.dataplane.tables import POOL_ROUND_ROBIN, PoolSlot, RequestAttempt, RunState
 
 
 def acquire_slot(run: RunState, client_id: int, attempt_id: int) -> None:
-    """Give an attempt a free or new pool slot, or queue it if the pool is exhausted."""
+    """Give an attempt a slot in its client's connection pool, or queue it if all are in use."""
     client = run.clients[client_id]
     pool_mode, is_pool_full = client.pool_mode, client.slot_count >= client.max_connections
     if pool_mode and is_pool_full and client.first_free_slot_id == NO_ROW:
@@ -28,10 +28,12 @@ def acquire_slot(run: RunState, client_id: int, attempt_id: int) -> None:
     if client.first_free_slot_id != NO_ROW and (is_pool_full or pool_mode != POOL_ROUND_ROBIN):
         slot_id = client.first_free_slot_id
         client.first_free_slot_id = run.pool_slots[slot_id].next_free_id
-        push_operation(run, Opcode.USE_SLOT, attempt_id, slot_id)
+        push_operation(run, Opcode.USE_POOL_SLOT, attempt_id, slot_id)
         return
     client.slot_count += 1
-    push_operation(run, Opcode.USE_SLOT, attempt_id, create_slot(run, client_id, client.slot_count))
+    push_operation(
+        run, Opcode.USE_POOL_SLOT, attempt_id, create_slot(run, client_id, client.slot_count)
+    )
 
 
 def create_client_thread(run: RunState, client_id: int) -> int:
@@ -44,15 +46,17 @@ def create_client_thread(run: RunState, client_id: int) -> int:
     node = run.nodes[client.node_id]
     node.host_thread_count += 1
     return create_thread(
-        run, derive_key(node.key, KeyTag.EXTRA_THREAD, node.host_thread_count), client.node_id
+        run,
+        derive_key(node.entity_key, ChildKeyKind.EXTRA_THREAD, node.host_thread_count),
+        client.node_id,
     )
 
 
 def create_extra_thread(run: RunState, server_id: int) -> int:
-    """Create a thread of a task that is not one of its workers, and return its ID."""
+    """Create a thread of a task outside its worker pool, such as for TLS, and return its ID."""
     server = run.servers[server_id]
     server.extra_thread_count += 1
-    key = derive_key(server.key, KeyTag.EXTRA_THREAD, server.extra_thread_count)
+    key = derive_key(server.entity_key, ChildKeyKind.EXTRA_THREAD, server.extra_thread_count)
     return create_thread(run, key, server.node_id, server.quota_id, server_id)
 
 
@@ -82,12 +86,12 @@ def return_slot(run: RunState, attempt_id: int, *, has_response: bool) -> None:
     elif conn_id != NO_ROW or attempt.is_resolving:
         abandon_slot(run, attempt)
         slot_id = create_slot(run, attempt.client_id, slot.number)
-    push_operation(run, Opcode.RELEASE_SLOT, attempt.client_id, slot_id, keep_alive)
+    push_operation(run, Opcode.RELEASE_POOL_SLOT, attempt.client_id, slot_id, keep_alive)
 
 
 def abandon_slot(run: RunState, attempt: RequestAttempt) -> None:
-    """Close the connection in an attempt's slot. The slot is freed with the attempt."""
-    attempt.abandoned_slot_id = attempt.slot_id
+    """Close the connection of an attempt that has given up, and take its slot out of the pool."""
+    attempt.abandoned_pool_slot_id = attempt.slot_id
     conn_id = run.pool_slots[attempt.slot_id].connection_id
     if conn_id != NO_ROW:
         run.connections[conn_id].attempt_id = NO_ROW
@@ -102,7 +106,7 @@ def clear_slot_connection(run: RunState, slot: PoolSlot) -> None:
 
 
 def release_slot(run: RunState, client_id: int, slot_id: int, *, keep_alive: bool) -> None:
-    """Pass a slot to the next waiting attempt or to the free list. Close a spent connection."""
+    """Hand a pool slot to the next waiting attempt, and close its connection unless reusable."""
     client, slot = run.clients[client_id], run.pool_slots[slot_id]
     conn_id = slot.connection_id
     if conn_id != NO_ROW:
@@ -125,7 +129,7 @@ def release_slot(run: RunState, client_id: int, slot_id: int, *, keep_alive: boo
         attempt_id, _, _ = pop_front(run, client.waiting_attempts)
         if not run.attempts[attempt_id].is_finished:
             # The operation takes over the queue's reference to the attempt.
-            push_retained_operation(run, Opcode.USE_SLOT, attempt_id, slot_id, 0)
+            push_retained_operation(run, Opcode.USE_POOL_SLOT, attempt_id, slot_id, 0)
             return
         release_attempt(run, attempt_id)
     slot.next_free_id = NO_ROW

@@ -6,7 +6,8 @@ A thread that has the core to itself runs until it is done. A thread that gets n
 instant its work ends has not slept, so it keeps the rest of its turn.
 
 An end-of-turn event is never removed from the queue. If softirq has delayed the thread, the event
-is scheduled again. If the thread has lost the core, `CpuCore.turn_number` marks the event as stale.
+is scheduled again. If the thread has lost the core, `CpuCore.turn_generation` marks the event as
+stale.
 """
 
 from netsim.core.jit.compiled import always_inline, entry_point
@@ -20,7 +21,7 @@ from netsim.network.linux.cpu_speed import (
 from netsim.simulation.dataplane.handlers import eevdf, primitives, run_queue
 from netsim.simulation.dataplane.handlers.attempt import get_blocked_caller_thread_id
 from netsim.simulation.dataplane.handlers.opcodes import FIRST_ATTEMPT_OP, Opcode
-from netsim.simulation.dataplane.keys import EventPhase, KeyTag, derive_key
+from netsim.simulation.dataplane.keys import ChildKeyKind, EventPhase, derive_key
 from netsim.simulation.dataplane.tables import (
     NEVER,
     UNSET,
@@ -43,7 +44,7 @@ def add_softirq_work(run: RunState, node_id: int, core_index: int, cost_ps: int)
     )
     if core.running_thread_id != NO_ROW:
         core.turn_end_ps += cost_ps
-    primitives.record_busy_time(run, core.resource_id, start_ps, start_ps + cost_ps)
+    primitives.record_busy_time(run, core.counters_id, start_ps, start_ps + cost_ps)
     return start_ps
 
 
@@ -83,7 +84,7 @@ def create_thread(
     """Allocate an idle thread of a task or of the node itself, and return its ID."""
     thread_id = primitives.allocate_row(run, run.threads)
     thread = run.threads[thread_id]
-    thread.key = key
+    thread.entity_key = key
     thread.quota_id = quota_id
     thread.core_index = NO_ROW
     thread.lag_ps = 0
@@ -95,25 +96,25 @@ def create_thread(
 
 
 def start_cpu_work(
-    run: RunState, thread_id: int, cost_ps: int, op: int, subject_id: int, operand: int = 0
+    run: RunState, thread_id: int, cost_ps: int, op: int, subject_row_id: int, operand: int = 0
 ) -> None:
     """Run a thread for `cost_ps` of CPU time, then run the given operation.
 
     Work that costs nothing skips the scheduler, and the operation runs next.
     """
     if cost_ps == 0:
-        primitives.push_operation(run, op, subject_id, operand)
+        primitives.push_operation(run, op, subject_row_id, operand)
         return
-    primitives.retain_subject(run, op, subject_id)
+    primitives.retain_subject_row(run, op, subject_row_id)
     thread = run.threads[thread_id]
     cost_ps = apply_steal_and_smt_ps(run, thread.node_id, cost_ps)
     thread.remaining_ps = cost_ps
     thread.work_ps = cost_ps
     thread.work_started_ps = run.now_ps
-    thread.done_opcode = op
-    thread.done_subject_id = subject_id
-    thread.done_operand = operand
-    if try_continue_turn(run, thread_id):
+    thread.completion_opcode = op
+    thread.completion_subject_row_id = subject_row_id
+    thread.completion_operand = operand
+    if try_keep_thread_on_core(run, thread_id):
         return
     if thread.core_index >= 0:
         previous_core = run_queue.get_core(run, thread.node_id, thread.core_index)
@@ -134,7 +135,7 @@ def wake_thread_on_core(run: RunState, thread_id: int, core_index: int) -> None:
     thread = run.threads[thread_id]
     thread.core_index = core_index
     core_id = run_queue.get_core_id(run, thread.node_id, core_index)
-    primitives.record_arrival(run, run.cores[core_id].resource_id)
+    primitives.record_arrival(run, run.cores[core_id].counters_id)
     enqueue_thread(run, core_id, thread_id)
 
 
@@ -144,11 +145,11 @@ def refund_quota(run: RunState, thread: CpuThread, unused_ps: int) -> None:
         run.cpu_quotas[thread.quota_id].remaining_ps += unused_ps
 
 
-def try_continue_turn(run: RunState, thread_id: int) -> bool:
-    """Keep a thread on its core if its previous work ended just now, within its time slice.
+def try_keep_thread_on_core(run: RunState, thread_id: int) -> bool:
+    """Let a thread keep its core if it gets new work at the instant that its last work ends.
 
-    The thread that was picked next has not run yet and goes back to the queue. Return whether the
-    thread keeps the core.
+    Returns:
+        True if it keeps the core, which requires that its time slice is not used up.
     """
     thread = run.threads[thread_id]
     if thread.core_index < 0:
@@ -158,9 +159,9 @@ def try_continue_turn(run: RunState, thread_id: int) -> bool:
     if core.last_thread_id != thread_id or core.last_finished_at_ps != run.now_ps:
         return False
     if core.running_thread_id != NO_ROW:
-        refund_quota(run, run.threads[core.running_thread_id], core.granted_ps)
+        refund_quota(run, run.threads[core.running_thread_id], core.turn_length_ps)
         eevdf.enqueue_before_equal_deadlines(run, core, core.running_thread_id)
-    primitives.record_arrival(run, core.resource_id)
+    primitives.record_arrival(run, core.counters_id)
     eevdf.add_runnable(core, thread)
     eevdf.enqueue_after_equal_deadlines(run, core, thread_id)
     run_next_thread(run, core_id, thread_id)
@@ -171,7 +172,7 @@ def unthrottle_thread(run: RunState, core_id: int, thread_id: int) -> None:
     """Requeue a throttled thread at the start of a quota period, unless its task has exited."""
     server_id = run.threads[thread_id].server_id
     if server_id != NO_ROW and has_exited(run.servers[server_id].process_epoch):
-        primitives.record_drop(run, run.cores[core_id].resource_id)
+        primitives.record_drop(run, run.cores[core_id].counters_id)
         discard_cpu_work(run, thread_id)
     else:
         core = run.cores[core_id]
@@ -185,7 +186,7 @@ def discard_cpu_work(run: RunState, thread_id: int) -> None:
     """Discard a thread's unfinished work, and release the rows that it referenced."""
     thread = run.threads[thread_id]
     thread.remaining_ps = 0
-    op, subject_id = thread.done_opcode, thread.done_subject_id
+    op, subject_row_id = thread.completion_opcode, thread.completion_subject_row_id
     if op in (
         Opcode.SERVER_TLS_DONE,
         Opcode.DNS_ANSWER_DONE,
@@ -193,19 +194,19 @@ def discard_cpu_work(run: RunState, thread_id: int) -> None:
         Opcode.DOCKERD_WORK_DONE,
     ):
         primitives.free_row(run, run.threads, thread_id)
-    primitives.release_subject(run, op, subject_id)
+    primitives.release_subject_row(run, op, subject_row_id)
 
 
 def remove_killed_thread(run: RunState, core_id: int, thread_id: int) -> None:
     """Remove a killed thread from a core's scheduler and discard its work."""
     core = run.cores[core_id]
     eevdf.remove_runnable(core, run.threads[thread_id])
-    primitives.record_drop(run, core.resource_id)
+    primitives.record_drop(run, core.counters_id)
     discard_cpu_work(run, thread_id)
 
 
-def is_kill_target(run: RunState, thread_id: int, node_id: int, server_id: int) -> int:
-    """Return whether a thread belongs to the server, or to the node if that is `NO_ROW`."""
+def belongs_to_killed_process(run: RunState, thread_id: int, node_id: int, server_id: int) -> int:
+    """Return whether a thread belongs to the task, or else the node, that is being killed."""
     thread = run.threads[thread_id]
     return thread.node_id == node_id if server_id == NO_ROW else thread.server_id == server_id
 
@@ -221,23 +222,23 @@ def kill_threads(run: RunState, node_id: int, server_id: int) -> None:
         core_id = run_queue.get_core_id(run, node_id, core_index)
         core = run.cores[core_id]
         thread_id = core.running_thread_id
-        if thread_id != NO_ROW and is_kill_target(run, thread_id, node_id, server_id):
+        if thread_id != NO_ROW and belongs_to_killed_process(run, thread_id, node_id, server_id):
             primitives.record_busy_time(
-                run, core.resource_id, now_ps - eevdf.compute_turn_elapsed_ps(run, core), now_ps
+                run, core.counters_id, now_ps - eevdf.compute_turn_elapsed_ps(run, core), now_ps
             )
-            run_queue.record_special_cpu_time(
+            run_queue.record_background_or_dockerd_cpu(
                 run, core, thread_id, eevdf.compute_turn_elapsed_ps(run, core)
             )
             remove_killed_thread(run, core_id, thread_id)
             core.running_thread_id = NO_ROW
-            core.turn_number += 1
+            core.turn_generation += 1
         waiting = core.waiting_count
         following = core.first_waiting_id
         core.waiting_count = 0
         for _ in range(waiting):
             thread_id = following
             following = run.threads[thread_id].next_waiting_id
-            if is_kill_target(run, thread_id, node_id, server_id):
+            if belongs_to_killed_process(run, thread_id, node_id, server_id):
                 remove_killed_thread(run, core_id, thread_id)
             else:
                 eevdf.enqueue_after_equal_deadlines(run, core, thread_id)
@@ -264,12 +265,12 @@ def enqueue_thread(run: RunState, core_id: int, thread_id: int) -> None:
 
 def should_preempt(run: RunState, core: CpuCore, thread_id: int, ran_ps: int) -> bool:
     """Return whether a waking thread takes the core from the running thread at once."""
-    if ran_ps >= core.granted_ps:  # The running thread's turn ends now anyway.
+    if ran_ps >= core.turn_length_ps:  # The running thread's turn ends now anyway.
         return False
     thread, waking_thread = run.threads[core.running_thread_id], run.threads[thread_id]
     vruntime_ps = thread.vruntime_ps + ran_ps
     if eevdf.is_eligible(core, vruntime_ps, ran_ps) and (
-        vruntime_ps < core.protected_vruntime_ps
+        vruntime_ps < core.no_preempt_until_vruntime_ps
         or waking_thread.deadline_ps > eevdf.compute_deadline_ps(thread, vruntime_ps)
     ):
         return False
@@ -279,42 +280,48 @@ def should_preempt(run: RunState, core: CpuCore, thread_id: int, ran_ps: int) ->
 def preempt_running_thread(run: RunState, core: CpuCore, ran_ps: int) -> None:
     """End the running thread's turn early, and put it back in the run queue."""
     thread_id, now_ps = core.running_thread_id, run.now_ps
-    primitives.record_busy_time(run, core.resource_id, now_ps - ran_ps, now_ps)
-    refund_quota(run, run.threads[thread_id], core.granted_ps - ran_ps)
-    core.granted_ps = ran_ps
-    run_queue.record_special_cpu_time(run, core, thread_id, ran_ps)
+    primitives.record_busy_time(run, core.counters_id, now_ps - ran_ps, now_ps)
+    refund_quota(run, run.threads[thread_id], core.turn_length_ps - ran_ps)
+    core.turn_length_ps = ran_ps
+    run_queue.record_background_or_dockerd_cpu(run, core, thread_id, ran_ps)
     eevdf.charge_turn(core, run.threads[thread_id])
     eevdf.enqueue_after_equal_deadlines(run, core, thread_id)
-    core.turn_number += 1
+    core.turn_generation += 1
 
 
 def schedule_turn_end(run: RunState, core_id: int) -> None:
     """Schedule the end of the running thread's turn."""
     core = run.cores[core_id]
-    key = derive_key(core.key, KeyTag.CORE, core.turn_number)
+    key = derive_key(core.entity_key, ChildKeyKind.CORE, core.turn_generation)
     primitives.schedule_event(
-        run, core.turn_end_ps, EventPhase.FINISH, key, Opcode.TURN_END, core_id, core.turn_number
+        run,
+        core.turn_end_ps,
+        EventPhase.FINISH,
+        key,
+        Opcode.CPU_TURN_END,
+        core_id,
+        core.turn_generation,
     )
 
 
 def shorten_turn(run: RunState, core_id: int, ran_ps: int) -> None:
-    """Cut the running thread's turn to its time slice, because another thread now waits."""
+    """Limit the running thread to the rest of its time slice, because another one now waits."""
     core = run.cores[core_id]
     thread = run.threads[core.running_thread_id]
     thread.deadline_ps = eevdf.compute_deadline_ps(thread, thread.vruntime_ps + ran_ps)
     turn_ps = thread.deadline_ps - thread.vruntime_ps
-    if turn_ps >= core.granted_ps:
+    if turn_ps >= core.turn_length_ps:
         return
-    cut_ps = core.granted_ps - turn_ps
-    core.granted_ps = turn_ps
+    cut_ps = core.turn_length_ps - turn_ps
+    core.turn_length_ps = turn_ps
     core.turn_end_ps -= cut_ps
     refund_quota(run, thread, cut_ps)
-    core.turn_number += 1
+    core.turn_generation += 1
     schedule_turn_end(run, core_id)
 
 
 def run_next_thread(run: RunState, core_id: int, thread_id: int = NO_ROW) -> None:
-    """Start the turn of the given or next eligible thread. Throttle those without quota."""
+    """Give a core to the given thread or the next one. Threads over their CPU limit must wait."""
     core = run.cores[core_id]
     now_ps = run.now_ps
     core.running_thread_id = NO_ROW
@@ -323,18 +330,18 @@ def run_next_thread(run: RunState, core_id: int, thread_id: int = NO_ROW) -> Non
             thread_id = eevdf.pick_next_thread(run, core, 0)
         thread = run.threads[thread_id]
         eevdf.dequeue_thread(run, core, thread_id)
-        granted_ps = thread.remaining_ps
+        turn_length_ps = thread.remaining_ps
         if core.runnable_count > 1:
-            granted_ps = min(granted_ps, thread.deadline_ps - thread.vruntime_ps)
+            turn_length_ps = min(turn_length_ps, thread.deadline_ps - thread.vruntime_ps)
         if thread.quota_id != NO_ROW:
             quota, period = run.cpu_quotas[thread.quota_id], now_ps // QUOTA_PERIOD_PS
             if period != quota.period_index:
                 quota.period_index = period
                 quota.remaining_ps = quota.budget_ps
-            granted_ps = min(granted_ps, quota.remaining_ps, QUOTA_SLICE_PS)
-            if granted_ps <= 0:
+            turn_length_ps = min(turn_length_ps, quota.remaining_ps, QUOTA_SLICE_PS)
+            if turn_length_ps <= 0:
                 eevdf.put_to_sleep(core, thread)
-                key = derive_key(thread.key, KeyTag.THROTTLE, thread.core_index)
+                key = derive_key(thread.entity_key, ChildKeyKind.THROTTLE, thread.core_index)
                 primitives.schedule_event(
                     run,
                     (period + 1) * QUOTA_PERIOD_PS,
@@ -346,12 +353,12 @@ def run_next_thread(run: RunState, core_id: int, thread_id: int = NO_ROW) -> Non
                 )
                 thread_id = NO_ROW
                 continue
-            quota.remaining_ps -= granted_ps
+            quota.remaining_ps -= turn_length_ps
         core.running_thread_id = thread_id
-        core.protected_vruntime_ps = thread.deadline_ps
-        core.granted_ps = granted_ps
-        core.turn_end_ps = max(now_ps, core.softirq_until_ps) + granted_ps
-        core.turn_number += 1
+        core.no_preempt_until_vruntime_ps = thread.deadline_ps
+        core.turn_length_ps = turn_length_ps
+        core.turn_end_ps = max(now_ps, core.softirq_until_ps) + turn_length_ps
+        core.turn_generation += 1
         schedule_turn_end(run, core_id)
         return
 
@@ -369,13 +376,13 @@ def try_migrate_starved_thread(run: RunState, core_id: int) -> bool:
         core.softirq_until_ps > now_ps
         and now_ps - thread.work_started_ps - thread.work_ps >= MAX_SOFTIRQ_TIME_PS
     )
-    if not is_starved or thread.done_opcode == Opcode.BACKGROUND_WORK_DONE:
+    if not is_starved or thread.completion_opcode == Opcode.BACKGROUND_WORK_DONE:
         return False
     core_index = run_queue.choose_core(run, thread.node_id, NO_ROW)
     if run_queue.compute_load_score(run, run_queue.get_core(run, thread.node_id, core_index)) > 0:
         return False
     preempt_running_thread(run, core, eevdf.compute_turn_elapsed_ps(run, core))
-    run.resources[core.resource_id].served_count += 1
+    run.resources[core.counters_id].served_count += 1
     eevdf.dequeue_thread(run, core, thread_id)
     eevdf.put_to_sleep(core, thread)
     run_next_thread(run, core_id)
@@ -383,10 +390,10 @@ def try_migrate_starved_thread(run: RunState, core_id: int) -> bool:
     return True
 
 
-def end_turn(run: RunState, core_id: int, turn_number: int) -> None:
-    """End a thread's turn. If its work is done, run the operation that follows it."""
+def end_turn(run: RunState, core_id: int, turn_generation: int) -> None:
+    """Stop a core's running thread, and run the follow-up operation if its work is done."""
     core = run.cores[core_id]
-    if turn_number != core.turn_number or core.running_thread_id == NO_ROW:
+    if turn_generation != core.turn_generation or core.running_thread_id == NO_ROW:
         return
     now_ps = run.now_ps
     if now_ps < core.turn_end_ps:  # Softirq has delayed the thread.
@@ -395,9 +402,9 @@ def end_turn(run: RunState, core_id: int, turn_number: int) -> None:
         return
     thread_id = core.running_thread_id
     thread = run.threads[thread_id]
-    primitives.record_busy_time(run, core.resource_id, now_ps - core.granted_ps, now_ps)
-    is_slice_used = thread.vruntime_ps + core.granted_ps >= thread.deadline_ps
-    run_queue.record_special_cpu_time(run, core, thread_id, core.granted_ps)
+    primitives.record_busy_time(run, core.counters_id, now_ps - core.turn_length_ps, now_ps)
+    is_slice_used = thread.vruntime_ps + core.turn_length_ps >= thread.deadline_ps
+    run_queue.record_background_or_dockerd_cpu(run, core, thread_id, core.turn_length_ps)
     eevdf.charge_turn(core, thread)
     if thread.remaining_ps > 0:
         eevdf.enqueue_after_equal_deadlines(run, core, thread_id)
@@ -406,22 +413,28 @@ def end_turn(run: RunState, core_id: int, turn_number: int) -> None:
     eevdf.put_to_sleep(core, thread)
     core.last_thread_id, core.last_finished_at_ps = NO_ROW if is_slice_used else thread_id, now_ps
     run_next_thread(run, core_id)
-    cost_ps, started_ps, resource_id = thread.work_ps, thread.work_started_ps, core.resource_id
+    cost_ps, started_ps, counters_id = thread.work_ps, thread.work_started_ps, core.counters_id
     wait_ps = now_ps - started_ps - cost_ps
-    primitives.record_wait(run, resource_id, started_ps, wait_ps)
-    run.resources[resource_id].served_count += 1
+    primitives.record_wait(run, counters_id, started_ps, wait_ps)
+    run.resources[counters_id].served_count += 1
     run.event_count += 1
-    if thread.done_opcode >= FIRST_ATTEMPT_OP:
-        apply_deferred_outcome(run, thread.done_subject_id, thread_id)
-    elif thread.done_opcode == Opcode.SKB_WRITE_DONE:
-        apply_deferred_outcome(run, run.transfers[thread.done_subject_id].attempt_id, thread_id)
+    if thread.completion_opcode >= FIRST_ATTEMPT_OP:
+        apply_deferred_outcome(run, thread.completion_subject_row_id, thread_id)
+    elif thread.completion_opcode == Opcode.SKB_WRITE_DONE:
+        apply_deferred_outcome(
+            run, run.transfers[thread.completion_subject_row_id].attempt_id, thread_id
+        )
     primitives.push_retained_operation(
-        run, thread.done_opcode, thread.done_subject_id, thread.done_operand, wait_ps
+        run,
+        thread.completion_opcode,
+        thread.completion_subject_row_id,
+        thread.completion_operand,
+        wait_ps,
     )
 
 
 def apply_deferred_outcome(run: RunState, attempt_id: int, thread_id: int) -> None:
-    """Apply an outcome that arrived while the calling thread was still on the CPU."""
+    """End a call whose result arrived while the calling thread was still running."""
     attempt = run.attempts[attempt_id]
     if (
         attempt.deferred_outcome != UNSET

@@ -19,39 +19,41 @@ from netsim.simulation.dataplane.handlers.latency_breakdown import (
     attribute_cpu_cost,
     attribute_cpu_wait,
 )
-from netsim.simulation.dataplane.handlers.opcodes import Opcode, RequestChoice
+from netsim.simulation.dataplane.handlers.opcodes import Opcode, RequestDecision
 from netsim.simulation.dataplane.handlers.primitives import free_row, schedule_after
-from netsim.simulation.dataplane.keys import EventPhase, KeyTag, derive_key, hash_name
+from netsim.simulation.dataplane.keys import ChildKeyKind, EventPhase, derive_key, hash_name
 from netsim.simulation.dataplane.tables import (
-    CACHE_FOREVER,
-    DNS_ROUND_ROBIN,
-    DNS_VIP,
+    DNS_CACHE_FOREVER,
+    DNS_MODE_ROUND_ROBIN,
+    DNS_MODE_VIP,
     NEVER,
     ClientRow,
     DnsCostRow,
     RunState,
 )
 
-RECORD_STREAM_KEY = hash_name("dns")
-RACE_STREAM_KEY = hash_name("dns race")
+DNS_RECORD_RANDOM_KEY = hash_name("dns")
+DNS_RACE_RANDOM_KEY = hash_name("dns race")
 PARTS_PER_BILLION = 10**9
 
 
 def count_addresses(run: RunState, requester: ClientRow) -> int:
     """Count the addresses that the client's node currently has for the target's name."""
-    client = run.clients[requester.resolved_row_id]
-    if client.address_list_id == NO_ROW:
+    client = run.clients[requester.next_network_client_id]
+    if client.dns_address_list_id == NO_ROW:
         return (
-            client.candidate_count if client.dns_mode != DNS_VIP else min(1, client.candidate_count)
+            client.backend_count
+            if client.dns_mode != DNS_MODE_VIP
+            else min(1, client.backend_count)
         )
-    if client.dns_mode == DNS_VIP:
+    if client.dns_mode == DNS_MODE_VIP:
         return has_vip_record(
-            tables_at(run.flow_tables_address), client.address_list_id, run.now_ps
+            tables_at(run.flow_tables_address), client.dns_address_list_id, run.now_ps
         )
     return count_dns_records(
         tables_at(run.flow_tables_address),
-        client.address_list_id,
-        client.candidate_count,
+        client.dns_address_list_id,
+        client.backend_count,
         run.now_ps,
     )
 
@@ -75,14 +77,15 @@ def start_dns_lookup(run: RunState, attempt_id: int) -> None:
     )
 
 
-def count_lost_queries(run: RunState, attempt_id: int) -> int:
+def draw_lost_dns_queries(run: RunState, attempt_id: int) -> int:
     """Count the queries that the resolver race loses. `max_dns_attempts` means failure."""
     race_loss_ppb = run.dns_costs[get_client(run, attempt_id).dns_cost_id].race_loss_ppb
-    key, lost_count = run.attempts[attempt_id].key, 0
+    key, lost_count = run.attempts[attempt_id].entity_key, 0
     while (
         race_loss_ppb
         and lost_count < run.max_dns_attempts
-        and draw_uniform(run, key, RACE_STREAM_KEY, lost_count) * PARTS_PER_BILLION < race_loss_ppb
+        and draw_uniform(run, key, DNS_RACE_RANDOM_KEY, lost_count) * PARTS_PER_BILLION
+        < race_loss_ppb
     ):
         lost_count += 1
     return lost_count
@@ -93,7 +96,9 @@ def start_dns_answer(run: RunState, attempt_id: int) -> None:
     attribute_cpu_wait(run, attempt_id)
     attempt, client = run.attempts[attempt_id], get_client(run, attempt_id)
     dns_cost = run.dns_costs[client.dns_cost_id]
-    thread_id = create_thread(run, derive_key(attempt.key, KeyTag.DNS_LOOKUP, 1), client.node_id)
+    thread_id = create_thread(
+        run, derive_key(attempt.entity_key, ChildKeyKind.DNS_LOOKUP, 1), client.node_id
+    )
     count = attempt.dns_record_count
     cost_ps = (dns_cost.answer_cpu_ps + dns_cost.per_record_cpu_ps * count) * (
         1 + (count > dns_cost.max_udp_records)
@@ -120,21 +125,21 @@ def finish_dns_answer(run: RunState, attempt_id: int, thread_id: int) -> None:
         run,
         attempt_id,
         LatencyComponent.DNS_RETRY,
-        count_lost_queries(run, attempt_id) * run.dns_retry_ps,
+        draw_lost_dns_queries(run, attempt_id) * run.dns_retry_ps,
     )
     if dns_cost.max_forwarded_queries and upstream_ps:
-        wait_ps += reserve_forwarding_slot(run, attempt_id, dns_cost, upstream_ps)
+        wait_ps += reserve_dns_forwarding_slot(run, attempt_id, dns_cost, upstream_ps)
     schedule_after(
         run,
         wait_ps,
         EventPhase.FINISH,
-        derive_key(run.attempts[attempt_id].key, KeyTag.DNS_LOOKUP, 0),
+        derive_key(run.attempts[attempt_id].entity_key, ChildKeyKind.DNS_LOOKUP, 0),
         Opcode.DNS_RESOLVED,
         attempt_id,
     )
 
 
-def reserve_forwarding_slot(
+def reserve_dns_forwarding_slot(
     run: RunState, attempt_id: int, dns_cost: DnsCostRow, upstream_ps: int
 ) -> int:
     """Return how long a query for an external name waits for a forwarding slot in dockerd.
@@ -143,9 +148,9 @@ def reserve_forwarding_slot(
     long (`forwardExtDNS` in daemon/libnetwork/resolver.go).
     """
     server = run.servers[get_client(run, attempt_id).server_id]
-    if server.limits_id == NO_ROW:
+    if server.task_limits_id == NO_ROW:
         return 0
-    limits = run.task_limits[server.limits_id]
+    limits = run.task_limits[server.task_limits_id]
     queries_ahead = max(0, limits.forwarded_queries + 1 - dns_cost.max_forwarded_queries)
     wait_ps = queries_ahead * upstream_ps // dns_cost.max_forwarded_queries
     if wait_ps > dns_cost.forward_wait_limit_ps:
@@ -161,27 +166,31 @@ def reserve_forwarding_slot(
 def pick_dns_address(run: RunState, attempt_id: int) -> bool:
     """Pick and cache one address of the shuffled DNS answer. Return False if it is empty."""
     attempt, client = run.attempts[attempt_id], get_client(run, attempt_id)
-    client.active_row_id = client.resolved_row_id
-    network_row = run.clients[client.active_row_id]
+    client.current_network_client_id = client.next_network_client_id
+    network_row = run.clients[client.current_network_client_id]
     count = count_addresses(run, client)
-    client.resolved_candidate_index = 0
-    if network_row.dns_mode == DNS_ROUND_ROBIN:
-        index = int(draw_uniform(run, attempt.key, RECORD_STREAM_KEY) * count)
-        if network_row.address_list_id != NO_ROW:
+    client.resolved_backend_index = 0
+    if network_row.dns_mode == DNS_MODE_ROUND_ROBIN:
+        index = int(draw_uniform(run, attempt.entity_key, DNS_RECORD_RANDOM_KEY) * count)
+        if network_row.dns_address_list_id != NO_ROW:
             if client.backend_policy_id != NO_ROW:
                 index = call_at(
-                    run.choice_code_address, run, RequestChoice.NEAREST_ADDRESS, attempt_id, index
+                    run.request_choice_code_address,
+                    run,
+                    RequestDecision.NEAREST_ADDRESS,
+                    attempt_id,
+                    index,
                 )
             index = find_nth_dns_record(
                 tables_at(run.flow_tables_address),
-                network_row.address_list_id,
-                network_row.candidate_count,
+                network_row.dns_address_list_id,
+                network_row.backend_count,
                 index,
             )
-        client.resolved_candidate_index = index
+        client.resolved_backend_index = index
     client.dns_valid_until_ps = -NEVER
     if count:
         client.dns_valid_until_ps = (
-            NEVER if client.dns_cache_mode == CACHE_FOREVER else run.now_ps + run.dns_ttl_ps
+            NEVER if client.dns_cache_mode == DNS_CACHE_FOREVER else run.now_ps + run.dns_ttl_ps
         )
     return count > 0

@@ -97,21 +97,21 @@ def pick_next_thread(run: RunState, core: CpuCore, ran_ps: int) -> int:
 
 
 def compute_turn_elapsed_ps(run: RunState, core: CpuCore) -> int:
-    """Return the CPU time that the running thread has received in its current turn."""
+    """Return the CPU time that the running thread has used since it last got the core."""
     if core.running_thread_id == NO_ROW:
         return 0
     now_ps = run.now_ps
-    return core.granted_ps - min(
-        core.granted_ps, max(0, core.turn_end_ps - max(now_ps, core.softirq_until_ps))
+    return core.turn_length_ps - min(
+        core.turn_length_ps, max(0, core.turn_end_ps - max(now_ps, core.softirq_until_ps))
     )
 
 
 def charge_turn(core: CpuCore, thread: CpuThread) -> None:
-    """Add the finished turn to the thread's vruntime, and update its deadline."""
-    thread.remaining_ps -= core.granted_ps
-    thread.vruntime_ps += core.granted_ps
+    """Add the CPU time that a thread has just used to its vruntime, and update its deadline."""
+    thread.remaining_ps -= core.turn_length_ps
+    thread.vruntime_ps += core.turn_length_ps
     thread.deadline_ps = compute_deadline_ps(thread, thread.vruntime_ps)
-    core.vruntime_sum_ps += core.granted_ps
+    core.vruntime_sum_ps += core.turn_length_ps
 
 
 def enqueue_after_equal_deadlines(run: RunState, core: CpuCore, thread_id: int) -> None:
@@ -148,7 +148,7 @@ def insert_by_deadline(run: RunState, core: CpuCore, thread_id: int, deadline_ps
 
 
 def dequeue_thread(run: RunState, core: CpuCore, thread_id: int) -> None:
-    """Remove a thread from the run queue, and rebase the core's vruntimes on its own."""
+    """Remove a thread from a core's run queue because it is about to run."""
     previous_id, current_id = NO_ROW, core.first_waiting_id
     while current_id != thread_id:
         previous_id, current_id = current_id, run.threads[current_id].next_waiting_id

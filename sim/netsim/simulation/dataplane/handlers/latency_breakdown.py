@@ -8,7 +8,7 @@ from netsim.simulation.dataplane.tables import RequestAttempt, RequestRow, Route
 
 
 def attribute_elapsed_time(run: RunState, attempt_id: int, component: int) -> None:
-    """Attribute all of an attempt's time that is not yet accounted for to one component."""
+    """Add an attempt's time since the last update to one component of its latency breakdown."""
     attempt = run.attempts[attempt_id]
     now_ps = run.now_ps
     if now_ps > attempt.accounted_until_ps:
@@ -19,7 +19,10 @@ def attribute_elapsed_time(run: RunState, attempt_id: int, component: int) -> No
 def merge_attempt_breakdown(
     run: RunState, attempt_id: int, source: IntView, rest_component: int
 ) -> None:
-    """Add a breakdown to an attempt's, and attribute the remaining time to `rest_component`."""
+    """Add the latency breakdown of a packet or a call to that of an attempt.
+
+    Any elapsed time that `source` does not explain is added to `rest_component`.
+    """
     merge_breakdown(
         run, run.attempts[attempt_id], run.attempt_breakdowns[attempt_id], source, rest_component
     )
@@ -33,7 +36,7 @@ def merge_breakdown(
     source: IntView,
     rest_component: int,
 ) -> None:
-    """Add `source` to the breakdown of an attempt or request, and account for it up to now."""
+    """Add one latency breakdown to another, and any unexplained time to `rest_component`."""
     total_ps = 0
     for component in range(COMPONENT_COUNT):
         time_ps = source[component]
@@ -44,7 +47,7 @@ def merge_breakdown(
 
 
 def attribute_cpu_wait(run: RunState, attempt_id: int) -> None:
-    """Attribute the time that a thread took beyond its CPU cost to waiting for a core."""
+    """Add the time that an attempt's thread waited for a CPU core to its latency breakdown."""
     attempt, now_ps = run.attempts[attempt_id], run.now_ps
     run.attempt_breakdowns[attempt_id][LatencyComponent.QUEUE_CPU] += (
         now_ps - attempt.accounted_until_ps - attempt.pending_cpu_ps
@@ -54,7 +57,7 @@ def attribute_cpu_wait(run: RunState, attempt_id: int) -> None:
 
 
 def attribute_cpu_cost(run: RunState, attempt_id: int, component: int, time_ps: int) -> int:
-    """Attribute CPU time that a thread is about to spend on an attempt, and return it."""
+    """Add upcoming CPU time to an attempt's latency breakdown, and return that time."""
     run.attempt_breakdowns[attempt_id][component] += time_ps
     run.attempts[attempt_id].pending_cpu_ps += time_ps
     return time_ps
@@ -68,7 +71,7 @@ def attribute_stage_costs(
     stage_count: int,
     size_bytes: int,
 ) -> int:
-    """Attribute and return the CPU time of consecutive thread stages for a single skb."""
+    """Return a thread's CPU time for one skb, and add it to the attempt's latency breakdown."""
     packets, total_ps = max(1, -(-size_bytes // route.mss_bytes)), 0
     for stage_id in range(first_stage_id, first_stage_id + stage_count):
         total_ps += attribute_cpu_cost(
@@ -83,7 +86,7 @@ def attribute_stage_costs(
 def attribute_message_cost(
     run: RunState, attempt_id: int, route_id: int, size_bytes: int, *, is_sender: bool
 ) -> int:
-    """Attribute and return the thread CPU time to send or receive a message, skb by skb."""
+    """Return the CPU time to send or receive a message, and add it to the latency breakdown."""
     route = run.routes[route_id]
     first_stage_id = route.first_send_stage_id if is_sender else route.first_receive_stage_id
     stage_count = route.send_stage_count if is_sender else route.receive_stage_count

@@ -23,25 +23,25 @@ from netsim.simulation.dataplane.handlers.link_faults import (
     reset_or_drop_misdirected_skb,
     transmit_with_faults,
 )
-from netsim.simulation.dataplane.handlers.opcodes import Opcode, RequestChoice
+from netsim.simulation.dataplane.handlers.opcodes import Opcode, RequestDecision
 from netsim.simulation.dataplane.handlers.prefetch import prefetch_upcoming_events
 from netsim.simulation.dataplane.tables import NO_FLOATING_VIP, view_run_state
 
 
 @LazyUnit
-def run_bulk_op(memory: RowMemory, op: int, subject_id: int, operand: int) -> int:
+def run_bulk_op(memory: RowMemory, op: int, subject_row_id: int, operand: int) -> int:
     """Run an operation of a bulk flow. `Op.START_BULK_FLOW` returns the flow's request ID."""
     run = view_run_state(memory)
     if op == Opcode.SKB_DELIVERED:
-        receive_bulk_skb(run, skb_id=subject_id)
+        receive_bulk_skb(run, skb_id=subject_row_id)
     elif op == Opcode.SEND_REQUEST:
-        send_bulk_data(run, attempt_id=subject_id)
+        send_bulk_data(run, attempt_id=subject_row_id)
     elif op == Opcode.END_ATTEMPT:
-        finish_bulk_flow(run, attempt_id=subject_id, outcome=operand)
+        finish_bulk_flow(run, attempt_id=subject_row_id, outcome=operand)
     elif op == Opcode.SKB_READ_DONE:
-        finish_skb_read(run, transfer_id=subject_id)
+        finish_skb_read(run, transfer_id=subject_row_id)
     else:
-        return start_bulk_flow(run, workload_id=subject_id, flow_index=operand)
+        return start_bulk_flow(run, workload_id=subject_row_id, flow_index=operand)
     return 0
 
 
@@ -55,49 +55,51 @@ def run_faulty_link(memory: RowMemory, skb_id: int, hop_id: int, _unused: int) -
 
 
 @LazyUnit
-def run_udp_op(memory: RowMemory, op: int, subject_id: int, operand: int) -> int:
-    """Run an operation of a UDP workload, and return its handler's result, or 1 if it has none."""
+def run_udp_op(memory: RowMemory, op: int, subject_row_id: int, operand: int) -> int:
+    """Call the handler for one operation of a UDP workload, and return its result."""
     run = view_run_state(memory)
     if op == Opcode.REQUEST_ARRIVAL:
-        return udp.create_datagram(run, workload_id=subject_id, index=operand)
+        return udp.create_datagram(run, workload_id=subject_row_id, index=operand)
     if op == Opcode.SEND_DATAGRAM:
-        return udp.start_datagram_send(run, attempt_id=subject_id)
-    if op == Opcode.RING_ARRIVAL:
-        return udp.balance_datagram(run, skb_id=subject_id)
+        return udp.start_datagram_send(run, attempt_id=subject_row_id)
+    if op == Opcode.RX_RING_ARRIVAL:
+        return udp.choose_datagram_backend(run, skb_id=subject_row_id)
     if op == Opcode.DATAGRAM_SEND_DONE:
-        udp.emit_datagram(run, attempt_id=subject_id, route_id=operand)
+        udp.emit_datagram(run, attempt_id=subject_row_id, route_id=operand)
     elif op == Opcode.SKB_DELIVERED:
-        udp.receive_datagram(run, skb_id=subject_id)
+        udp.receive_datagram(run, skb_id=subject_row_id)
     else:
-        udp.fail_dropped_datagram(run, skb_id=subject_id, cause=operand)
+        udp.fail_dropped_datagram(run, skb_id=subject_row_id, cause=operand)
     return 1
 
 
 @LazyUnit
-def make_request_choice(memory: RowMemory, choice: int, subject_id: int, operand: int) -> int:
-    """Make the per-request `Choice` with the matching function of `route_choice`."""
+def make_request_decision(memory: RowMemory, choice: int, subject_row_id: int, operand: int) -> int:
+    """Make one per-request decision, such as which backend to use; see `route_choice`."""
     run = view_run_state(memory)
-    if choice == RequestChoice.RETRY_LIMIT:
-        return route_choice.evaluate_retry_policy(run, attempt_id=subject_id, outcome=operand)
-    if choice == RequestChoice.NEAREST_ADDRESS:
+    if choice == RequestDecision.COMPUTE_RETRY_LIMIT:
+        return route_choice.evaluate_retry_policy(run, attempt_id=subject_row_id, outcome=operand)
+    if choice == RequestDecision.NEAREST_ADDRESS:
         return route_choice.select_nearest_address(
-            run, attempt_id=subject_id, default_index=operand
+            run, attempt_id=subject_row_id, default_index=operand
         )
-    if choice == RequestChoice.APP_ROUTE:
-        return route_choice.draw_app_route(run, client_id=subject_id, key=operand)
-    if choice == RequestChoice.DISCOVERED_BACKEND:
-        return route_choice.select_discovered_backend(run, request_id=subject_id)
-    return route_choice.decide_conditional_call(run, attempt_id=subject_id, call_index=operand)
+    if choice == RequestDecision.APP_ROUTE:
+        return route_choice.draw_app_route(run, client_id=subject_row_id, key=operand)
+    if choice == RequestDecision.DISCOVERED_BACKEND:
+        return route_choice.select_discovered_backend(run, request_id=subject_row_id)
+    return route_choice.decide_conditional_call(run, attempt_id=subject_row_id, call_index=operand)
 
 
 @LazyUnit
-def run_message_queue_op(memory: RowMemory, op: int, subject_id: int, operand: int) -> int:
+def run_message_queue_op(memory: RowMemory, op: int, subject_row_id: int, operand: int) -> int:
     """Publish a message (returning 0 if the publisher is blocked), or finish a delivery."""
-    if op == Opcode.NEXT_CALLS:
+    if op == Opcode.START_NEXT_CALLS:
         return message_queues.publish_message(
-            view_run_state(memory), attempt_id=subject_id, queue_id=operand
+            view_run_state(memory), attempt_id=subject_row_id, queue_id=operand
         )
-    message_queues.finish_delivery(view_run_state(memory), request_id=subject_id, outcome=operand)
+    message_queues.finish_delivery(
+        view_run_state(memory), request_id=subject_row_id, outcome=operand
+    )
     return 0
 
 
@@ -109,29 +111,32 @@ def run_prefetch(memory: RowMemory, _unused_1: int, _unused_2: int, _unused_3: i
 
 #: Up to this many nodes, all rows stay in the CPU cache and prefetching only costs time.
 MAX_NODES_WITHOUT_PREFETCH = 32
-SCHEDULER_UNITS = tuple(
+IPVS_SCHEDULER_UNITS = tuple(
     unit
     for name in dispatch.SCHEDULER_NAMES
     for unit in dispatch.get_scheduler_units(name).values()
 )
-ALL_UNITS = (
+ALL_LAZY_UNITS = (
     run_message_queue_op,
     run_bulk_op,
     run_udp_op,
     run_faulty_link,
-    make_request_choice,
+    make_request_decision,
     run_prefetch,
-    *SCHEDULER_UNITS,
+    *IPVS_SCHEDULER_UNITS,
 )
 
 
-def select_initial_units(scenario: Scenario) -> dict[str, LazyUnit]:
-    """Return the units that a scenario needs at time 0, by their `RunState` address field."""
+def select_initial_lazy_units(scenario: Scenario) -> dict[str, LazyUnit]:
+    """Return the optional handlers that a scenario needs from the start.
+
+    The keys are the `RunState` fields in which their addresses must be stored.
+    """
     loads = scenario.load.values()
     units = (
         ("bulk_code_address", run_bulk_op, any(load.bulk is not None for load in loads)),
         ("udp_code_address", run_udp_op, any(load.datagram is not None for load in loads)),
-        ("choice_code_address", make_request_choice, has_conditional_calls(scenario)),
+        ("request_choice_code_address", make_request_decision, has_conditional_calls(scenario)),
         ("queue_code_address", run_message_queue_op, bool(scenario.queues)),
         (
             "prefetch_code_address",
@@ -142,9 +147,9 @@ def select_initial_units(scenario: Scenario) -> dict[str, LazyUnit]:
     return {field: unit for field, unit, used in units if used}
 
 
-def list_needed_units(scenario: Scenario) -> list[LazyUnit]:
+def list_needed_lazy_units(scenario: Scenario) -> list[LazyUnit]:
     """Return the units to precompile for a scenario. Any others are compiled on first use."""
-    units = list(select_initial_units(scenario).values())
+    units = list(select_initial_lazy_units(scenario).values())
     # The analysis simulates a node failure if there is more than one node.
     if (
         scenario.has_task_changes

@@ -12,11 +12,11 @@ from netsim.simulation.dataplane.handlers.primitives import (
     schedule_event,
 )
 from netsim.simulation.dataplane.handlers.skb import free_skb, get_hop, get_next_hop
-from netsim.simulation.dataplane.keys import EventPhase, KeyTag, derive_key, hash_name
-from netsim.simulation.dataplane.random_streams import DRAW_STEPS, uniform
+from netsim.simulation.dataplane.keys import ChildKeyKind, EventPhase, derive_key, hash_name
+from netsim.simulation.dataplane.random_streams import PROBABILITY_SCALE, uniform
 from netsim.simulation.dataplane.tables import VIP_UNASSIGNED, RunState
 
-REORDER_STREAM_KEY = hash_name("late")
+REORDER_RANDOM_KEY = hash_name("late")
 
 
 def get_next_link_id(run: RunState, skb_id: int) -> int:
@@ -79,7 +79,7 @@ def reset_or_drop_misdirected_skb(run: RunState, skb_id: int) -> int:
         return DropCause.SILENT
     transfer = run.transfers[skb.owner_id]
     time_ps = run.now_ps + run.connections[transfer.connection_id].handshake_rtt_ps // 2 + 1
-    key = derive_key(transfer.key, KeyTag.RESET, skb.segment_id)
+    key = derive_key(transfer.entity_key, ChildKeyKind.RESET, skb.transmission_id)
     schedule_event(
         run,
         time_ps,
@@ -96,7 +96,7 @@ def reset_or_drop_misdirected_skb(run: RunState, skb_id: int) -> int:
 def can_cross_link(run: RunState, skb_id: int) -> bool:
     """Return whether an skb's next link is up and on the sender's side of any partition."""
     link = run.links[get_next_link_id(run, skb_id)]
-    origin = find_origin_node(run, skb_id) if link.checks_partition else NO_ROW
+    origin = find_origin_node(run, skb_id) if link.drops_across_partition else NO_ROW
     if link.is_down or origin < 0:
         return not link.is_down
     own_side, origin_side = (
@@ -111,9 +111,9 @@ def transmit_with_faults(run: RunState, skb_id: int, hop_id: int) -> int:
     link_id = get_next_link_id(run, skb_id)
     if not can_cross_link(run, skb_id):
         run.event_count += 1
-        record_arrival(run, run.links[link_id].resource_id)
+        record_arrival(run, run.links[link_id].counters_id)
         dequeue_departed(run, link_id)
-        record_drop(run, run.links[link_id].resource_id)
+        record_drop(run, run.links[link_id].counters_id)
         return DropCause.SILENT
     loss_probability = run.links[link_id].loss_probability
     if (
@@ -146,11 +146,13 @@ def reset_on_late_duplicate(run: RunState, skb_id: int, node_id: int) -> None:
         or flow_at(tables_at(run.flow_tables_address), conn.flow_id).nat_space == 0
     ):
         return
-    key = derive_key(skb.key ^ run.random_key ^ REORDER_STREAM_KEY, KeyTag.LOSS, skb.next_hop_index)
+    key = derive_key(
+        skb.entity_key ^ run.random_key ^ REORDER_RANDOM_KEY, ChildKeyKind.LOSS, skb.next_hop_index
+    )
     for packet in range(skb.packet_count):
-        if uniform(key, packet) * DRAW_STEPS < run.external_reorder_probability:
+        if uniform(key, packet) * PROBABILITY_SCALE < run.external_reorder_probability:
             time_ps = run.now_ps + conn.handshake_rtt_ps + 1
-            reset_key = derive_key(transfer.key, KeyTag.RESET, skb.segment_id)
+            reset_key = derive_key(transfer.entity_key, ChildKeyKind.RESET, skb.transmission_id)
             schedule_event(
                 run,
                 time_ps,
@@ -175,7 +177,7 @@ def is_inside_node(run: RunState, skb_id: int, node_id: int) -> bool:
     if not has_arrived:
         hop = get_hop(run, route, hop_index)
         if hop.context == StageContext.SOFTIRQ:
-            return hop.location_id == node_id
+            return hop.link_or_node_id == node_id
         link = run.links[select_link_id(run, skb_id, hop)]
         if not link.is_switch_port:
             return link.node_id == node_id
@@ -184,4 +186,4 @@ def is_inside_node(run: RunState, skb_id: int, node_id: int) -> bool:
     hop = get_hop(run, route, hop_index - 1)
     if hop.context == StageContext.LINK:
         return run.links[select_link_id(run, skb_id, hop)].node_id == node_id
-    return has_arrived and hop.location_id == node_id
+    return has_arrived and hop.link_or_node_id == node_id

@@ -37,7 +37,7 @@ from netsim.simulation.dataplane.handlers.primitives import (
     free_row,
     push_operation,
     push_retained_operation,
-    release_subject,
+    release_subject_row,
 )
 from netsim.simulation.dataplane.handlers.skb import (
     attribute_skb_time,
@@ -45,8 +45,8 @@ from netsim.simulation.dataplane.handlers.skb import (
     send_stream_packet,
 )
 from netsim.simulation.dataplane.handlers.tcp_handshake import (
-    ROUTES_MISSING,
-    balance_syn,
+    VERDICT_ROUTES_NOT_CACHED,
+    choose_syn_backend,
     get_connect_failure,
     send_syn,
     start_syn,
@@ -57,7 +57,7 @@ from netsim.simulation.dataplane.handlers.tcp_send import (
     send_pending_data,
     start_transfer,
 )
-from netsim.simulation.dataplane.keys import KeyTag, derive_key
+from netsim.simulation.dataplane.keys import ChildKeyKind, derive_key
 from netsim.simulation.dataplane.tables import NEVER, UNSET, RunState
 
 #: How long a closed-loop user waits before trying again while its client is not running.
@@ -65,7 +65,7 @@ CLIENT_DOWN_RETRY_PS = 10**12
 
 
 def handle_link_arrival(run: RunState, skb_id: int, hop_id: int) -> None:
-    """Pass an skb to a link. This most frequent event bypasses `dispatch` and its prologue."""
+    """Transmit an skb that has reached a link, and handle its loss if the link drops it."""
     if run.link_fault_count:
         cause = call_at(run.link_fault_code_address, run, skb_id, hop_id, 0)
     else:
@@ -74,51 +74,66 @@ def handle_link_arrival(run: RunState, skb_id: int, hop_id: int) -> None:
         messages.handle_dropped_skb(run, skb_id, cause)
 
 
-def dispatch_resource_event(run: RunState, op: int, subject_id: int, operand: int) -> bool:
-    """Run an event of a receive ring, a packet stream or a core. False means a missing route."""
-    if op == Opcode.RING_ARRIVAL:
-        return handle_ring_arrival(run, skb_id=subject_id, hop_id=operand)
-    if op == Opcode.STREAM_PACKET:
-        send_stream_packet(run, stream_id=subject_id, number=operand)
+def dispatch_resource_event(run: RunState, op: int, subject_row_id: int, operand: int) -> bool:
+    """Run an event of a NIC receive ring, a packet stream or a CPU core.
+
+    Returns:
+        False if the packet route to the backend has not been built yet. The event loop then has
+        Python build it and repeats the operation.
+    """
+    if op == Opcode.RX_RING_ARRIVAL:
+        return handle_ring_arrival(run, skb_id=subject_row_id, hop_id=operand)
+    if op == Opcode.SEND_STREAM_PACKET:
+        send_stream_packet(run, stream_id=subject_row_id, number=operand)
     else:
-        end_turn(run, core_id=subject_id, turn_number=operand)
+        end_turn(run, core_id=subject_row_id, turn_generation=operand)
     return True
 
 
 def dispatch(
-    run: RunState, op: int, subject_id: int, first_operand: int, second_operand: int
+    run: RunState, op: int, subject_row_id: int, first_operand: int, second_operand: int
 ) -> bool:
-    """Run any operation after `LAST_RESOURCE_OP`. False means a missing route."""
+    """Call the handler of any operation that is not an event of a link, ring or core.
+
+    Returns:
+        False if the packet route to the backend has not been built yet. The event loop then has
+        Python build it and repeats the operation.
+    """
     if op >= FIRST_ATTEMPT_OP:
-        return dispatch_request_op(run, op, subject_id, first_operand, second_operand)
+        return dispatch_request_op(run, op, subject_row_id, first_operand, second_operand)
     if op == Opcode.SKB_DELIVERED:
-        deliver_skb(run, skb_id=subject_id)
+        deliver_skb(run, skb_id=subject_row_id)
     elif op == Opcode.START_TRANSFER:
-        start_transfer(run, transfer_id=subject_id)
+        start_transfer(run, transfer_id=subject_row_id)
     elif op == Opcode.START_ATTEMPT:
-        requests.start_attempt(run, request_id=subject_id)
+        requests.start_attempt(run, request_id=subject_row_id)
     elif op == Opcode.RELEASE_WORKER:
-        server.release_worker(run, server_id=subject_id, worker_id=first_operand)
-    elif op == Opcode.RELEASE_SLOT:
-        release_slot(run, subject_id, slot_id=first_operand, keep_alive=second_operand != 0)
+        server.release_worker(run, server_id=subject_row_id, worker_id=first_operand)
+    elif op == Opcode.RELEASE_POOL_SLOT:
+        release_slot(run, subject_row_id, slot_id=first_operand, keep_alive=second_operand != 0)
     elif op == Opcode.REQUEST_ARRIVAL:
-        handle_arrival(run, workload_id=subject_id, index=first_operand)
+        handle_arrival(run, workload_id=subject_row_id, index=first_operand)
     elif op == Opcode.TIMEOUT:
         handle_timeout_timer(
-            run, queue_id=subject_id, deadline_ps=first_operand, key=second_operand
+            run, queue_id=subject_row_id, deadline_ps=first_operand, key=second_operand
         )
     elif op >= FIRST_TRANSFER_OP:
-        dispatch_transfer_op(run, op, subject_id, first_operand, second_operand)
+        dispatch_transfer_op(run, op, subject_row_id, first_operand, second_operand)
     else:
-        dispatch_rare_op(run, op, subject_id, first_operand, second_operand)
+        dispatch_rare_op(run, op, subject_row_id, first_operand, second_operand)
     return True
 
 
 def dispatch_request_op(
     run: RunState, op: int, attempt_id: int, first_operand: int, second_operand: int
 ) -> bool:
-    """Run one step of an attempt at its client or server. False means a missing route."""
-    if op == Opcode.USE_SLOT:
+    """Call the handler for one step of a request attempt, at its client or its server.
+
+    Returns:
+        False if the packet route to the backend has not been built yet. The event loop then has
+        Python build it and repeats the operation.
+    """
+    if op == Opcode.USE_POOL_SLOT:
         return use_pool_slot(run, attempt_id, slot_id=first_operand)
     if op in (Opcode.SEND_REQUEST, Opcode.END_ATTEMPT) and is_bulk_flow(run, attempt_id):
         call_at(run.bulk_code_address, run, op, attempt_id, first_operand)
@@ -133,7 +148,7 @@ def dispatch_request_op(
         server.start_app_wait(run, attempt_id)
     elif op == Opcode.APP_WAIT_END:
         server.finish_app_wait(run, attempt_id)
-    elif op == Opcode.NEXT_CALLS:
+    elif op == Opcode.START_NEXT_CALLS:
         server.start_next_calls(run, attempt_id)
     elif op == Opcode.START_CALL:
         call_index, repeat_index = first_operand, second_operand
@@ -160,13 +175,13 @@ def dispatch_request_op(
         if is_connection_open(run, attempt_id):
             size_bytes = get_client(run, attempt_id).request_bytes
             messages.begin_transfer(
-                run, attempt_id, size_bytes, KeyTag.REQUEST, MessageKind.REQUEST
+                run, attempt_id, size_bytes, ChildKeyKind.REQUEST, MessageKind.REQUEST
             )
     elif op in (Opcode.END_ATTEMPT, Opcode.CONNECT_REFUSED):
         requests.end_attempt(
             run, attempt_id, outcome=first_operand, has_response=second_operand != 0
         )
-    elif op == Opcode.ATTEMPT_ENDED:
+    elif op == Opcode.RETRY_OR_FINISH_REQUEST:
         requests.finish_or_retry_request(run, attempt_id, outcome=first_operand)
     else:
         return dispatch_connect_op(run, op, attempt_id, first_operand, second_operand)
@@ -176,7 +191,12 @@ def dispatch_request_op(
 def dispatch_connect_op(
     run: RunState, op: int, attempt_id: int, first_operand: int, second_operand: int
 ) -> bool:
-    """Run one step of DNS, a TCP or TLS handshake, or a UDP send. False means a missing route."""
+    """Call the handler for one step of a DNS lookup, a handshake or a UDP send.
+
+    Returns:
+        False if the packet route to the backend has not been built yet. The event loop then has
+        Python build it and repeats the operation.
+    """
     if op == Opcode.SEND_SYN:
         return start_syn(run, attempt_id, retry_count=first_operand)
     if op == Opcode.DNS_RESOLVED:
@@ -199,7 +219,7 @@ def dispatch_connect_op(
         free_row(run, run.threads, row_id=first_operand)
         size_bytes = run.tls_server_hello_bytes
         messages.begin_transfer(
-            run, attempt_id, size_bytes, KeyTag.SERVER_HELLO, MessageKind.SERVER_HELLO
+            run, attempt_id, size_bytes, ChildKeyKind.SERVER_HELLO, MessageKind.SERVER_HELLO
         )
     elif op == Opcode.CLIENT_TLS_DONE:
         attribute_cpu_wait(run, attempt_id)
@@ -215,7 +235,7 @@ def dispatch_transfer_op(
 ) -> None:
     """Run a timer of a TCP transfer, or continue after its thread has written or read an skb."""
     if op == Opcode.RETRANSMIT_TIMER:
-        handle_retransmit_timer(run, transfer_id, timer_number=first_operand)
+        handle_retransmit_timer(run, transfer_id, timer_generation=first_operand)
     elif op == Opcode.RESUME_TRANSFER:
         run.transfers[transfer_id].is_paused = 0
         send_pending_data(run, transfer_id, is_new_write=False)
@@ -238,25 +258,25 @@ def dispatch_transfer_op(
 
 
 def dispatch_rare_op(
-    run: RunState, op: int, subject_id: int, first_operand: int, second_operand: int
+    run: RunState, op: int, subject_row_id: int, first_operand: int, second_operand: int
 ) -> None:
-    """Run an infrequent operation whose subject is neither an attempt nor a transfer."""
+    """Call the handler of an infrequent operation, such as a retry or a bulk flow's start."""
     if op == Opcode.RETRY_REQUEST:
-        requests.retry_request(run, request_id=subject_id)
+        requests.retry_request(run, request_id=subject_row_id)
     elif op == Opcode.START_BULK_FLOW:
-        request_id = call_at(run.bulk_code_address, run, op, subject_id, first_operand)
+        request_id = call_at(run.bulk_code_address, run, op, subject_row_id, first_operand)
         if request_id != NO_ROW:
             mark_if_measured(run, request_id)
             # The run does not wait for bulk flows to finish.
             run.open_request_count -= run.requests[request_id].is_measured
     elif op == Opcode.SKB_LOST:
-        messages.handle_dropped_skb(run, skb_id=subject_id, cause=DropCause.SILENT)
+        messages.handle_dropped_skb(run, skb_id=subject_row_id, cause=DropCause.SILENT)
     elif op in (Opcode.BACKGROUND_WORK_DONE, Opcode.DOCKERD_WORK_DONE):
-        free_row(run, run.threads, subject_id)
+        free_row(run, run.threads, subject_row_id)
     elif op == Opcode.UNTHROTTLE_THREAD:
-        unthrottle_thread(run, core_id=subject_id, thread_id=first_operand)
+        unthrottle_thread(run, core_id=subject_row_id, thread_id=first_operand)
     elif op == Opcode.USER_REQUEST:
-        start_user_request(run, subject_id, user_index=first_operand, index=second_operand)
+        start_user_request(run, subject_row_id, user_index=first_operand, index=second_operand)
 
 
 def deliver_skb(run: RunState, skb_id: int) -> None:
@@ -277,7 +297,11 @@ def start_user_request(run: RunState, workload_id: int, user_index: int, index: 
             run, workload_id, user_index, index + 1, CLIENT_DOWN_RETRY_PS
         )
     else:
-        key = derive_key(derive_key(workload.key, KeyTag.USER, user_index), KeyTag.ARRIVAL, index)
+        key = derive_key(
+            derive_key(workload.entity_key, ChildKeyKind.USER, user_index),
+            ChildKeyKind.ARRIVAL,
+            index,
+        )
         mark_if_measured(
             run, requests.start_request(run, client_id, key, workload_id, index, user_index)
         )
@@ -286,14 +310,14 @@ def start_user_request(run: RunState, workload_id: int, user_index: int, index: 
 def handle_timeout_timer(run: RunState, queue_id: int, deadline_ps: int, key: int) -> None:
     """Time out the first attempt of a timeout queue, unless it has finished meanwhile."""
     timeouts = run.timeout_queues[queue_id]
-    if deadline_ps != timeouts.timer_at_ps or key != timeouts.timer_key:
+    if deadline_ps != timeouts.timer_at_ps or key != timeouts.timer_tiebreak_key:
         return
     attempt_id = timeouts.first_attempt_id
     timeouts.timer_at_ps = NEVER
     if (
         attempt_id != NO_ROW
         and run.attempts[attempt_id].deadline_ps == deadline_ps
-        and run.attempts[attempt_id].deadline_key == key
+        and run.attempts[attempt_id].timeout_tiebreak_key == key
     ):
         time_out_attempt(run, attempt_id)
     requests.arm_timeout_timer(run, queue_id)
@@ -315,17 +339,22 @@ def time_out_attempt(run: RunState, attempt_id: int) -> None:
 
 
 def handle_ring_arrival(run: RunState, skb_id: int, hop_id: int) -> bool:
-    """Receive an skb on a node, where IPVS may pick its backend. False means a missing route."""
+    """Receive an skb on a node. If it opens a connection, IPVS may pick its backend here.
+
+    Returns:
+        False if the packet route to the backend has not been built yet. The event loop then has
+        Python build it and repeats the operation.
+    """
     skb, hop, verdict = run.skbs[skb_id], run.hops[hop_id], ACCEPTED
-    if run.nodes[hop.location_id].is_down:
+    if run.nodes[hop.link_or_node_id].is_down:
         messages.handle_dropped_skb(run, skb_id, DropCause.SILENT)
         return True
     if hop.selects_backend and skb.kind in (PacketKind.SYN, PacketKind.UDP):
         if skb.kind == PacketKind.SYN:
-            verdict = balance_syn(run, skb)
+            verdict = choose_syn_backend(run, skb)
         else:
-            verdict = call_at(run.udp_code_address, run, Opcode.RING_ARRIVAL, skb_id, 0)
-        if verdict == ROUTES_MISSING:
+            verdict = call_at(run.udp_code_address, run, Opcode.RX_RING_ARRIVAL, skb_id, 0)
+        if verdict == VERDICT_ROUTES_NOT_CACHED:
             return False
         hop = get_next_hop(run, skb)
     run.event_count += 1
@@ -353,13 +382,13 @@ def advance(
     Returns:
         A `LoopStatus`. Unless it is `DONE`, the caller resolves it and calls again.
     """
-    run.batch_end_ps = until_ps
+    run.advance_until_ps = until_ps
     unchecked_events = 0  # Events that can run before the free rows must be checked again.
     while True:
         if run.stack_depth > 0:
             run.stack_depth -= 1
             top = run.operation_stack[run.stack_depth]
-            op, subject_id = top.opcode, top.subject_id
+            op, subject_row_id = top.opcode, top.subject_row_id
             first_operand, second_operand = top.first_operand, top.second_operand
         else:
             event_id = peek_next_event(run)
@@ -371,14 +400,14 @@ def advance(
             if unchecked_events == 0:
                 unchecked_events = count_min_free_rows(run) // reserve_rows
                 if unchecked_events <= 0:
-                    return LoopStatus.NEEDS_ROWS
+                    return LoopStatus.NEEDS_LARGER_TABLES
                 unchecked_events = min(
                     unchecked_events, (max_finished - run.finished_request_count) // reserve_rows
                 )
                 if unchecked_events == 0:
-                    return LoopStatus.NEEDS_FLUSH
-                run.events_until_tuning -= unchecked_events
-                if run.events_until_tuning <= 0:
+                    return LoopStatus.NEEDS_STATISTICS_FLUSH
+                run.events_until_wheel_tuning -= unchecked_events
+                if run.events_until_wheel_tuning <= 0:
                     tune_bucket_width(run)
                     continue
             if run.now_ps >= run.prefetched_until_ps:
@@ -389,23 +418,23 @@ def advance(
             run.now_ps = event.time_ps
             if run.now_ps >= run.slice_end_ps:
                 advance_time_slice(run)
-            op, subject_id = event.opcode, event.subject_id
+            op, subject_row_id = event.opcode, event.subject_row_id
             first_operand, second_operand = event.first_operand, event.second_operand
         if op == Opcode.LINK_ARRIVAL:
-            handle_link_arrival(run, skb_id=subject_id, hop_id=first_operand)
+            handle_link_arrival(run, skb_id=subject_row_id, hop_id=first_operand)
         elif op <= LAST_RESOURCE_OP:
-            if not dispatch_resource_event(run, op, subject_id, first_operand):
-                push_retained_operation(run, op, subject_id, first_operand, second_operand)
+            if not dispatch_resource_event(run, op, subject_row_id, first_operand):
+                push_retained_operation(run, op, subject_row_id, first_operand, second_operand)
                 return LoopStatus.NEEDS_ROUTES
-        elif dispatch(run, op, subject_id, first_operand, second_operand):
-            release_subject(run, op, subject_id)
+        elif dispatch(run, op, subject_row_id, first_operand, second_operand):
+            release_subject_row(run, op, subject_row_id)
         else:
-            push_retained_operation(run, op, subject_id, first_operand, second_operand)
+            push_retained_operation(run, op, subject_row_id, first_operand, second_operand)
             return LoopStatus.NEEDS_ROUTES
 
 
 def count_free_events(run: RunState) -> int:
-    """Count the free event rows, less one for each thread that a CPU quota could throttle."""
+    """Count the free event rows, keeping one in reserve for each thread with a CPU limit."""
     throttled_count = run.threads.rows - run.threads.left if run.cpu_quotas.rows > 0 else 0
     return run.events.left - throttled_count
 
@@ -428,7 +457,7 @@ def count_min_free_rows(run: RunState) -> int:
 
 
 def is_out_of_rows(run: RunState, reserve_rows: int, max_finished: int) -> bool:
-    """Return whether Python must grow or flush a table before another request is finished."""
+    """Return whether a table is nearly full, so that Python must make room before going on."""
     return (
         count_min_free_rows(run) < reserve_rows
         or run.finished_request_count + reserve_rows > max_finished

@@ -12,7 +12,7 @@ from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers import primitives
 from netsim.simulation.dataplane.handlers.opcodes import Opcode
 from netsim.simulation.dataplane.handlers.requests import start_request
-from netsim.simulation.dataplane.keys import KeyTag, derive_key
+from netsim.simulation.dataplane.keys import ChildKeyKind, derive_key
 from netsim.simulation.dataplane.tables import (
     OVERFLOW_BLOCK,
     OVERFLOW_REJECT,
@@ -52,7 +52,7 @@ def append_message(run: RunState, queue: MessageQueue) -> None:
 
 def increment_depth(run: RunState, queue: MessageQueue) -> None:
     """Count one more waiting message."""
-    primitives.record_arrival(run, queue.resource_id)
+    primitives.record_arrival(run, queue.counters_id)
     queue.depth += 1
     queue.peak_depth = max(queue.peak_depth, queue.depth * primitives.is_measuring(run))
 
@@ -61,8 +61,8 @@ def drop_oldest_message(run: RunState, queue: MessageQueue) -> None:
     """Discard the oldest message of a queue."""
     published_at_ps, _, _ = primitives.pop_front(run, queue.messages)
     queue.depth -= 1
-    primitives.record_busy_time(run, queue.resource_id, published_at_ps, run.now_ps)
-    primitives.record_drop(run, queue.resource_id)
+    primitives.record_busy_time(run, queue.counters_id, published_at_ps, run.now_ps)
+    primitives.record_drop(run, queue.counters_id)
 
 
 def try_advance_queue(run: RunState, queue_id: int) -> bool:
@@ -85,7 +85,7 @@ def pick_free_consumer(run: RunState, queue: MessageQueue) -> int:
     """Return the client of the next consumer that has a free worker, or `NO_ROW`."""
     for step in range(queue.consumer_count):
         index = (queue.next_consumer_index + step) % queue.consumer_count
-        client_id = run.int_lists[queue.consumers_offset + index]
+        client_id = run.int_lists[queue.consumer_list_offset + index]
         server = run.servers[run.clients[client_id].consumer_server_id]
         if (
             run.clients[client_id].free_consumer_workers > 0
@@ -105,15 +105,17 @@ def deliver_message(run: RunState, queue_id: int, client_id: int) -> None:
     client.free_consumer_workers -= 1
     if primitives.is_measuring(run):
         queue.max_wait_ps = max(queue.max_wait_ps, run.now_ps - published_at_ps)
-    run.resources[queue.resource_id].served_count += 1
-    primitives.record_busy_time(run, queue.resource_id, published_at_ps, run.now_ps)
-    primitives.record_wait(run, queue.resource_id, published_at_ps, run.now_ps - published_at_ps)
+    run.resources[queue.counters_id].served_count += 1
+    primitives.record_busy_time(run, queue.counters_id, published_at_ps, run.now_ps)
+    primitives.record_wait(run, queue.counters_id, published_at_ps, run.now_ps - published_at_ps)
     key = derive_key(
-        derive_key(queue.key, KeyTag.MESSAGE, message_number), KeyTag.MESSAGE, redelivery_count
+        derive_key(queue.entity_key, ChildKeyKind.MESSAGE, message_number),
+        ChildKeyKind.MESSAGE,
+        redelivery_count,
     )
     request = run.requests[start_request(run, client_id, key, -1, message_number)]
     request.published_at_ps, request.redelivery_count = published_at_ps, redelivery_count
-    request.consumer_epoch = run.servers[client.consumer_server_id].process_epoch
+    request.consumer_process_epoch = run.servers[client.consumer_server_id].process_epoch
 
 
 def finish_delivery(run: RunState, request_id: int, outcome: int) -> None:
@@ -127,7 +129,7 @@ def finish_delivery(run: RunState, request_id: int, outcome: int) -> None:
     client.free_consumer_workers += 1
     if outcome == RequestOutcome.COMPLETED:
         queue.done_count += primitives.is_measuring(run)
-    elif run.servers[client.consumer_server_id].process_epoch != request.consumer_epoch:
+    elif run.servers[client.consumer_server_id].process_epoch != request.consumer_process_epoch:
         redeliveries = request.redelivery_count + 1
         requeue_message(run, queue, request.published_at_ps, request.sequence_number, redeliveries)
     else:

@@ -59,13 +59,13 @@ from netsim.simulation.dataplane.handlers.tcp_send import (
     send_fin,
 )
 from netsim.simulation.dataplane.handlers.tsq import release_dropped_bytes
-from netsim.simulation.dataplane.keys import KeyTag, derive_key
-from netsim.simulation.dataplane.tables import TRACKS_LATENCY_AND_TSQ, RunState
+from netsim.simulation.dataplane.keys import ChildKeyKind, derive_key
+from netsim.simulation.dataplane.tables import SKB_TRACKS_LATENCY_AND_TSQ, RunState
 
 
 def begin_transfer(run: RunState, attempt_id: int, size_bytes: int, tag: int, kind: int) -> int:
     """Start to send a message of this `MessageKind` for an attempt, and return the transfer ID."""
-    key = derive_key(run.attempts[attempt_id].key, tag, 0)
+    key = derive_key(run.attempts[attempt_id].entity_key, tag, 0)
     transfer_id = create_transfer(run, attempt_id, size_bytes, key, kind)
     push_operation(run, Opcode.START_TRANSFER, transfer_id)
     return transfer_id
@@ -80,7 +80,7 @@ def send_client_hello(run: RunState, attempt_id: int, thread_id: int) -> None:
             run,
             attempt_id,
             run.tls_client_hello_bytes,
-            KeyTag.CLIENT_HELLO,
+            ChildKeyKind.CLIENT_HELLO,
             MessageKind.CLIENT_HELLO,
         )
 
@@ -91,12 +91,12 @@ def finish_response_write(run: RunState, attempt_id: int, size_bytes: int) -> No
     run.connections[
         run.attempts[attempt_id].connection_id
     ].server_phase = ServerPhase.RESPONSE_WRITTEN
-    begin_transfer(run, attempt_id, size_bytes, KeyTag.RESPONSE, MessageKind.RESPONSE)
+    begin_transfer(run, attempt_id, size_bytes, ChildKeyKind.RESPONSE, MessageKind.RESPONSE)
     push_worker_release(run, attempt_id)
 
 
 def push_worker_release(run: RunState, attempt_id: int) -> None:
-    """Release an attempt's worker as the next operation."""
+    """Release the server worker that handles an attempt, right after the current operation."""
     push_operation(
         run,
         Opcode.RELEASE_WORKER,
@@ -106,11 +106,11 @@ def push_worker_release(run: RunState, attempt_id: int) -> None:
 
 
 def release_writing_worker(run: RunState, transfer_id: int) -> None:
-    """Release the worker that a large response occupies, if this transfer holds one."""
+    """Release the worker that was blocked while writing a large response, if there is one."""
     transfer = run.transfers[transfer_id]
-    if not transfer.holds_worker:
+    if not transfer.blocks_server_worker:
         return
-    transfer.holds_worker = 0
+    transfer.blocks_server_worker = 0
     run.connections[transfer.connection_id].blocking_transfer_id = NO_ROW
     attempt_id = transfer.attempt_id
     if not has_server_exited(run, attempt_id):
@@ -124,7 +124,7 @@ def send_request(run: RunState, attempt_id: int) -> None:
     thread_id = get_client_thread_id(run, attempt_id)
     if thread_id == NO_ROW or client.request_bytes > run.send_buffer_bytes:
         transfer_id = begin_transfer(
-            run, attempt_id, client.request_bytes, KeyTag.REQUEST, MessageKind.REQUEST
+            run, attempt_id, client.request_bytes, ChildKeyKind.REQUEST, MessageKind.REQUEST
         )
         run.transfers[transfer_id].writer_thread_id = thread_id
         return
@@ -140,7 +140,7 @@ def send_request(run: RunState, attempt_id: int) -> None:
 
 
 def attribute_tls_record_cost(run: RunState, attempt_id: int, node_id: int, size_bytes: int) -> int:
-    """Attribute and return the CPU time that TLS needs for this many bytes on a node."""
+    """Return the CPU time for TLS encryption, and add it to the attempt's latency breakdown."""
     node = run.nodes[node_id]
     return attribute_cpu_cost(
         run,
@@ -167,7 +167,7 @@ def handle_complete_message(run: RunState, transfer_id: int, skb_id: int) -> Non
             push_operation(run, Opcode.ACQUIRE_WORKER, attempt_id)
         else:
             begin_transfer(
-                run, attempt_id, client.response_bytes, KeyTag.RESPONSE, MessageKind.RESPONSE
+                run, attempt_id, client.response_bytes, ChildKeyKind.RESPONSE, MessageKind.RESPONSE
             )
     elif kind == MessageKind.RESPONSE:
         conn.last_used_ps = run.now_ps
@@ -199,7 +199,7 @@ def handle_complete_message(run: RunState, transfer_id: int, skb_id: int) -> Non
                 run,
                 attempt_id,
                 run.tls_server_hello_bytes,
-                KeyTag.SERVER_HELLO,
+                ChildKeyKind.SERVER_HELLO,
                 MessageKind.SERVER_HELLO,
             )
             return
@@ -258,9 +258,12 @@ def handle_reset(run: RunState, conn_id: int) -> None:
 
 
 def try_deliver_segment(
-    run: RunState, transfer_id: int, size_bytes: int, segment_id: int, sent_at_ps: int
+    run: RunState, transfer_id: int, size_bytes: int, transmission_id: int, sent_at_ps: int
 ) -> bool:
-    """Count data as arrived and return True, or reset or lose it if the server is gone."""
+    """Deliver a TCP segment, and return True unless the server has gone in the meantime.
+
+    A segment for a server that has exited causes an RST. One for an unreachable server is lost.
+    """
     transfer = run.transfers[transfer_id]
     conn_id = transfer.connection_id
     peer = run.connections[conn_id].peer_state
@@ -269,39 +272,41 @@ def try_deliver_segment(
         return True
     if peer == PeerState.RESET:
         track_server_reset(run, conn_id)
-        send_reset(run, conn_id, derive_key(transfer.key, KeyTag.RESET, segment_id))
+        send_reset(
+            run, conn_id, derive_key(transfer.entity_key, ChildKeyKind.RESET, transmission_id)
+        )
     else:
-        record_lost_segment(run, transfer_id, size_bytes, segment_id, sent_at_ps)
+        record_lost_segment(run, transfer_id, size_bytes, transmission_id, sent_at_ps)
     return False
 
 
 def handle_dropped_skb(run: RunState, skb_id: int, cause: int) -> None:
-    """Start the recovery that fits a dropped skb's kind and `DropCause`, and free the skb."""
+    """React to a dropped packet, for example by scheduling a retransmission, and free it."""
     skb = run.skbs[skb_id]
-    kind, owner_id, size_bytes, segment_id = (
+    kind, owner_id, size_bytes, transmission_id = (
         skb.kind,
         skb.owner_id,
-        skb.transfer_bytes,
-        skb.segment_id,
+        skb.carried_or_acked_bytes,
+        skb.transmission_id,
     )
     if kind == PacketKind.SYN and cause == DropCause.NO_BACKEND:
         push_operation(run, Opcode.END_ATTEMPT, owner_id, RequestOutcome.NO_BACKEND)
     elif kind in (PacketKind.SYN, PacketKind.SYN_RESET):
-        schedule_syn_retry(run, owner_id, retry_count=segment_id)
+        schedule_syn_retry(run, owner_id, retry_count=transmission_id)
     elif kind == PacketKind.SYN_ACK:
         conn = run.connections[run.attempts[owner_id].connection_id]
         if not conn.is_closed:
             detach_from_server(run, conn)
             conn.server_id = NO_ROW
-        schedule_syn_retry(run, owner_id, retry_count=segment_id)
+        schedule_syn_retry(run, owner_id, retry_count=transmission_id)
     elif kind == PacketKind.DATA:
-        if skb.accounting == TRACKS_LATENCY_AND_TSQ:
+        if skb.accounting == SKB_TRACKS_LATENCY_AND_TSQ:
             release_dropped_bytes(run, skb_id)
-        record_lost_segment(run, owner_id, size_bytes, segment_id, skb.sent_at_ps)
+        record_lost_segment(run, owner_id, size_bytes, transmission_id, skb.sent_at_ps)
     elif kind == PacketKind.STREAM:
         run.packet_streams[owner_id].lost_count += 1
     elif kind == PacketKind.ACK:
-        handle_lost_ack(run, owner_id, size_bytes, segment_id, skb.sent_at_ps)
+        handle_lost_ack(run, owner_id, size_bytes, transmission_id, skb.sent_at_ps)
     elif kind == PacketKind.UDP:
         call_at(run.udp_code_address, run, Opcode.SKB_LOST, skb_id, cause)
     free_skb(run, skb_id)
@@ -310,21 +315,21 @@ def handle_dropped_skb(run: RunState, skb_id: int, cause: int) -> None:
 def handle_arrived_skb(run: RunState, skb_id: int) -> None:
     """Deliver an skb to the protocol handler for its kind, and free it."""
     skb = run.skbs[skb_id]
-    kind, owner_id, size_bytes, segment_id = (
+    kind, owner_id, size_bytes, transmission_id = (
         skb.kind,
         skb.owner_id,
-        skb.transfer_bytes,
-        skb.segment_id,
+        skb.carried_or_acked_bytes,
+        skb.transmission_id,
     )
     if kind == PacketKind.DATA:
         if try_deliver_segment(
-            run, owner_id, size_bytes, segment_id, skb.sent_at_ps
-        ) and acknowledge_segment(run, owner_id, size_bytes, segment_id, skb.sent_at_ps):
+            run, owner_id, size_bytes, transmission_id, skb.sent_at_ps
+        ) and acknowledge_segment(run, owner_id, size_bytes, transmission_id, skb.sent_at_ps):
             # Pushed first, so that it runs after the arrival's follow-up operations.
             release_writing_worker(run, owner_id)
             handle_complete_message(run, owner_id, skb_id)
     elif kind == PacketKind.ACK:
-        again = get_loss_count(segment_id) > 0
+        again = get_loss_count(transmission_id) > 0
         handle_ack(
             run,
             owner_id,
@@ -336,13 +341,13 @@ def handle_arrived_skb(run: RunState, skb_id: int) -> None:
     elif kind == PacketKind.STREAM:
         run.packet_streams[owner_id].arrived_count += 1
     elif kind == PacketKind.SYN:
-        handle_syn(run, owner_id, segment_id, skb_id)
+        handle_syn(run, owner_id, transmission_id, skb_id)
     elif kind == PacketKind.SYN_ACK:
         handle_syn_ack(run, owner_id, skb_id)
     elif kind == PacketKind.RESET:
         handle_reset(run, owner_id)
     elif kind == PacketKind.FIN:
-        if segment_id == CLIENT_FIN:
+        if transmission_id == CLIENT_FIN:
             send_fin(run, owner_id, SERVER_FIN)
     elif kind == PacketKind.UDP:
         call_at(run.udp_code_address, run, Opcode.SKB_DELIVERED, skb_id, 0)

@@ -6,7 +6,7 @@ from netsim.core.jit.records import NO_ROW
 from netsim.simulation.dataplane.handlers.eevdf import compute_turn_elapsed_ps
 from netsim.simulation.dataplane.handlers.nic_rx import dequeue_processed_skbs
 from netsim.simulation.dataplane.handlers.nic_tx import (
-    compute_sparse_start_ps,
+    compute_sparse_flow_start_ps,
     dequeue_departed,
     is_buffer_full,
     is_ring_full,
@@ -20,7 +20,7 @@ from netsim.simulation.dataplane.tables import RunState
 def get_link_free_time_ps(run: RunState, link_id: int) -> int:
     """Return when a link would start to send the first skb of a new flow."""
     dequeue_departed(run, link_id)
-    return compute_sparse_start_ps(run, run.links[link_id])
+    return compute_sparse_flow_start_ps(run, run.links[link_id])
 
 
 @entry_point
@@ -30,7 +30,7 @@ def sample_links(run: RunState, wire_bytes: int, samples: Ints) -> None:
         link = run.links[link_id]
         samples[link_id, 0] = max(0, get_link_free_time_ps(run, link_id) - run.now_ps)
         samples[link_id, 1] = is_buffer_full(run, link, wire_bytes) or is_ring_full(link, 1)
-        samples[link_id, 2] = run.resources[link.resource_id].sent_bytes - link.backlog_bytes
+        samples[link_id, 2] = run.resources[link.counters_id].sent_bytes - link.backlog_bytes
 
 
 @entry_point
@@ -42,18 +42,18 @@ def sample_cores(run: RunState, samples: Ints) -> None:
     """
     for core_id in range(run.cores.rows):
         core = run.cores[core_id]
-        resource, ran_ps = run.resources[core.resource_id], compute_turn_elapsed_ps(run, core)
-        done_opcode = (
-            run.threads[core.running_thread_id].done_opcode
+        resource, ran_ps = run.resources[core.counters_id], compute_turn_elapsed_ps(run, core)
+        completion_opcode = (
+            run.threads[core.running_thread_id].completion_opcode
             if core.running_thread_id != NO_ROW
             else Opcode.NO_OP
         )
         samples[core_id, 0] = resource.busy_ps + min(ran_ps, max(0, run.now_ps))
         samples[core_id, 1] = resource.background_cpu_ps + (
-            ran_ps if done_opcode == Opcode.BACKGROUND_WORK_DONE else 0
+            ran_ps if completion_opcode == Opcode.BACKGROUND_WORK_DONE else 0
         )
         samples[core_id, 2] = resource.dockerd_cpu_ps + (
-            ran_ps if done_opcode == Opcode.DOCKERD_WORK_DONE else 0
+            ran_ps if completion_opcode == Opcode.DOCKERD_WORK_DONE else 0
         )
         special_count = count_threads(run, core, Opcode.BACKGROUND_WORK_DONE) + count_threads(
             run, core, Opcode.DOCKERD_WORK_DONE
@@ -71,14 +71,14 @@ def finalize_counters(run: RunState) -> None:
     for core_id in range(run.cores.rows):
         core = run.cores[core_id]
         record_busy_time(
-            run, core.resource_id, run.now_ps - compute_turn_elapsed_ps(run, core), run.now_ps
+            run, core.counters_id, run.now_ps - compute_turn_elapsed_ps(run, core), run.now_ps
         )
     for server_id in range(run.servers.rows):
         server = run.servers[server_id]
         worker_id = server.newest_worker_id
         while worker_id != NO_ROW:
             record_busy_time(
-                run, server.resource_id, run.workers[worker_id].busy_since_ps, run.now_ps
+                run, server.counters_id, run.workers[worker_id].busy_since_ps, run.now_ps
             )
             worker_id = run.workers[worker_id].older_worker_id
     flush_time_slice(run)

@@ -52,7 +52,7 @@ def count_other_softirq_cores(run: RunState, node_id: int, core_index: int) -> i
 
 def dequeue_processed_skbs(run: RunState, ring: ReceiveRing) -> None:
     """Remove the skbs from a ring that softirq has finished by now."""
-    resource = run.resources[ring.resource_id]
+    resource = run.resources[ring.counters_id]
     while (
         ring.waiting_skbs.head != NO_ROW
         and run.queue_entries[ring.waiting_skbs.head].first <= run.now_ps
@@ -77,7 +77,10 @@ def select_rfs_core(run: RunState, skb: Skb, node_id: int, core_index: int) -> i
 def raise_interrupt(
     run: RunState, ring: ReceiveRing, node_id: int, core_index: int, interrupt_ps: int
 ) -> int:
-    """Return the CPU time of an skb's interrupt: 0 while NAPI polls or moderation applies."""
+    """Return the CPU time of the interrupt that a received skb causes.
+
+    The result is 0 if NAPI is already polling the ring or interrupt moderation suppresses it.
+    """
     now_ps = run.now_ps
     if (
         get_core(run, node_id, core_index).softirq_until_ps > now_ps
@@ -107,7 +110,7 @@ def count_flows_in_next_poll(run: RunState, ring: ReceiveRing, flow_hash: int) -
     return count
 
 
-def compute_unmerged_cost_ps(
+def compute_gro_miss_cost_ps(
     run: RunState, skb: Skb, hop: HopRow, ring: ReceiveRing, core: CpuCore
 ) -> int:
     """Return the extra CPU time of an skb whose packets GRO cannot merge into one.
@@ -117,7 +120,7 @@ def compute_unmerged_cost_ps(
     """
     if skb.payload_bytes == 0:
         return (skb.packet_count - 1) * compute_hop_ps(run, hop, 0, 1)
-    per_skb_ps = hop.extra_skb_ps
+    per_skb_ps = hop.cost_per_extra_skb_ps
     if not hop.rps_mode:
         skb.gro_skb_count = 1
         if per_skb_ps > 0 and hop.interrupt_ps > 0 and skb.interleaving > 0:
@@ -146,7 +149,7 @@ def receive_skb(run: RunState, skb_id: int, hop: HopRow) -> bool:
     now_ps, packets, payload_bytes = run.now_ps, skb.packet_count, skb.payload_bytes
     ring_slots = packets
     attribute_skb_time(run, skb_id, LatencyComponent.WIRE, now_ps)
-    node_id = hop.location_id
+    node_id = hop.link_or_node_id
     node = run.nodes[node_id]
     ring = run.rings[node.first_ring_id + skb.flow_hash % node.rx_queue_count]
     if hop.rps_mode:
@@ -156,16 +159,16 @@ def receive_skb(run: RunState, skb_id: int, hop: HopRow) -> bool:
             + select_rps_core(skb.flow_hash, node.core_count)
         ]
         ring_slots = 1 if hop.rps_mode == 1 else packets
-    resource_id = ring.resource_id
-    record_arrival(run, resource_id)
+    counters_id = ring.counters_id
+    record_arrival(run, counters_id)
     dequeue_processed_skbs(run, ring)
     if payload_bytes > hop.max_payload_bytes:  # Its packets exceed the NIC's MTU.
         if skb.kind == PacketKind.DATA:
             run.connections[run.transfers[skb.owner_id].connection_id].exceeded_mtu = 1
-        record_drop(run, resource_id)
+        record_drop(run, counters_id)
         return False
     if ring.backlog_packets > 0 and ring.backlog_packets + ring_slots > ring.size_packets:
-        record_drop(run, resource_id)
+        record_drop(run, counters_id)
         return False
     merged_packets = (
         packets if payload_bytes else 1
@@ -174,7 +177,7 @@ def receive_skb(run: RunState, skb_id: int, hop: HopRow) -> bool:
     extra_ps, core_index = 1 if cost_ps == 0 else 0, ring.core_index
     if node.uses_rfs:
         core_index = select_rfs_core(run, skb, node_id, core_index)
-    extra_ps += compute_unmerged_cost_ps(run, skb, hop, ring, get_core(run, node_id, core_index))
+    extra_ps += compute_gro_miss_cost_ps(run, skb, hop, ring, get_core(run, node_id, core_index))
     if hop.interrupt_ps > 0:
         extra_ps += raise_interrupt(run, ring, node_id, core_index, hop.interrupt_ps)
     other_cores = 0
@@ -191,8 +194,8 @@ def receive_skb(run: RunState, skb_id: int, hop: HopRow) -> bool:
         run, ring.waiting_skbs, start_ps + cost_ps, ring_slots, get_interleave_slot(skb.flow_hash)
     )
     ring.backlog_packets += ring_slots
-    record_busy_time(run, resource_id, start_ps, start_ps + cost_ps)
-    record_wait(run, resource_id, now_ps, start_ps - now_ps)
+    record_busy_time(run, counters_id, start_ps, start_ps + cost_ps)
+    record_wait(run, counters_id, now_ps, start_ps - now_ps)
     if skb.accounting:
         attribute_skb_time(run, skb_id, LatencyComponent.QUEUE_NIC_RX, start_ps)
         attribute_hop_stages(run, skb_id, hop, start_ps, extra_ps, other_cores)

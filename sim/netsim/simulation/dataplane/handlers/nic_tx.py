@@ -25,8 +25,8 @@ from netsim.simulation.dataplane.handlers.primitives import (
 from netsim.simulation.dataplane.handlers.skb import attribute_skb_time, forward_skb
 from netsim.simulation.dataplane.handlers.tcp_loss import record_partial_loss
 from netsim.simulation.dataplane.handlers.tsq import record_nic_departure
-from netsim.simulation.dataplane.keys import KeyTag, derive_key
-from netsim.simulation.dataplane.random_streams import DRAW_STEP, uniform
+from netsim.simulation.dataplane.keys import ChildKeyKind, derive_key
+from netsim.simulation.dataplane.random_streams import PROBABILITY_RESOLUTION, uniform
 from netsim.simulation.dataplane.setup.route import (
     BYTE_PS_AT_1_BPS,
     FRAGMENT_OVERHEAD_BYTES,
@@ -37,11 +37,11 @@ from netsim.simulation.dataplane.tables import HopRow, RunState, Skb, Transmitte
 
 def select_link_id(run: RunState, skb_id: int, hop: HopRow) -> int:
     """Return the link that an skb takes at a hop. Parallel links are chosen by flow hash."""
-    first = hop.location_id
-    if hop.lane_count == 1:
+    first = hop.link_or_node_id
+    if hop.parallel_link_count == 1:
         return first
-    index = select_link(run.skbs[skb_id].flow_hash, run.links[first].active_lane_count)
-    return first + run.links[first + index].lane_offset
+    index = select_link(run.skbs[skb_id].flow_hash, run.links[first].active_parallel_link_count)
+    return first + run.links[first + index].substitute_link_offset
 
 
 def dequeue_departed(run: RunState, link_id: int) -> None:
@@ -62,19 +62,19 @@ def dequeue_departed(run: RunState, link_id: int) -> None:
         link.backlog_packets = 0
         link.newest_packets = 0
         served += 1
-    run.resources[link.resource_id].served_count += served
+    run.resources[link.counters_id].served_count += served
     if link.feature_flags & tables.HAS_SHARED_BUFFER:
         run.switch_buffers[link.switch_buffer_id].used_bytes += link.backlog_bytes - previous_bytes
 
 
 def can_switch_buffer_admit(run: RunState, link: Transmitter, wire_bytes: int) -> bool:
-    """Return whether a switch's shared buffer admits an skb. Update other ports if needed."""
+    """Return whether the buffer that a switch's ports share has space for an skb."""
     buffer, backlog_bytes = run.switch_buffers[link.switch_buffer_id], link.backlog_bytes
     if shaping.can_shared_buffer_admit(
         backlog_bytes, wire_bytes, buffer.used_bytes, buffer.size_bytes, buffer.alpha_permille
     ):
         return True
-    for index in range(buffer.links_offset, buffer.links_offset + buffer.link_count):
+    for index in range(buffer.link_list_offset, buffer.link_list_offset + buffer.link_count):
         dequeue_departed(run, run.int_lists[index])
     return shaping.can_shared_buffer_admit(
         backlog_bytes, wire_bytes, buffer.used_bytes, buffer.size_bytes, buffer.alpha_permille
@@ -82,14 +82,14 @@ def can_switch_buffer_admit(run: RunState, link: Transmitter, wire_bytes: int) -
 
 
 def is_buffer_full(run: RunState, link: Transmitter, wire_bytes: int) -> bool:
-    """Return whether a link's buffer lacks space for an skb. Call `dequeue_departed` first."""
+    """Return whether a link's buffer is too full for an skb of this size."""
     if link.feature_flags & tables.HAS_SHARED_BUFFER:
         return not can_switch_buffer_admit(run, link, wire_bytes)
     return link.buffer_bytes >= 0 and link.backlog_bytes + wire_bytes > link.buffer_bytes
 
 
 def is_ring_full(link: Transmitter, packets: int) -> bool:
-    """Return whether a transmit ring lacks space for packets. Call `dequeue_departed` first."""
+    """Return whether a NIC's transmit ring is too full for this many packets."""
     return (
         link.ring_packets >= 0
         and link.backlog_packets > 0
@@ -123,8 +123,11 @@ def count_fragments_per_packet(skb: Skb, hop: HopRow) -> int:
 
 def draw_lost_packets(run: RunState, skb: Skb, loss_probability: int, fragments: int) -> int:
     """Draw the number of an skb's packets that the wire loses. One lost fragment loses a packet."""
-    key, lost = derive_key(skb.key ^ run.random_key, KeyTag.LOSS, skb.next_hop_index), 0
-    probability = loss_probability * DRAW_STEP
+    key, lost = (
+        derive_key(skb.entity_key ^ run.random_key, ChildKeyKind.LOSS, skb.next_hop_index),
+        0,
+    )
+    probability = loss_probability * PROBABILITY_RESOLUTION
     for packet in range(skb.packet_count):
         for fragment in range(packet * fragments, (packet + 1) * fragments):
             if uniform(key, fragment) < probability:
@@ -149,8 +152,8 @@ def drop_tail_packets(run: RunState, skb: Skb, link: Transmitter, overhead_bytes
     )
     if 0 < fitting_packets < packets:
         remove_packets(skb, packets - fitting_packets, mss_bytes)
-        record_arrival(run, link.resource_id)
-        record_drop(run, link.resource_id)
+        record_arrival(run, link.counters_id)
+        record_drop(run, link.counters_id)
     return packets - fitting_packets
 
 
@@ -158,14 +161,14 @@ def remove_packets(skb: Skb, packets: int, mss_bytes: int) -> None:
     """Shrink an skb by a number of full packets."""
     skb.packet_count -= packets
     skb.payload_bytes -= packets * mss_bytes
-    skb.transfer_bytes -= packets * mss_bytes
+    skb.carried_or_acked_bytes -= packets * mss_bytes
 
 
-def record_interleaving(
+def record_flow_interleaving(
     run: RunState, skb: Skb, link: Transmitter, until_ps: int, first_packet_ps: int
 ) -> None:
-    """Record in an skb how its packets interleave with those of other flows on a link."""
-    departures_ps, flows = run.flow_departures_ps[link.flow_departures_id], 0
+    """Note in an skb how many flows share the link with it, which limits GRO at the receiver."""
+    departures_ps, flows = run.flow_departures_ps[link.flow_departure_times_id], 0
     departures_ps[get_interleave_slot(skb.flow_hash)] = until_ps
     for slot in range(INTERLEAVE_SLOTS):
         flows += departures_ps[slot] > run.now_ps
@@ -175,8 +178,11 @@ def record_interleaving(
     )
 
 
-def compute_sparse_start_ps(run: RunState, link: Transmitter) -> int:
-    """Return when an skb of a sparse flow would be sent. With fq_codel, it skips the backlog."""
+def compute_sparse_flow_start_ps(run: RunState, link: Transmitter) -> int:
+    """Return when a link would send an skb whose flow has nothing else queued there.
+
+    fq_codel sends such an skb before the backlog of other flows.
+    """
     if not link.feature_flags & tables.HAS_FAIR_QUEUEING or link.newest_packets == 0:
         return link.free_at_ps
     entry_id, remaining_skbs = link.older_skbs.head, run.nic_ring_skbs - 1
@@ -184,24 +190,24 @@ def compute_sparse_start_ps(run: RunState, link: Transmitter) -> int:
         entry_id = run.queue_entries[entry_id].next_id
         remaining_skbs -= 1
     ring_free_at_ps = run.queue_entries[entry_id].first if entry_id != NO_ROW else link.free_at_ps
-    return min(link.free_at_ps, max(ring_free_at_ps, link.sparse_free_at_ps))
+    return min(link.free_at_ps, max(ring_free_at_ps, link.sparse_flows_done_at_ps))
 
 
 def serve_sparse_flow(run: RunState, link: Transmitter, start_ps: int, transmit_ps: int) -> None:
-    """Send a sparse flow's skb before the backlog. Only later arrivals are delayed by it."""
-    resource_id = link.resource_id
-    record_busy_time(run, resource_id, link.free_at_ps, link.free_at_ps + transmit_ps)
-    record_wait(run, resource_id, run.now_ps, start_ps - run.now_ps)
-    link.sparse_free_at_ps = start_ps + transmit_ps
+    """Send an skb ahead of a link's backlog, as fq_codel does for a flow with no queue."""
+    counters_id = link.counters_id
+    record_busy_time(run, counters_id, link.free_at_ps, link.free_at_ps + transmit_ps)
+    record_wait(run, counters_id, run.now_ps, start_ps - run.now_ps)
+    link.sparse_flows_done_at_ps = start_ps + transmit_ps
     link.free_at_ps += transmit_ps
-    run.resources[resource_id].served_count += 1
+    run.resources[counters_id].served_count += 1
 
 
 def transmit(run: RunState, skb_id: int, hop_id: int, loss_probability: int) -> int:
     """Send an skb over the link of a hop, and start the recovery of any packets that are lost.
 
     Return `DropCause.NONE` if at least one packet is forwarded. `loss_probability` applies to each
-    frame on the wire, in units of 1 / `DRAW_STEPS`.
+    frame on the wire, in units of 1 / `PROBABILITY_SCALE`.
     """
     cause, tail_dropped, wire_lost = enqueue_at_link(run, skb_id, hop_id, loss_probability)
     if tail_dropped > 0:
@@ -226,8 +232,8 @@ def enqueue_at_link(
     now_ps, packets = run.now_ps, skb.packet_count
     link_id = select_link_id(run, skb_id, hop)
     link = run.links[link_id]
-    resource_id = link.resource_id
-    record_arrival(run, resource_id)
+    counters_id = link.counters_id
+    record_arrival(run, counters_id)
     dequeue_departed(run, link_id)
     fragments = count_fragments_per_packet(skb, hop)
     overhead_bytes = hop.overhead_bytes + (fragments - 1) * FRAGMENT_OVERHEAD_BYTES
@@ -247,7 +253,7 @@ def enqueue_at_link(
         packets = skb.packet_count
         wire_bytes = max(skb.payload_bytes + packets * overhead_bytes, MIN_FRAME_BYTES * packets)
     if is_overflow or is_ring_overflow:
-        record_drop(run, resource_id)
+        record_drop(run, counters_id)
         return DropCause.RESOURCE, 0, 0
     # Sizes repeat, and the division costs as much as the rest of this function.
     if wire_bytes != link.cached_wire_bytes:
@@ -274,7 +280,7 @@ def enqueue_at_link(
             + link.first_flow_queue_id
             + select_flow_queue(skb.flow_hash, link.flow_queue_count)
         )
-        sparse_start_ps = compute_sparse_start_ps(run, link)
+        sparse_start_ps = compute_sparse_flow_start_ps(run, link)
     if (
         flow_queue_cell > 0
         and memory[flow_queue_cell] <= now_ps < sparse_start_ps < link.free_at_ps
@@ -294,8 +300,8 @@ def enqueue_at_link(
             skb.last_packet_at_ps
             + shaping.compute_last_packet_ps(transmit_ps, first_packet_ps, packets),
         )
-        record_busy_time(run, resource_id, start_ps, start_ps + credit_wait_ps + transmit_ps)
-        record_wait(run, resource_id, now_ps, start_ps - now_ps)
+        record_busy_time(run, counters_id, start_ps, start_ps + credit_wait_ps + transmit_ps)
+        record_wait(run, counters_id, now_ps, start_ps - now_ps)
         if link.newest_packets:
             append_entry(
                 run, link.older_skbs, link.free_at_ps, link.newest_bytes, link.newest_packets
@@ -309,10 +315,10 @@ def enqueue_at_link(
             run.switch_buffers[link.switch_buffer_id].used_bytes += wire_bytes
     if flow_queue_cell > 0:
         memory[flow_queue_cell] = finish_ps
-    resource = run.resources[resource_id]
+    resource = run.resources[counters_id]
     if 0 <= start_ps < run.duration_ps:
         resource.sent_bytes += wire_bytes
-    if skb.accounting == tables.TRACKS_LATENCY_AND_TSQ:
+    if skb.accounting == tables.SKB_TRACKS_LATENCY_AND_TSQ:
         record_nic_departure(run, skb_id, finish_ps)
     if loss_probability > 0:
         wire_lost = draw_lost_packets(run, skb, loss_probability, fragments)
@@ -320,9 +326,9 @@ def enqueue_at_link(
             if wire_lost == packets or skb.kind != PacketKind.DATA:
                 return DropCause.SILENT, tail_dropped, 0
             remove_packets(skb, wire_lost, run.routes[skb.route_id].mss_bytes)
-    if features & tables.TRACKS_INTERLEAVING and skb.packet_count > 1:
-        record_interleaving(run, skb, link, finish_ps, credit_wait_ps + first_packet_ps)
-    attribute_skb_time(run, skb_id, resource.wait_component, start_ps)
+    if features & tables.LINK_TRACKS_FLOW_INTERLEAVING and skb.packet_count > 1:
+        record_flow_interleaving(run, skb, link, finish_ps, credit_wait_ps + first_packet_ps)
+    attribute_skb_time(run, skb_id, resource.wait_latency_component, start_ps)
     first_packet_out_ps = start_ps + credit_wait_ps + first_packet_ps
     attribute_skb_time(run, skb_id, run.stages[hop.first_stage_id].component, first_packet_out_ps)
     if run.link_fault_count:

@@ -10,9 +10,9 @@ class Opcode:
 
     (
         LINK_ARRIVAL,  # skb; hop ID
-        RING_ARRIVAL,  # skb; hop ID
-        STREAM_PACKET,  # packet stream; packet number
-        TURN_END,  # core; turn number
+        RX_RING_ARRIVAL,  # skb; hop ID
+        SEND_STREAM_PACKET,  # packet stream; packet number
+        CPU_TURN_END,  # core; turn number
         SKB_DELIVERED,  # skb
         UNTHROTTLE_THREAD,  # core; thread ID
         REQUEST_ARRIVAL,  # workload; request index
@@ -20,7 +20,7 @@ class Opcode:
         TIMEOUT,  # timeout queue; deadline, key
         RETRY_REQUEST,  # request
         START_ATTEMPT,  # request
-        RELEASE_SLOT,  # client; slot ID, whether to keep the connection
+        RELEASE_POOL_SLOT,  # client; slot ID, whether to keep the connection
         RELEASE_WORKER,  # server; worker ID
         SKB_LOST,  # skb
         START_BULK_FLOW,  # workload; flow index
@@ -40,13 +40,13 @@ class Opcode:
         CONNECT_REFUSED,  # outcome
         SYN_RETRY,  # retry count
         APP_WAIT_END,
-        USE_SLOT,  # slot ID
+        USE_POOL_SLOT,  # slot ID
         SEND_REQUEST,
         ACQUIRE_WORKER,
         START_SERVICE,  # worker ID
         END_ATTEMPT,  # outcome, whether a response has arrived
-        ATTEMPT_ENDED,  # outcome
-        NEXT_CALLS,
+        RETRY_OR_FINISH_REQUEST,  # outcome
+        START_NEXT_CALLS,
         START_CALL,  # call index, repeat index
         CALLS_FINISHED,
         SEND_RESPONSE,
@@ -68,7 +68,7 @@ class Opcode:
 
 
 #: The loop handles the opcodes up to this one directly, because they are the most frequent.
-LAST_RESOURCE_OP = Opcode.TURN_END
+LAST_RESOURCE_OP = Opcode.CPU_TURN_END
 #: From these opcodes on, a pending operation holds a reference to its transfer or attempt.
 FIRST_TRANSFER_OP, FIRST_ATTEMPT_OP = Opcode.START_TRANSFER, Opcode.CONNECT_REFUSED
 
@@ -82,7 +82,7 @@ class PacketKind:
     RESET, FIN = 7, 8  # A connection.
 
 
-#: The values of `Skb.segment_id` for a FIN.
+#: The values of `Skb.transmission_id` for a FIN.
 CLIENT_FIN, SERVER_FIN = range(2)
 
 
@@ -116,10 +116,10 @@ class ExternalLbPolicy:
     ROUND_ROBIN, RANDOM, SOURCE_HASH, FIRST = range(4)
 
 
-class RequestChoice:
-    """The per-request decisions that `lazy_units.make_request_choice` can make."""
+class RequestDecision:
+    """The per-request decisions that `lazy_units.make_request_decision` can make."""
 
-    APP_ROUTE, DISCOVERED_BACKEND, NEAREST_ADDRESS, RETRY_LIMIT, BLOCKING_CALL = range(5)
+    APP_ROUTE, DISCOVERED_BACKEND, NEAREST_ADDRESS, COMPUTE_RETRY_LIMIT, DECIDE_CALL = range(5)
 
 
 class DisconnectFlag:
@@ -135,4 +135,4 @@ class DisconnectFlag:
 class LoopStatus:
     """The reasons why the compiled event loop returns to Python."""
 
-    DONE, NEEDS_ROWS, NEEDS_ROUTES, BATCH_FINISHED, NEEDS_FLUSH = range(5)
+    DONE, NEEDS_LARGER_TABLES, NEEDS_ROUTES, BATCH_FINISHED, NEEDS_STATISTICS_FLUSH = range(5)

@@ -13,19 +13,19 @@ from netsim.network.linux.ipvs.layout import dest_at
 from netsim.simulation.dataplane.handlers.opcodes import FIRST_ATTEMPT_OP, Opcode, PacketKind
 from netsim.simulation.dataplane.handlers.run_queue import get_core_id
 from netsim.simulation.dataplane.tables import (
-    BREAKDOWN_CELLS,
+    EVENT_IN_WHEEL,
     HEAP_ENTRY_CELLS,
-    IN_WHEEL,
+    LATENCY_BREAKDOWN_CELLS,
     MAX_PREFETCH_ITEMS,
     WHEEL_BUCKET_COUNT,
     RunState,
 )
 
 PREFETCHED_HEAP_ENTRIES = 5  # The first two levels of the heap.
-BREAKDOWN_CACHE_LINES = BREAKDOWN_CELLS // CELLS_PER_CACHE_LINE
+BREAKDOWN_CACHE_LINES = LATENCY_BREAKDOWN_CELLS // CELLS_PER_CACHE_LINE
 
 
-class PrefetchStep:
+class PrefetchRowKind:
     """The kinds of row in the prefetch queue, grouped by the function that follows them up."""
 
     EVENT, NEXT_HOP, ROUTE, LINK, NODE, RING, CORE = range(7)
@@ -37,7 +37,7 @@ class PrefetchStep:
 def prefetch_row(
     run: RunState, row: Row, cache_lines: int, step: int, row_id: int, op: int = Opcode.NO_OP
 ) -> None:
-    """Prefetch a row and queue its follow-up `step`, unless `row_id` is `NO_ROW`."""
+    """Load a table row into the CPU cache, and queue it so that its references follow."""
     if row_id != NO_ROW and run.prefetch_count < MAX_PREFETCH_ITEMS:
         prefetch(row, cache_lines)
         item = run.prefetch_queue[run.prefetch_count]
@@ -57,7 +57,7 @@ def prefetch_upcoming_events(run: RunState) -> None:
             + find_lowest_set_bit(bits)
         ]
         bits &= bits - 1
-        prefetch_row(run, run.events[event_id], 1, PrefetchStep.EVENT, event_id)
+        prefetch_row(run, run.events[event_id], 1, PrefetchRowKind.EVENT, event_id)
     for heap_cell in range(
         run.event_heap.first,
         run.event_heap.first + HEAP_ENTRY_CELLS * min(run.heap_size, PREFETCHED_HEAP_ENTRIES),
@@ -65,126 +65,137 @@ def prefetch_upcoming_events(run: RunState) -> None:
     ):
         if memory[heap_cell] < run.prefetched_until_ps:
             prefetch_row(
-                run, run.events[memory[heap_cell + 2]], 1, PrefetchStep.EVENT, memory[heap_cell + 2]
+                run,
+                run.events[memory[heap_cell + 2]],
+                1,
+                PrefetchRowKind.EVENT,
+                memory[heap_cell + 2],
             )
     while done < run.prefetch_count:
         item, done = run.prefetch_queue[done], done + 1
-        if item.step <= PrefetchStep.CORE:
+        if item.step <= PrefetchRowKind.CORE:
             prefetch_along_route(run, item.step, item.row_id)
-        elif item.step <= PrefetchStep.CALLER:
+        elif item.step <= PrefetchRowKind.CALLER:
             prefetch_attempt_rows(run, item.step, item.row_id, item.opcode)
         else:
             prefetch_connection_rows(run, item.step, item.row_id, item.opcode)
 
 
 def prefetch_along_route(run: RunState, step: int, row_id: int) -> None:
-    """Follow one reference from an event toward the links, rings and cores that it will use."""
-    if step == PrefetchStep.EVENT:
+    """Prefetch the link, ring or core rows that an upcoming packet event will use."""
+    if step == PrefetchRowKind.EVENT:
         event = run.events[row_id]
-        op, subject_id = event.opcode, event.subject_id
+        op, subject_row_id = event.opcode, event.subject_row_id
         prefetch_row(
             run,
             run.events[event.next_id],
             1,
-            PrefetchStep.EVENT,
-            event.next_id if event.location == IN_WHEEL else NO_ROW,
+            PrefetchRowKind.EVENT,
+            event.next_id if event.location == EVENT_IN_WHEEL else NO_ROW,
         )
-        if op <= Opcode.RING_ARRIVAL or op == Opcode.SKB_DELIVERED:
+        if op <= Opcode.RX_RING_ARRIVAL or op == Opcode.SKB_DELIVERED:
             prefetch_row(
                 run,
-                run.skbs[subject_id],
+                run.skbs[subject_row_id],
                 2,
-                PrefetchStep.ARRIVED_SKB if op == Opcode.SKB_DELIVERED else PrefetchStep.NEXT_HOP,
-                subject_id if op == Opcode.SKB_DELIVERED else row_id,
+                PrefetchRowKind.ARRIVED_SKB
+                if op == Opcode.SKB_DELIVERED
+                else PrefetchRowKind.NEXT_HOP,
+                subject_row_id if op == Opcode.SKB_DELIVERED else row_id,
             )
-            prefetch(run.skb_breakdowns[subject_id], BREAKDOWN_CACHE_LINES)
+            prefetch(run.skb_breakdowns[subject_row_id], BREAKDOWN_CACHE_LINES)
             prefetch(run.hops[event.first_operand], 2)
-        elif op == Opcode.TURN_END:
-            prefetch_row(run, run.cores[subject_id], 2, PrefetchStep.BUSY_CORE, subject_id)
-        elif op == Opcode.REQUEST_ARRIVAL and run.workloads[subject_id].client_count > 0:
+        elif op == Opcode.CPU_TURN_END:
+            prefetch_row(
+                run, run.cores[subject_row_id], 2, PrefetchRowKind.BUSY_CORE, subject_row_id
+            )
+        elif op == Opcode.REQUEST_ARRIVAL and run.workloads[subject_row_id].client_count > 0:
             client_id = run.int_lists[
-                run.workloads[subject_id].clients_offset
-                + event.first_operand % run.workloads[subject_id].client_count
+                run.workloads[subject_row_id].client_list_offset
+                + event.first_operand % run.workloads[subject_row_id].client_count
             ]
-            prefetch_row(run, run.clients[client_id], 3, PrefetchStep.CLIENT, client_id)
-    elif step == PrefetchStep.NEXT_HOP:
-        skb_id, location_id = (
-            run.events[row_id].subject_id,
-            run.hops[run.events[row_id].first_operand].location_id,
+            prefetch_row(run, run.clients[client_id], 3, PrefetchRowKind.CLIENT, client_id)
+    elif step == PrefetchRowKind.NEXT_HOP:
+        skb_id, link_or_node_id = (
+            run.events[row_id].subject_row_id,
+            run.hops[run.events[row_id].first_operand].link_or_node_id,
         )
-        prefetch_row(run, run.routes[run.skbs[skb_id].route_id], 3, PrefetchStep.ROUTE, skb_id)
+        prefetch_row(run, run.routes[run.skbs[skb_id].route_id], 3, PrefetchRowKind.ROUTE, skb_id)
         if run.events[row_id].opcode == Opcode.LINK_ARRIVAL:
-            prefetch_row(run, run.links[location_id], 2, PrefetchStep.LINK, location_id)
+            prefetch_row(run, run.links[link_or_node_id], 2, PrefetchRowKind.LINK, link_or_node_id)
         else:
-            prefetch_row(run, run.nodes[location_id], 3, PrefetchStep.NODE, row_id)
-    elif step == PrefetchStep.ROUTE:
+            prefetch_row(run, run.nodes[link_or_node_id], 3, PrefetchRowKind.NODE, row_id)
+    elif step == PrefetchRowKind.ROUTE:
         route = run.routes[run.skbs[row_id].route_id]
         for hop_index in range(
             run.skbs[row_id].next_hop_index + 1,
             min(run.skbs[row_id].next_hop_index + 4, route.hop_count),
         ):
             prefetch(run.hops[view_ints_after(route)[hop_index]], 2)
-    elif step == PrefetchStep.NODE:
-        node = run.nodes[run.hops[run.events[row_id].first_operand].location_id]
-        queue = run.skbs[run.events[row_id].subject_id].flow_hash % node.rx_queue_count
+    elif step == PrefetchRowKind.NODE:
+        node = run.nodes[run.hops[run.events[row_id].first_operand].link_or_node_id]
+        queue = run.skbs[run.events[row_id].subject_row_id].flow_hash % node.rx_queue_count
         prefetch_row(
             run,
             run.rings[node.first_ring_id + queue],
             1,
-            PrefetchStep.RING,
+            PrefetchRowKind.RING,
             node.first_ring_id + queue,
         )
         core_id = node.first_core_id + min(queue, node.core_count - 1)  # Usually the right core.
-        prefetch_row(run, run.cores[core_id], 1, PrefetchStep.CORE, core_id)
-    elif step == PrefetchStep.RING:
-        prefetch(run.resources[run.rings[row_id].resource_id], 1)
+        prefetch_row(run, run.cores[core_id], 1, PrefetchRowKind.CORE, core_id)
+    elif step == PrefetchRowKind.RING:
+        prefetch(run.resources[run.rings[row_id].counters_id], 1)
         prefetch(run.queue_entries[run.rings[row_id].waiting_skbs.head], 1)
     else:
         prefetch(
             run.resources[
-                run.links[row_id].resource_id
-                if step == PrefetchStep.LINK
-                else run.cores[row_id].resource_id
+                run.links[row_id].counters_id
+                if step == PrefetchRowKind.LINK
+                else run.cores[row_id].counters_id
             ],
             1,
         )
 
 
 def prefetch_attempt_rows(run: RunState, step: int, row_id: int, op: int) -> None:
-    """Follow one reference from a core or an arriving skb toward its attempt and caller."""
-    if step == PrefetchStep.BUSY_CORE:
+    """Prefetch the attempt and request rows that an upcoming event will use."""
+    if step == PrefetchRowKind.BUSY_CORE:
         prefetch_row(
             run,
             run.threads[run.cores[row_id].running_thread_id],
             2,
-            PrefetchStep.BUSY_THREAD,
+            PrefetchRowKind.BUSY_THREAD,
             run.cores[row_id].running_thread_id,
         )
-        prefetch(run.resources[run.cores[row_id].resource_id], 2)
-    elif step == PrefetchStep.BUSY_THREAD and run.threads[row_id].done_opcode >= FIRST_ATTEMPT_OP:
+        prefetch(run.resources[run.cores[row_id].counters_id], 2)
+    elif (
+        step == PrefetchRowKind.BUSY_THREAD
+        and run.threads[row_id].completion_opcode >= FIRST_ATTEMPT_OP
+    ):
         prefetch_row(
             run,
-            run.attempts[run.threads[row_id].done_subject_id],
+            run.attempts[run.threads[row_id].completion_subject_row_id],
             3,
-            PrefetchStep.ATTEMPT,
-            run.threads[row_id].done_subject_id,
-            run.threads[row_id].done_opcode,
+            PrefetchRowKind.ATTEMPT,
+            run.threads[row_id].completion_subject_row_id,
+            run.threads[row_id].completion_opcode,
         )
-    elif step == PrefetchStep.ARRIVED_SKB and run.skbs[row_id].kind == PacketKind.DATA:
+    elif step == PrefetchRowKind.ARRIVED_SKB and run.skbs[row_id].kind == PacketKind.DATA:
         prefetch_row(
             run,
             run.transfers[run.skbs[row_id].owner_id],
             5,
-            PrefetchStep.TRANSFER,
+            PrefetchRowKind.TRANSFER,
             run.skbs[row_id].owner_id,
         )
-    elif step == PrefetchStep.TRANSFER:
+    elif step == PrefetchRowKind.TRANSFER:
         attempt_id, op = (
             run.transfers[row_id].attempt_id,
             Opcode.END_ATTEMPT if run.transfers[row_id].is_to_client else Opcode.ACQUIRE_WORKER,
         )
-        prefetch_row(run, run.attempts[attempt_id], 3, PrefetchStep.ATTEMPT, attempt_id, op)
-    elif step == PrefetchStep.ATTEMPT:
+        prefetch_row(run, run.attempts[attempt_id], 3, PrefetchRowKind.ATTEMPT, attempt_id, op)
+    elif step == PrefetchRowKind.ATTEMPT:
         attempt = run.attempts[row_id]
         prefetch(run.attempt_breakdowns[row_id], BREAKDOWN_CACHE_LINES)
         prefetch(run.clients[attempt.client_id], 3)
@@ -194,29 +205,29 @@ def prefetch_attempt_rows(run: RunState, step: int, row_id: int, op: int) -> Non
                 run,
                 run.requests[attempt.request_id],
                 2,
-                PrefetchStep.REQUEST,
+                PrefetchRowKind.REQUEST,
                 attempt.request_id,
                 op,
             )
             prefetch(run.pool_slots[attempt.slot_id], 1)
-    elif step == PrefetchStep.REQUEST:
+    elif step == PrefetchRowKind.REQUEST:
         parent = run.requests[row_id].parent_attempt_id
         prefetch_row(
             run,
             run.attempts[parent],
             3,
-            PrefetchStep.CALLER if op == Opcode.END_ATTEMPT else PrefetchStep.ATTEMPT,
+            PrefetchRowKind.CALLER if op == Opcode.END_ATTEMPT else PrefetchRowKind.ATTEMPT,
             parent,
             Opcode.CALLS_FINISHED,
         )
         if parent < 0 or op == Opcode.RESPONSE_READ_DONE:
             prefetch(run.request_breakdowns[row_id], BREAKDOWN_CACHE_LINES)
-    elif step == PrefetchStep.CALLER:
+    elif step == PrefetchRowKind.CALLER:
         prefetch_row(
             run,
             run.workers[run.attempts[row_id].worker_id],
             1,
-            PrefetchStep.WORKER,
+            PrefetchRowKind.WORKER,
             run.attempts[row_id].worker_id,
         )
 
@@ -224,7 +235,7 @@ def prefetch_attempt_rows(run: RunState, step: int, row_id: int, op: int) -> Non
 def prefetch_connection(run: RunState, conn_id: int, op: int) -> None:
     """Prefetch a connection and the congestion window that the operation will use."""
     conn = run.connections[conn_id]
-    prefetch_row(run, conn, 3, PrefetchStep.CONNECTION, conn_id, op)
+    prefetch_row(run, conn, 3, PrefetchRowKind.CONNECTION, conn_id, op)
     if op not in (Opcode.APP_WORK_DONE, Opcode.RESPONSE_READ_DONE, Opcode.CALLS_FINISHED):
         prefetch(
             conn.server_window
@@ -235,45 +246,50 @@ def prefetch_connection(run: RunState, conn_id: int, op: int) -> None:
 
 
 def prefetch_connection_rows(run: RunState, step: int, row_id: int, op: int) -> None:
-    """Follow one reference from a client toward its routes, flow and server's core."""
+    """Prefetch the connection, route and server rows that an upcoming request will use."""
     tables = tables_at(run.flow_tables_address)
-    if step == PrefetchStep.CLIENT:
+    if step == PrefetchRowKind.CLIENT:
         prefetch_row(
             run,
             run.pool_slots[run.clients[row_id].first_free_slot_id],
             1,
-            PrefetchStep.SLOT,
+            PrefetchRowKind.SLOT,
             run.clients[row_id].first_free_slot_id,
         )
-    elif step == PrefetchStep.SLOT:
+    elif step == PrefetchRowKind.SLOT:
         prefetch_connection(run, run.pool_slots[row_id].connection_id, Opcode.SEND_REQUEST)
-    elif step == PrefetchStep.CONNECTION:
+    elif step == PrefetchRowKind.CONNECTION:
         conn, is_client_side = (
             run.connections[row_id],
             op in (Opcode.SEND_REQUEST, Opcode.END_ATTEMPT),
         )
         prefetch_row(
-            run, run.route_sets[conn.route_set_id], 1, PrefetchStep.ROUTE_SET, conn.route_set_id, op
+            run,
+            run.route_sets[conn.route_set_id],
+            1,
+            PrefetchRowKind.ROUTE_SET,
+            conn.route_set_id,
+            op,
         )
         prefetch_row(
             run,
             flow_at(tables, conn.flow_id),
             2,
-            PrefetchStep.FLOW,
+            PrefetchRowKind.FLOW,
             conn.flow_id if is_client_side and not conn.is_closed else NO_ROW,
         )
         prefetch_row(
             run,
             run.servers[conn.server_id],
             3,
-            PrefetchStep.SERVER,
+            PrefetchRowKind.SERVER,
             NO_ROW if is_client_side else conn.server_id,
             op,
         )
-    elif step == PrefetchStep.FLOW:
+    elif step == PrefetchRowKind.FLOW:
         prefetch(balancer_at(tables, flow_at(tables, row_id).balancer_id), 3)
         prefetch(dest_at(tables, flow_at(tables, row_id).dest_id), 1)
-    elif step == PrefetchStep.ROUTE_SET:
+    elif step == PrefetchRowKind.ROUTE_SET:
         is_request_direction = op in (
             Opcode.SEND_REQUEST,
             Opcode.REQUEST_WRITE_DONE,
@@ -287,30 +303,34 @@ def prefetch_connection_rows(run: RunState, step: int, row_id: int, op: int) -> 
             ],
             2,
         )
-    elif step == PrefetchStep.SERVER:
-        server, work = run.servers[row_id], run.route_works[run.servers[row_id].first_work_id]
-        prefetch(run.resources[server.resource_id], 1)
+    elif step == PrefetchRowKind.SERVER:
+        server, work = run.servers[row_id], run.route_works[run.servers[row_id].first_route_work_id]
+        prefetch(run.resources[server.counters_id], 1)
         prefetch_row(
             run,
             run.workers[server.free_worker_id],
             1,
-            PrefetchStep.WORKER,
+            PrefetchRowKind.WORKER,
             server.free_worker_id if op == Opcode.ACQUIRE_WORKER else NO_ROW,
         )
         if op == Opcode.APP_WORK_DONE and work.call_count:
             prefetch_row(
-                run, run.clients[work.first_client_id], 3, PrefetchStep.CLIENT, work.first_client_id
+                run,
+                run.clients[work.first_client_id],
+                3,
+                PrefetchRowKind.CLIENT,
+                work.first_client_id,
             )
-    elif step == PrefetchStep.WORKER:
+    elif step == PrefetchRowKind.WORKER:
         prefetch_row(
             run,
             run.threads[run.workers[row_id].thread_id],
             2,
-            PrefetchStep.THREAD,
+            PrefetchRowKind.THREAD,
             run.workers[row_id].thread_id,
         )
     else:
         core_id = get_core_id(
             run, run.threads[row_id].node_id, max(0, run.threads[row_id].core_index)
         )
-        prefetch_row(run, run.cores[core_id], 2, PrefetchStep.CORE, core_id)
+        prefetch_row(run, run.cores[core_id], 2, PrefetchRowKind.CORE, core_id)

@@ -40,29 +40,29 @@ def clear_breakdown(breakdown: IntView) -> None:
         breakdown[component] = 0
 
 
-def retain_subject(run: RunState, op: int, subject_id: int) -> None:
-    """Take a reference to an operation's subject if that is an attempt or a transfer."""
+def retain_subject_row(run: RunState, op: int, subject_row_id: int) -> None:
+    """Keep the attempt or transfer of a pending operation from being freed before it runs."""
     if op >= FIRST_ATTEMPT_OP:
-        run.attempts[subject_id].reference_count += 1
+        run.attempts[subject_row_id].reference_count += 1
     elif op >= FIRST_TRANSFER_OP:
-        run.transfers[subject_id].reference_count += 1
+        run.transfers[subject_row_id].reference_count += 1
 
 
-def release_subject(run: RunState, op: int, subject_id: int) -> None:
-    """Drop the reference that `retain_subject` took."""
+def release_subject_row(run: RunState, op: int, subject_row_id: int) -> None:
+    """Let the attempt or transfer of a finished operation be freed again."""
     if op >= FIRST_ATTEMPT_OP:
-        release_attempt(run, subject_id)
+        release_attempt(run, subject_row_id)
     elif op >= FIRST_TRANSFER_OP:
-        release_transfer(run, subject_id)
+        release_transfer(run, subject_row_id)
 
 
 def release_attempt(run: RunState, attempt_id: int) -> None:
-    """Drop a reference to an attempt. The last one frees it and any abandoned slot."""
+    """Decrement an attempt's reference count, and free the attempt when it reaches 0."""
     attempt = run.attempts[attempt_id]
     attempt.reference_count -= 1
     if attempt.reference_count > 0:
         return
-    slot_id = attempt.abandoned_slot_id
+    slot_id = attempt.abandoned_pool_slot_id
     if slot_id != NO_ROW:
         slot = run.pool_slots[slot_id]
         if slot.connection_id != NO_ROW:
@@ -101,20 +101,20 @@ def release_connection(run: RunState, conn_id: int) -> None:
 
 
 def push_operation(
-    run: RunState, op: int, subject_id: int, first_operand: int = 0, second_operand: int = 0
+    run: RunState, op: int, subject_row_id: int, first_operand: int = 0, second_operand: int = 0
 ) -> None:
     """Run an operation at the current time, before all operations that were pushed earlier."""
-    retain_subject(run, op, subject_id)
-    push_retained_operation(run, op, subject_id, first_operand, second_operand)
+    retain_subject_row(run, op, subject_row_id)
+    push_retained_operation(run, op, subject_row_id, first_operand, second_operand)
 
 
 def push_retained_operation(
-    run: RunState, op: int, subject_id: int, first_operand: int, second_operand: int
+    run: RunState, op: int, subject_row_id: int, first_operand: int, second_operand: int
 ) -> None:
-    """Push an operation whose caller already holds a reference to the subject."""
+    """Push an operation like `push_operation`, but without incrementing a reference count."""
     top = run.operation_stack[run.stack_depth]
     top.opcode = op
-    top.subject_id = subject_id
+    top.subject_row_id = subject_row_id
     top.first_operand = first_operand
     top.second_operand = second_operand
     run.stack_depth += 1
@@ -127,25 +127,25 @@ def schedule_event(
     phase: int,
     key: int,
     op: int,
-    subject_id: int,
+    subject_row_id: int,
     first_operand: int = 0,
     second_operand: int = 0,
 ) -> None:
     """Schedule an operation for `time_ps`. Simultaneous events run by phase, then by key."""
-    retain_subject(run, op, subject_id)
+    retain_subject_row(run, op, subject_row_id)
     enqueue_event(
-        run, time_ps, make_sort_order(phase, key), op, subject_id, first_operand, second_operand
+        run, time_ps, make_sort_order(phase, key), op, subject_row_id, first_operand, second_operand
     )
 
 
 def schedule_after(
-    run: RunState, wait_ps: int, phase: int, key: int, op: int, subject_id: int
+    run: RunState, wait_ps: int, phase: int, key: int, op: int, subject_row_id: int
 ) -> None:
     """Schedule an operation after a delay, or push it if there is no delay."""
     if wait_ps <= 0:
-        push_operation(run, op, subject_id)
+        push_operation(run, op, subject_row_id)
     else:
-        schedule_event(run, run.now_ps + wait_ps, phase, key, op, subject_id)
+        schedule_event(run, run.now_ps + wait_ps, phase, key, op, subject_row_id)
 
 
 def append_entry(
@@ -189,48 +189,48 @@ def is_measuring(run: RunState) -> bool:
     return 0 <= run.now_ps < run.duration_ps
 
 
-def record_busy_time(run: RunState, resource_id: int, start_ps: int, end_ps: int) -> None:
+def record_busy_time(run: RunState, counters_id: int, start_ps: int, end_ps: int) -> None:
     """Add the part of an interval that lies in the measured period to a resource's busy time."""
     start_ps = max(start_ps, 0)
     end_ps = min(end_ps, run.duration_ps)
     if end_ps <= start_ps:
         return
-    run.resources[resource_id].busy_ps += end_ps - start_ps
+    run.resources[counters_id].busy_ps += end_ps - start_ps
     if start_ps < run.slice_start_ps or end_ps > run.slice_end_ps:
-        spread_busy_time(run, resource_id, start_ps, end_ps, 1)
+        spread_busy_time(run, counters_id, start_ps, end_ps, 1)
 
 
 def spread_busy_time(
-    run: RunState, resource_id: int, start_ps: int, end_ps: int, sign: int
+    run: RunState, counters_id: int, start_ps: int, end_ps: int, sign: int
 ) -> None:
-    """Add (`sign` 1) or remove (-1) busy time in each time slice that it overlaps."""
-    run.resources[resource_id].sliced_busy_ps += sign * (end_ps - start_ps)
-    slice_ps, busy_ps = run.slice_ps, run.busy_ps_by_slice[resource_id * run.slice_count]
+    """Add a busy interval to each time slice that it overlaps, or subtract it if `sign` is -1."""
+    run.resources[counters_id].busy_ps_in_time_slices += sign * (end_ps - start_ps)
+    slice_ps, busy_ps = run.slice_ps, run.busy_ps_by_slice[counters_id * run.slice_count]
     for slice_index in range(start_ps // slice_ps, (end_ps - 1) // slice_ps + 1):
         busy_ps[slice_index] += sign * (
             min(end_ps, (slice_index + 1) * slice_ps) - max(start_ps, slice_index * slice_ps)
         )
 
 
-def cancel_busy_time(run: RunState, resource_id: int, start_ps: int, end_ps: int) -> None:
-    """Remove future busy time that was recorded in advance."""
+def cancel_busy_time(run: RunState, counters_id: int, start_ps: int, end_ps: int) -> None:
+    """Subtract busy time that was counted in advance but will no longer happen."""
     start_ps, end_ps = max(start_ps, 0), min(end_ps, run.duration_ps)
     if end_ps <= start_ps:
         return
-    run.resources[resource_id].busy_ps -= end_ps - start_ps
+    run.resources[counters_id].busy_ps -= end_ps - start_ps
     if end_ps > run.slice_end_ps:
-        spread_busy_time(run, resource_id, start_ps, end_ps, -1)
+        spread_busy_time(run, counters_id, start_ps, end_ps, -1)
 
 
 def flush_time_slice(run: RunState) -> None:
     """Add each resource's busy time since the last call to the current time slice."""
-    for resource_id in range(run.resources.rows):
-        resource = run.resources[resource_id]
-        if resource.busy_ps != resource.sliced_busy_ps:
-            run.busy_ps_by_slice[resource_id * run.slice_count + run.current_slice][0] += (
-                resource.busy_ps - resource.sliced_busy_ps
+    for counters_id in range(run.resources.rows):
+        resource = run.resources[counters_id]
+        if resource.busy_ps != resource.busy_ps_in_time_slices:
+            run.busy_ps_by_slice[counters_id * run.slice_count + run.current_slice][0] += (
+                resource.busy_ps - resource.busy_ps_in_time_slices
             )
-            resource.sliced_busy_ps = resource.busy_ps
+            resource.busy_ps_in_time_slices = resource.busy_ps
 
 
 def advance_time_slice(run: RunState) -> None:
@@ -245,28 +245,28 @@ def advance_time_slice(run: RunState) -> None:
     run.slice_end_ps = NEVER if is_last_slice else run.slice_start_ps + run.slice_ps
 
 
-def record_wait(run: RunState, resource_id: int, arrived_at_ps: int, wait_ps: int) -> None:
+def record_wait(run: RunState, counters_id: int, arrived_at_ps: int, wait_ps: int) -> None:
     """Record a queueing delay at a resource if the arrival was in the measured period."""
     if 0 <= arrived_at_ps < run.duration_ps:
-        resource = run.resources[resource_id]
+        resource = run.resources[counters_id]
         resource.wait_count += 1
         if (
             wait_ps > 0
         ):  # Waits of 0 are the difference between the count and the histogram's total.
             resource.wait_sum_ps += wait_ps
             int32_view_at(run.histograms_address)[
-                resource_id * BUCKET_COUNT + get_bucket_index(wait_ps)
+                counters_id * BUCKET_COUNT + get_bucket_index(wait_ps)
             ] += 1
 
 
-def record_drop(run: RunState, resource_id: int) -> None:
+def record_drop(run: RunState, counters_id: int) -> None:
     """Count a drop at a resource."""
-    resource = run.resources[resource_id]
+    resource = run.resources[counters_id]
     resource.total_drop_count += 1
     if is_measuring(run):
         resource.measured_drop_count += 1
 
 
-def record_arrival(run: RunState, resource_id: int) -> None:
+def record_arrival(run: RunState, counters_id: int) -> None:
     """Count an arrival at a resource."""
-    run.resources[resource_id].arrival_count += 1
+    run.resources[counters_id].arrival_count += 1

@@ -17,8 +17,8 @@ from netsim.simulation.dataplane.handlers.primitives import cancel_busy_time, sc
 from netsim.simulation.dataplane.handlers.run_queue import get_core_id
 from netsim.simulation.dataplane.handlers.skb import compute_hop_ps, get_hop
 from netsim.simulation.dataplane.handlers.tcp_send import get_data_route
-from netsim.simulation.dataplane.keys import EventPhase, KeyTag, derive_key
-from netsim.simulation.dataplane.tables import NOT_QUEUED, UNSET, RunState
+from netsim.simulation.dataplane.keys import ChildKeyKind, EventPhase, derive_key
+from netsim.simulation.dataplane.tables import EVENT_NOT_QUEUED, UNSET, RunState
 
 MAX_REMAINING_PS = 4.0e18  # Later than the end of any run.
 
@@ -41,7 +41,7 @@ def change_cpu_speed(run: RunState, node_id: int, time_factor: float) -> None:
             previous_ps = core.softirq_until_ps
             core.softirq_until_ps = rescale_time_ps(run, previous_ps, time_factor)
             node.softirq_until_ps = max(node.softirq_until_ps, core.softirq_until_ps)
-            cancel_busy_time(run, core.resource_id, core.softirq_until_ps, previous_ps)
+            cancel_busy_time(run, core.counters_id, core.softirq_until_ps, previous_ps)
         if core.running_thread_id != NO_ROW:
             preempt_running_thread(run, core, compute_turn_elapsed_ps(run, core))
             core.running_thread_id = NO_ROW
@@ -58,7 +58,7 @@ def change_cpu_speed(run: RunState, node_id: int, time_factor: float) -> None:
                 rescale_departures(run, ring.waiting_skbs, time_factor)
                 cancel_busy_time(
                     run,
-                    ring.resource_id,
+                    ring.counters_id,
                     run.queue_entries[ring.waiting_skbs.tail].first,
                     previous_ps,
                 )
@@ -75,7 +75,7 @@ def rescale_thread_work(run: RunState, thread_id: int, node_id: int, time_factor
 
 
 def rescale_departures(run: RunState, entries: QueueEnds, time_factor: float) -> None:
-    """Rescale the departure times, which are the first values, of a queue's entries."""
+    """Multiply the remaining time of each skb in a queue by `time_factor`."""
     entry_id = entries.head
     while entry_id != NO_ROW:
         entry = run.queue_entries[entry_id]
@@ -91,7 +91,7 @@ def change_link_rate(run: RunState, link_id: int, time_factor: float) -> None:
         return
     previous_ps = link.free_at_ps
     link.free_at_ps = rescale_time_ps(run, previous_ps, time_factor)
-    cancel_busy_time(run, link.resource_id, link.free_at_ps, previous_ps)
+    cancel_busy_time(run, link.counters_id, link.free_at_ps, previous_ps)
     rescale_departures(run, link.older_skbs, time_factor)
     reschedule_skbs(run, NO_ROW, link_id, time_factor)
     for transfer_id in range(run.transfers.rows):
@@ -103,7 +103,7 @@ def change_link_rate(run: RunState, link_id: int, time_factor: float) -> None:
         ):
             rescale_departures(run, transfer.tsq_departures, time_factor)
             if transfer.is_paused:
-                key = derive_key(transfer.key, KeyTag.PACE, -transfer.pause_count)
+                key = derive_key(transfer.entity_key, ChildKeyKind.PACE, -transfer.pause_count)
                 schedule_event(
                     run,
                     run.now_ps + 1,
@@ -119,7 +119,7 @@ def is_first_link(run: RunState, transfer_id: int, link_id: int) -> bool:
     hop = get_hop(run, get_data_route(run, transfer_id), 0)
     return (
         hop.context == StageContext.LINK
-        and hop.location_id <= link_id < hop.location_id + hop.lane_count
+        and hop.link_or_node_id <= link_id < hop.link_or_node_id + hop.parallel_link_count
     )
 
 
@@ -129,12 +129,14 @@ def reschedule_skbs(run: RunState, node_id: int, link_id: int, time_factor: floa
     for event_id in range(run.events.rows):
         event = run.events[event_id]
         # Events that this call has already moved carry its number as their spare operand.
-        if event.location == NOT_QUEUED or event.second_operand == run.rate_change_count:
+        if event.location == EVENT_NOT_QUEUED or event.second_operand == run.rate_change_count:
             continue
-        if event.opcode in (Opcode.LINK_ARRIVAL, Opcode.RING_ARRIVAL, Opcode.SKB_DELIVERED):
-            wire_delay_ps = compute_delay_since_resource_ps(run, event.subject_id, node_id, link_id)
+        if event.opcode in (Opcode.LINK_ARRIVAL, Opcode.RX_RING_ARRIVAL, Opcode.SKB_DELIVERED):
+            wire_delay_ps = compute_delay_since_resource_ps(
+                run, event.subject_row_id, node_id, link_id
+            )
             if wire_delay_ps >= 0 and event.time_ps - wire_delay_ps > run.now_ps:
-                skb = run.skbs[event.subject_id]
+                skb = run.skbs[event.subject_row_id]
                 time_ps = (
                     rescale_time_ps(run, event.time_ps - wire_delay_ps, time_factor) + wire_delay_ps
                 )
@@ -143,13 +145,13 @@ def reschedule_skbs(run: RunState, node_id: int, link_id: int, time_factor: floa
                     + wire_delay_ps
                 )
                 if skb.accounting:
-                    shorten_breakdown(run, event.subject_id, event.time_ps - time_ps)
+                    shorten_breakdown(run, event.subject_row_id, event.time_ps - time_ps)
                 enqueue_event(
                     run,
                     time_ps,
                     event.sort_order,
                     event.opcode,
-                    event.subject_id,
+                    event.subject_row_id,
                     event.first_operand,
                     run.rate_change_count,
                 )
@@ -160,13 +162,16 @@ def reschedule_skbs(run: RunState, node_id: int, link_id: int, time_factor: floa
 
 
 def compute_delay_since_resource_ps(run: RunState, skb_id: int, node_id: int, link_id: int) -> int:
-    """Return an skb's wire delay after a node or link, or `UNSET` if its last hop differs."""
+    """Return the wire delay between the given node or link and an skb's next event.
+
+    The result is `UNSET` if that node or link is not the last one that the skb passed.
+    """
     skb, delay_ps = run.skbs[skb_id], 0
     route = run.routes[skb.route_id]
     for hop_index in range(skb.next_hop_index - 1, -1, -1):
         hop = get_hop(run, route, hop_index)
         if hop.context == StageContext.SOFTIRQ:
-            return delay_ps if hop.location_id == node_id else UNSET
+            return delay_ps if hop.link_or_node_id == node_id else UNSET
         if hop.context == StageContext.LINK:
             if link_id == NO_ROW or select_link_id(run, skb_id, hop) != link_id:
                 return UNSET
@@ -176,7 +181,10 @@ def compute_delay_since_resource_ps(run: RunState, skb_id: int, node_id: int, li
 
 
 def shorten_breakdown(run: RunState, skb_id: int, time_ps: int) -> None:
-    """Remove time from an skb's breakdown, starting with CPU wait. A negative time adds to it."""
+    """Correct an skb's latency breakdown after the skb was rescheduled to arrive earlier.
+
+    Time is removed from the CPU wait first. A negative `time_ps` means a later arrival.
+    """
     skb, breakdown = run.skbs[skb_id], run.skb_breakdowns[skb_id]
     skb.accounted_until_ps -= time_ps
     if time_ps < 0:

@@ -20,20 +20,20 @@ from netsim.simulation.dataplane.handlers.latency_breakdown import (
     merge_attempt_breakdown,
     merge_breakdown,
 )
-from netsim.simulation.dataplane.handlers.opcodes import Opcode, RequestChoice
-from netsim.simulation.dataplane.keys import EventPhase, KeyTag, derive_key, hash_name
+from netsim.simulation.dataplane.handlers.opcodes import Opcode, RequestDecision
+from netsim.simulation.dataplane.keys import ChildKeyKind, EventPhase, derive_key, hash_name
 from netsim.simulation.dataplane.request_stats import (
     COLUMN_ATTEMPTS,
     COLUMN_BYTES,
     COLUMN_FINISH_PS,
-    COLUMN_INDEX,
     COLUMN_OUTCOME,
+    COLUMN_REQUEST_INDEX,
     COLUMN_START_PS,
     COLUMN_WORKLOAD,
     FIRST_BREAKDOWN_COLUMN,
 )
 from netsim.simulation.dataplane.tables import (
-    DNS_API_DISCOVERY,
+    DNS_MODE_API_DISCOVERY,
     UNSET,
     AttemptKind,
     RunState,
@@ -42,38 +42,42 @@ from netsim.simulation.dataplane.tables import (
 )
 
 REFUSAL_DELAY_PS = 50_000_000  # An idle node needs about 50 us to refuse a connection.
-BACKOFF_STREAM_KEY = hash_name("backoff")
-THINK_STREAM_KEY = hash_name("think")
+BACKOFF_RANDOM_KEY = hash_name("backoff")
+THINK_TIME_RANDOM_KEY = hash_name("think")
 
 
 def select_workload_client(run: RunState, workload: WorkloadRow, number: int) -> int:
-    """Return the client that sends a workload's request or user, or `NO_ROW` if it is down."""
+    """Return the client that sends a workload's request, or `NO_ROW` if that client is down."""
     if workload.client_count == 0:
         return NO_ROW
-    client_id = run.int_lists[workload.clients_offset + number % workload.client_count]
+    client_id = run.int_lists[workload.client_list_offset + number % workload.client_count]
     return NO_ROW if has_exited(run.clients[client_id].process_epoch) else client_id
 
 
 def create_request(
     run: RunState, client_id: int, key: int, workload_id: int, index: int, user_index: int = UNSET
 ) -> int:
-    """Allocate a request and draw its application route. `workload_id` may be `NO_ROW`."""
+    """Allocate a request, choose which URL route of its target it calls, and return its ID.
+
+    `key` seeds the request's random draws, and `index` numbers it within its workload. A call
+    between services has `NO_ROW` as its `workload_id`.
+    """
     request_id = primitives.allocate_row(run, run.requests)
     primitives.clear_breakdown(run.request_breakdowns[request_id])
     request, client = run.requests[request_id], run.clients[client_id]
     clear_row(request)
     request.client_id = client_id
-    request.key = key
+    request.entity_key = key
     request.parent_attempt_id = request.backend_client_id = NO_ROW
     request.workload_id = workload_id
     request.user_index = user_index
     request.sequence_number = index
     request.accounted_until_ps = request.start_ps = run.now_ps
-    request.client_epoch = client.process_epoch
+    request.client_process_epoch = client.process_epoch
     request.app_route_index = client.app_route_index
     if client.app_route_count:
         request.app_route_index = call_at(
-            run.choice_code_address, run, RequestChoice.APP_ROUTE, client_id, key
+            run.request_choice_code_address, run, RequestDecision.APP_ROUTE, client_id, key
         )
     return request_id
 
@@ -81,7 +85,7 @@ def create_request(
 def start_request(
     run: RunState, client_id: int, key: int, workload_id: int, index: int, user_index: int = UNSET
 ) -> int:
-    """Allocate a request, push its first attempt, and return the request ID."""
+    """Create a request, start its first attempt next, and return the request's ID."""
     request_id = create_request(run, client_id, key, workload_id, index, user_index)
     primitives.push_operation(run, Opcode.START_ATTEMPT, request_id)
     return request_id
@@ -97,7 +101,7 @@ def start_call(
 ) -> None:
     """Start a downstream call that a server makes while it handles an attempt."""
     attempt = run.attempts[attempt_id]
-    key = derive_key(attempt.key, KeyTag.CALL, call_index * 1024 + repeat_index)
+    key = derive_key(attempt.entity_key, ChildKeyKind.CALL, call_index * 1024 + repeat_index)
     request = run.requests[start_request(run, client_id, key, -1, 0)]
     request.call_index, request.repeat_index, request.call_depth = (
         call_index,
@@ -109,34 +113,34 @@ def start_call(
         attempt.reference_count += 1
 
 
-def create_single_attempt(
+def create_unretried_request(
     run: RunState, client_id: int, key: int, workload_id: int, index: int, kind: int
 ) -> int:
-    """Allocate a request for a bulk flow or datagram, and return its single attempt."""
+    """Allocate a request for a bulk flow or datagram, and return its only attempt's ID."""
     request_id = create_request(run, client_id, key, workload_id, index)
     run.requests[request_id].attempt_count = 1
     attempt_id = create_attempt(run, request_id, client_id, key)
     run.attempts[attempt_id].kind = kind
-    run.attempts[attempt_id].receiver_epoch = UNSET
+    run.attempts[attempt_id].receiver_process_epoch = UNSET
     return attempt_id
 
 
 def start_attempt(run: RunState, request_id: int) -> None:
-    """Start a request's first or next attempt: arm its timeout and ask for a pool slot."""
+    """Start a request's first attempt or a retry: set its timeout and ask for a connection."""
     request = run.requests[request_id]
     request.attempt_count += 1
     client_id, client = request.client_id, run.clients[request.client_id]
-    key = derive_key(request.key, KeyTag.ATTEMPT, request.attempt_count)
-    if client.dns_mode == DNS_API_DISCOVERY:
+    key = derive_key(request.entity_key, ChildKeyKind.ATTEMPT, request.attempt_count)
+    if client.dns_mode == DNS_MODE_API_DISCOVERY:
         client_id = call_at(
-            run.choice_code_address, run, RequestChoice.DISCOVERED_BACKEND, request_id, 0
+            run.request_choice_code_address, run, RequestDecision.DISCOVERED_BACKEND, request_id, 0
         )
     attempt_id = create_attempt(run, request_id, max(client_id, 0), key)
     if client.timeout_ps >= 0:
         attempt = run.attempts[attempt_id]
         attempt.has_deadline = 1
         attempt.deadline_ps = run.now_ps + client.timeout_ps
-        attempt.deadline_key = derive_key(key, KeyTag.TIMEOUT, 0)
+        attempt.timeout_tiebreak_key = derive_key(key, ChildKeyKind.TIMEOUT, 0)
         add_timeout(run, client.timeout_queue_id, attempt_id)
     if client_id != NO_ROW:
         acquire_slot(run, client_id, attempt_id)
@@ -150,19 +154,19 @@ def retry_request(run: RunState, request_id: int) -> None:
     attribute_retry_time(run, request_id)
     request = run.requests[request_id]
     process_epoch = run.clients[request.client_id].process_epoch
-    if has_exited(process_epoch) or process_epoch != request.client_epoch:
+    if has_exited(process_epoch) or process_epoch != request.client_process_epoch:
         finish_request(run, request_id, RequestOutcome.RESET)
     else:
         start_attempt(run, request_id)
 
 
 def refuse_attempt(run: RunState, attempt_id: int, outcome: int) -> None:
-    """Fail an attempt that cannot connect. A short delay keeps retries from looping at once."""
+    """Fail an attempt that cannot connect, after a short delay that stands for the refusal."""
     attempt = run.attempts[attempt_id]
     if attempt.kind != AttemptKind.REQUEST:
         primitives.push_operation(run, Opcode.END_ATTEMPT, attempt_id, outcome)
         return
-    key = derive_key(attempt.key, KeyTag.REFUSAL, 0)
+    key = derive_key(attempt.entity_key, ChildKeyKind.REFUSAL, 0)
     primitives.schedule_event(
         run,
         run.now_ps + REFUSAL_DELAY_PS,
@@ -177,11 +181,11 @@ def refuse_attempt(run: RunState, attempt_id: int, outcome: int) -> None:
 def add_timeout(run: RunState, queue_id: int, attempt_id: int) -> None:
     """Add an attempt to a timeout queue, ordered by deadline and then by key."""
     timeouts, attempt = run.timeout_queues[queue_id], run.attempts[attempt_id]
-    deadline_ps, key = attempt.deadline_ps, attempt.deadline_key
+    deadline_ps, key = attempt.deadline_ps, attempt.timeout_tiebreak_key
     previous_id, next_id = timeouts.last_attempt_id, NO_ROW
     while previous_id != NO_ROW:
         other = run.attempts[previous_id]
-        if other.deadline_ps < deadline_ps or other.deadline_key <= key:
+        if other.deadline_ps < deadline_ps or other.timeout_tiebreak_key <= key:
             break
         previous_id, next_id = other.previous_timeout_id, previous_id
     attempt.previous_timeout_id = previous_id
@@ -203,12 +207,15 @@ def arm_timeout_timer(run: RunState, queue_id: int) -> None:
     attempt_id = timeouts.first_attempt_id
     if attempt_id == NO_ROW:
         return
-    deadline_ps, key = run.attempts[attempt_id].deadline_ps, run.attempts[attempt_id].deadline_key
+    deadline_ps, key = (
+        run.attempts[attempt_id].deadline_ps,
+        run.attempts[attempt_id].timeout_tiebreak_key,
+    )
     if deadline_ps < timeouts.timer_at_ps or (
-        deadline_ps == timeouts.timer_at_ps and key < timeouts.timer_key
+        deadline_ps == timeouts.timer_at_ps and key < timeouts.timer_tiebreak_key
     ):
         timeouts.timer_at_ps = deadline_ps
-        timeouts.timer_key = key
+        timeouts.timer_tiebreak_key = key
         primitives.schedule_event(
             run, deadline_ps, EventPhase.TIMEOUT, key, Opcode.TIMEOUT, queue_id, deadline_ps, key
         )
@@ -231,7 +238,10 @@ def cancel_timeout(run: RunState, queue_id: int, attempt_id: int) -> None:
 def end_attempt(
     run: RunState, attempt_id: int, outcome: int, *, has_response: bool = False
 ) -> None:
-    """End the client's wait for an attempt. `has_response` includes error responses."""
+    """Stop the client's wait for an attempt, and release its connection.
+
+    `has_response` is True if a complete response has arrived, even one that reports an error.
+    """
     attempt = run.attempts[attempt_id]
     if attempt.is_finished:
         return
@@ -243,14 +253,14 @@ def end_attempt(
         attempt.deferred_outcome = outcome  # The thread notices only after its current work.
         return
     attempt.is_finished = 1
-    primitives.push_operation(run, Opcode.ATTEMPT_ENDED, attempt_id, outcome)
+    primitives.push_operation(run, Opcode.RETRY_OR_FINISH_REQUEST, attempt_id, outcome)
     if attempt.slot_id != NO_ROW:
         return_slot(run, attempt_id, has_response=has_response)
     primitives.release_attempt(run, attempt_id)
 
 
 def attribute_retry_time(run: RunState, request_id: int) -> int:
-    """Attribute a request's time since the last update to retries, and return that time."""
+    """Count a request's time since its last attempt began as retry time, and return it."""
     request = run.requests[request_id]
     spent_ps = run.now_ps - request.accounted_until_ps
     run.request_breakdowns[request_id][LatencyComponent.RETRY] += spent_ps
@@ -266,7 +276,11 @@ def finish_or_retry_request(run: RunState, attempt_id: int, outcome: int) -> Non
     retries = client.max_retries
     if client.backend_policy_id != NO_ROW:
         retries = call_at(
-            run.choice_code_address, run, RequestChoice.RETRY_LIMIT, attempt_id, outcome
+            run.request_choice_code_address,
+            run,
+            RequestDecision.COMPUTE_RETRY_LIMIT,
+            attempt_id,
+            outcome,
         )
     if outcome == RequestOutcome.COMPLETED:
         merge_breakdown(
@@ -287,7 +301,7 @@ def finish_or_retry_request(run: RunState, attempt_id: int, outcome: int) -> Non
         if client.backoff_ps >= 0
         else -client.backoff_ps - spent_ps
     )
-    jitter = float64_view_at(run.floats_address)[client.jitter_float_index]
+    jitter = float64_view_at(run.floats_address)[client.jitter_parameter_offset]
     if jitter != 0.0 and wait_ps:
         wait_ps = int(
             np.rint(
@@ -295,7 +309,9 @@ def finish_or_retry_request(run: RunState, attempt_id: int, outcome: int) -> Non
                 * (
                     1
                     - jitter
-                    * draw_uniform(run, request.key, BACKOFF_STREAM_KEY, request.attempt_count)
+                    * draw_uniform(
+                        run, request.entity_key, BACKOFF_RANDOM_KEY, request.attempt_count
+                    )
                 )
             )
         )
@@ -303,7 +319,7 @@ def finish_or_retry_request(run: RunState, attempt_id: int, outcome: int) -> Non
         run,
         wait_ps,
         EventPhase.TIMEOUT,
-        derive_key(request.key, KeyTag.RETRY, request.attempt_count),
+        derive_key(request.entity_key, ChildKeyKind.RETRY, request.attempt_count),
         Opcode.RETRY_REQUEST,
         request_id,
     )
@@ -318,22 +334,22 @@ def finish_request(run: RunState, request_id: int, outcome: int) -> None:
     elif request.workload_id != NO_ROW:
         run.open_request_count -= request.is_measured
         count_finished_request(run, request_id, outcome, request.workload_id)
-        first_route_row_id = run.workloads[request.workload_id].first_route_row_id
-        if first_route_row_id != NO_ROW:
+        first_app_route_totals_id = run.workloads[request.workload_id].first_app_route_totals_id
+        if first_app_route_totals_id != NO_ROW:
             count_finished_request(
-                run, request_id, outcome, first_route_row_id + request.app_route_index
+                run, request_id, outcome, first_app_route_totals_id + request.app_route_index
             )
         if request.user_index >= 0:
             schedule_user_request(
                 run, request.workload_id, request.user_index, request.sequence_number + 1, 0
             )
     elif run.clients[request.client_id].message_queue_id != NO_ROW:
-        call_at(run.queue_code_address, run, Opcode.ATTEMPT_ENDED, request_id, outcome)
+        call_at(run.queue_code_address, run, Opcode.RETRY_OR_FINISH_REQUEST, request_id, outcome)
     primitives.free_row(run, run.requests, request_id)
 
 
 def count_finished_request(run: RunState, request_id: int, outcome: int, workload_id: int) -> None:
-    """Add a finished request to the totals of a workload or of one of its routes."""
+    """Add a finished request to the totals of its workload, or of one of its URL routes."""
     workload = run.workloads[workload_id]
     if outcome == RequestOutcome.COMPLETED and primitives.is_measuring(run):
         workload.completed_count += 1
@@ -345,11 +361,11 @@ def count_finished_request(run: RunState, request_id: int, outcome: int, workloa
 def record_finished_request(
     run: RunState, request_id: int, outcome: int, workload_id: int, size_bytes: int
 ) -> None:
-    """Append a measured request to `run.finished_requests`. Only a success counts its bytes."""
+    """Write a finished request's times and outcome to the buffer for the statistics."""
     request, row = run.requests[request_id], run.finished_requests[run.finished_request_count]
     run.finished_request_count += 1
     row[COLUMN_WORKLOAD] = workload_id
-    row[COLUMN_INDEX] = request.measured_index
+    row[COLUMN_REQUEST_INDEX] = request.index_among_measured
     row[COLUMN_START_PS] = request.start_ps
     row[COLUMN_FINISH_PS] = run.now_ps
     row[COLUMN_OUTCOME] = outcome
@@ -383,7 +399,7 @@ def resume_calling_attempt(run: RunState, request_id: int, outcome: int) -> None
             run, Opcode.START_CALL, attempt_id, request.call_index, request.repeat_index + 1
         )
     else:
-        primitives.push_operation(run, Opcode.NEXT_CALLS, attempt_id)
+        primitives.push_operation(run, Opcode.START_NEXT_CALLS, attempt_id)
 
 
 @entry_point
@@ -392,13 +408,18 @@ def schedule_user_request(
 ) -> None:
     """Schedule a closed-loop user's request `index` after a think time and an extra delay."""
     workload = run.workloads[workload_id]
-    key = derive_key(workload.key, KeyTag.USER, user_index)
+    key = derive_key(workload.entity_key, ChildKeyKind.USER, user_index)
     think_ps = draw_duration_ps(
-        run, workload.think_distribution, workload.think_float_index, key, THINK_STREAM_KEY, index
+        run,
+        workload.think_distribution,
+        workload.think_parameters_offset,
+        key,
+        THINK_TIME_RANDOM_KEY,
+        index,
     )
     time_ps = max(run.now_ps, workload.start_ps) + think_ps + extra_delay_ps
     if time_ps < workload.end_ps:
-        key = derive_key(key, KeyTag.ARRIVAL, index)
+        key = derive_key(key, ChildKeyKind.ARRIVAL, index)
         primitives.schedule_event(
             run,
             time_ps,

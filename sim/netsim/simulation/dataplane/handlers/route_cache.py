@@ -1,9 +1,9 @@
 """Creates and caches the routes between two endpoints when a connection first needs them.
 
-Routes are instantiated from a pattern, which holds for all nodes of the same classes. A pattern's
-hops name a role (source, entry or target) instead of a node. Python builds each pattern once, in
-`setup.route_patterns`. Routes, patterns, hops and namespaces share one hash table, whose keys have
-two words.
+Routes are instantiated from a template, which holds for all nodes of the same classes. A template's
+hops name a role (source, entry or target) instead of a node. Python builds each template once, in
+`setup.route_templates`. Routes, templates, hops and namespaces share one hash table, whose keys
+have two words.
 """
 
 from __future__ import annotations
@@ -18,38 +18,46 @@ from netsim.network.linux.conntrack.keys import hash_pair
 from netsim.network.linux.conntrack.layout import MAX_NAMESPACES, namespace_at, tables_at
 from netsim.simulation.dataplane.handlers.primitives import copy_ints
 from netsim.simulation.dataplane.tables import (
-    NAT_SPACE_OF_ROLE,
+    NAT_SPACE_OF_FIRST_NODE_ROLE,
     ClientRow,
     HopRow,
     NodeRow,
     RouteIds,
-    RoutePattern,
     RouteRow,
+    RouteTemplate,
     RunState,
 )
 
-# The kinds of cache entry: the routes to a target or between two nodes, the pattern of node classes
-# or of specific nodes, a hop at a location, and a network namespace.
-TARGET_ROUTES, NODE_PAIR_ROUTES, CLASS_PATTERN, NODE_PATTERN, LOCATED_HOP, NAMESPACE_ENTRY = range(
-    1, 7
-)
-KIND_SHIFT, ROUTE_CLASS_SHIFT = (
+# The kinds of cache entry: the routes to a target or between two nodes, the template of node
+# classes or of specific nodes, a hop at a location, and a network namespace.
+(
+    CACHE_KIND_ROUTES_TO_TARGET,
+    CACHE_KIND_ROUTES_BETWEEN_NODES,
+    CACHE_KIND_SHARED_TEMPLATE,
+    CACHE_KIND_NODE_TEMPLATE,
+    CACHE_KIND_HOP,
+    CACHE_KIND_NAMESPACE,
+) = range(1, 7)
+CACHE_KEY_KIND_SHIFT, CACHE_KEY_CLIENT_GROUP_SHIFT = (
     60,
     40,
 )  # The bit positions of the entry kind and the route class in the high key word.
 #: A cached value that sends every lookup to Python; see `dataplane.address_holders`.
-ASK_PYTHON = -2
+CACHE_ENTRY_INVALIDATED = -2
 #: The free rows that one new route set may need in each table.
 MIN_FREE_ROUTES, MIN_FREE_HOPS, MIN_FREE_CACHE_ENTRIES = 256, 256, 512
 #: The kinds of namespace that a SYN passes. Higher values are the load balancer sandboxes.
 HOST_NAMESPACE, TASK_NAMESPACE = 1, 2
-#: Where a pattern's hop is. `AT_LINK + i` is the node's link field i, counted from `nic_link_id`.
-AT_FIXED_LOCATION, AT_NODE, AT_LINK = range(3)
-ROLE_COUNT = 3  # Source, entry and target. `ROLE_COUNT + node_id` stands for a specific node.
-LOCATION_BITS, ROLE_BITS = 6, 2
-FIRST_LINK_OFFSET, NAMESPACE_PAIRS_OFFSET = (
+#: Where a template's hop is. `HOP_LOCATION_FIRST_LINK + i` is the node's link field i, counted from
+#: `nic_link_id`.
+HOP_LOCATION_FIXED, HOP_LOCATION_NODE, HOP_LOCATION_FIRST_LINK = range(3)
+NODE_ROLE_COUNT = (
+    3  # Source, entry and target. `NODE_ROLE_COUNT + node_id` stands for a specific node.
+)
+HOP_CODE_LOCATION_BITS, HOP_CODE_ROLE_BITS = 6, 2
+FIRST_LINK_FIELD_OFFSET, NAMESPACE_PAIRS_FIELD_OFFSET = (
     NodeRow.PLACES["nic_link_id"],
-    RoutePattern.PLACES["namespace_pairs"],
+    RouteTemplate.PLACES["first_namespace_kind"],
 )
 ESP_HASH_MASK = (1 << 30) - 1
 
@@ -98,69 +106,76 @@ def get_target_node(run: RunState, target: int) -> int:
     return run.servers[target].node_id if target >= 0 else -2 - target
 
 
-def make_target_key(client: ClientRow, target: int) -> int:
-    """Return the high key word for a client's routes to a target."""
+def make_target_cache_key(client: ClientRow, target: int) -> int:
+    """Return the first half of the cache key for the routes from a client to one target."""
     return (
-        TARGET_ROUTES << KIND_SHIFT
-        | client.route_class << ROUTE_CLASS_SHIFT
-        | target + (1 << (ROUTE_CLASS_SHIFT - 1))
+        CACHE_KIND_ROUTES_TO_TARGET << CACHE_KEY_KIND_SHIFT
+        | client.route_equivalence_class << CACHE_KEY_CLIENT_GROUP_SHIFT
+        | target + (1 << (CACHE_KEY_CLIENT_GROUP_SHIFT - 1))
     )
 
 
-def make_node_key(entry_kind: int, client: ClientRow, target_node_id: int) -> int:
-    """Return the high key word for an entry that depends only on the target's node."""
-    return entry_kind << KIND_SHIFT | client.route_class << ROUTE_CLASS_SHIFT | target_node_id + 1
+def make_node_cache_key(entry_kind: int, client: ClientRow, target_node_id: int) -> int:
+    """Return the first half of a cache key that is shared by all targets on one node."""
+    return (
+        entry_kind << CACHE_KEY_KIND_SHIFT
+        | client.route_equivalence_class << CACHE_KEY_CLIENT_GROUP_SHIFT
+        | target_node_id + 1
+    )
 
 
-def make_source_key(client: ClientRow, entry_node_id: int) -> int:
-    """Return the low key word, which identifies the source node and the entry node."""
+def make_source_cache_key(client: ClientRow, entry_node_id: int) -> int:
+    """Return the second half of a cache key, which encodes the source and ingress nodes."""
     return client.node_id + 1 << 32 | entry_node_id + 1
 
 
-def get_entry_node(run: RunState, client: ClientRow, entry_index: int) -> int:
-    """Return the entry node at this index, or `NO_ROW` if the client connects directly."""
+def get_ingress_node(run: RunState, client: ClientRow, ingress_node_index: int) -> int:
+    """Return the swarm node through which a client enters, or `NO_ROW` if it goes direct."""
     return (
-        run.int_lists[client.entry_nodes_offset + entry_index]
-        if client.entry_node_count
+        run.int_lists[client.ingress_node_list_offset + ingress_node_index]
+        if client.ingress_node_count
         else NO_ROW
     )
 
 
-def find_route_set(run: RunState, client_id: int, entry_index: int, candidate_index: int) -> int:
-    """Return the route set from a client to a candidate, creating it from a cached pattern.
+def find_route_set(
+    run: RunState, client_id: int, ingress_node_index: int, backend_index: int
+) -> int:
+    """Return the ID of the packet routes between a client and one of its backends.
 
-    Without one, note the request in `run` for `DataPlaneMemory.build_routes` and return `NO_ROW`.
+    The routes are created from a template on first use. If no template exists yet, the function
+    stores what is missing in `run` for Python to build, and returns `NO_ROW`.
     """
     client = run.clients[client_id]
     entry_node_id, target = (
-        get_entry_node(run, client, entry_index),
-        run.int_lists[client.targets_offset + candidate_index],
+        get_ingress_node(run, client, ingress_node_index),
+        run.int_lists[client.backend_list_offset + backend_index],
     )
     route_set_id = cache_get(
-        run, make_target_key(client, target), make_source_key(client, entry_node_id)
+        run, make_target_cache_key(client, target), make_source_cache_key(client, entry_node_id)
     )
     if route_set_id == NO_ROW:
         route_set_id = instantiate_route_set(run, client, entry_node_id, target)
         if route_set_id >= 0:
             cache_put(
                 run,
-                make_target_key(client, target),
-                make_source_key(client, entry_node_id),
+                make_target_cache_key(client, target),
+                make_source_cache_key(client, entry_node_id),
                 route_set_id,
             )
     if route_set_id < 0:
-        run.missing_client_id = client_id
-        run.missing_entry_index = entry_index
-        run.missing_candidate_index = candidate_index
+        run.uncached_route_client_id = client_id
+        run.uncached_route_ingress_index = ingress_node_index
+        run.uncached_route_backend_index = backend_index
         return NO_ROW
     return route_set_id
 
 
 def are_route_tables_full(run: RunState) -> bool:
-    """Return whether the route tables may lack space for one more route set."""
+    """Return whether the route tables might lack the space for one more connection's routes."""
     return (
         run.route_sets.left < 2
-        or run.route_patterns.left < 2
+        or run.route_templates.left < 2
         or run.routes.left < MIN_FREE_ROUTES
         or run.hops.left < MIN_FREE_HOPS
         or run.route_cache.left < MIN_FREE_CACHE_ENTRIES
@@ -168,23 +183,29 @@ def are_route_tables_full(run: RunState) -> bool:
 
 
 def compute_colocation_bits(run: RunState, first_node_id: int, second_node_id: int) -> int:
-    """Return three bits that say whether two nodes are identical, co-located or co-hosted."""
+    """Return a bit mask of what two nodes share: identity (1), rack (2) and hypervisor (4)."""
     if first_node_id == NO_ROW or second_node_id == NO_ROW:
         return 0
     first_node, second_node = run.nodes[first_node_id], run.nodes[second_node_id]
     return (
         (first_node_id == second_node_id)
-        + 2 * (first_node.location_index == second_node.location_index)
+        + 2 * (first_node.rack_and_site_index == second_node.rack_and_site_index)
         + 4 * (first_node.hypervisor_index == second_node.hypervisor_index)
     )
 
 
-def make_pattern_key(
+def make_template_cache_key(
     run: RunState, client: ClientRow, entry_node_id: int, target_node_id: int
 ) -> tuple[int, int]:
-    """Return the cache key of the pattern for a client, an entry node and a target node."""
-    entry_class = 0 if entry_node_id == NO_ROW else run.nodes[entry_node_id].node_class
-    target_class = 0 if target_node_id == NO_ROW else run.nodes[target_node_id].node_class
+    """Return the cache key of the route template that fits these nodes.
+
+    Nodes with equal hardware and settings share templates, so the key uses their equivalence
+    classes.
+    """
+    entry_class = 0 if entry_node_id == NO_ROW else run.nodes[entry_node_id].node_equivalence_class
+    target_class = (
+        0 if target_node_id == NO_ROW else run.nodes[target_node_id].node_equivalence_class
+    )
     source_node_id = client.node_id
     colocation_bits = (
         compute_colocation_bits(run, source_node_id, entry_node_id)
@@ -192,8 +213,8 @@ def make_pattern_key(
         + 64 * compute_colocation_bits(run, entry_node_id, target_node_id)
     )
     return (
-        CLASS_PATTERN << KIND_SHIFT
-        | client.route_class << ROUTE_CLASS_SHIFT
+        CACHE_KIND_SHARED_TEMPLATE << CACHE_KEY_KIND_SHIFT
+        | client.route_equivalence_class << CACHE_KEY_CLIENT_GROUP_SHIFT
         | entry_class << 20
         | target_class,
         colocation_bits,
@@ -201,72 +222,90 @@ def make_pattern_key(
 
 
 def instantiate_route_set(run: RunState, client: ClientRow, entry_node_id: int, target: int) -> int:
-    """Create a route set from its pattern. Return `NO_ROW` if the pattern or space is missing."""
+    """Create a connection's packet routes by filling specific nodes into a template.
+
+    Returns:
+        The ID of the new routes, or `NO_ROW` if there is no template yet or the tables are full.
+    """
     if are_route_tables_full(run):
         return NO_ROW
     target_node_id, source_key = (
         get_target_node(run, target),
-        make_source_key(client, entry_node_id),
+        make_source_cache_key(client, entry_node_id),
     )
-    existing_id, pattern_id = (
-        cache_get(run, make_node_key(NODE_PAIR_ROUTES, client, target_node_id), source_key),
+    existing_id, template_id = (
+        cache_get(
+            run,
+            make_node_cache_key(CACHE_KIND_ROUTES_BETWEEN_NODES, client, target_node_id),
+            source_key,
+        ),
         NO_ROW,
     )
     if existing_id == NO_ROW:
-        key_high, key_low = make_pattern_key(run, client, entry_node_id, target_node_id)
-        pattern_id = cache_get(run, key_high, key_low)
-        if pattern_id == NO_ROW:
-            pattern_id = cache_get(
-                run, make_node_key(NODE_PATTERN, client, target_node_id), source_key
+        key_high, key_low = make_template_cache_key(run, client, entry_node_id, target_node_id)
+        template_id = cache_get(run, key_high, key_low)
+        if template_id == NO_ROW:
+            template_id = cache_get(
+                run,
+                make_node_cache_key(CACHE_KIND_NODE_TEMPLATE, client, target_node_id),
+                source_key,
             )
-        if pattern_id == NO_ROW:
+        if template_id == NO_ROW:
             return NO_ROW
     else:
-        pattern_id = run.route_sets[existing_id].pattern_id
+        template_id = run.route_sets[existing_id].template_id
     route_set_id = append_rows(run.route_sets, 1)
-    route_set, pattern = run.route_sets[route_set_id], run.route_patterns[pattern_id]
+    route_set, template = run.route_sets[route_set_id], run.route_templates[template_id]
     if existing_id == NO_ROW:
         for index in range(RouteIds.WIDTH):
             view_ints(route_set)[index] = instantiate_route(
-                run, view_ints(pattern)[index], client.node_id, entry_node_id, target_node_id
+                run, view_ints(template)[index], client.node_id, entry_node_id, target_node_id
             )
         cache_put(
-            run, make_node_key(NODE_PAIR_ROUTES, client, target_node_id), source_key, route_set_id
+            run,
+            make_node_cache_key(CACHE_KIND_ROUTES_BETWEEN_NODES, client, target_node_id),
+            source_key,
+            route_set_id,
         )
     else:
         copy_ints(view_ints(route_set), view_ints(run.route_sets[existing_id]), RouteIds.WIDTH)
-    route_set.pattern_id = pattern_id
+    route_set.template_id = template_id
     route_set.server_id = max(target, NO_ROW)
     route_set.crosses_nic = 1 if client.node_id != target_node_id else 0
     route_set.esp_flow_hash = 0
-    if pattern.hides_ports and route_set.crosses_nic:
+    if template.hides_ports and route_set.crosses_nic:
         route_set.esp_flow_hash = 1 + (
             hash_pair(client.node_id + 1, target_node_id + 1) >> 1 & ESP_HASH_MASK
         )
     if target >= 0:
-        route_set.destination_key = run.servers[target].key
+        route_set.destination_key = run.servers[target].entity_key
     else:
         route_set.destination_key = (
-            run.nodes[target_node_id].key if target_node_id != NO_ROW else NO_ROW
+            run.nodes[target_node_id].entity_key if target_node_id != NO_ROW else NO_ROW
         )
     route_set.namespace_set_id = create_namespace_set(
-        run, pattern, client.node_id, entry_node_id, target
+        run, template, client.node_id, entry_node_id, target
     )
-    route_set.nat_space = pattern.nat_space
-    if pattern.nat_space >= NAT_SPACE_OF_ROLE:
+    route_set.nat_space = template.nat_space
+    if template.nat_space >= NAT_SPACE_OF_FIRST_NODE_ROLE:
         route_set.nat_space = hash_pair(
-            resolve_role(
-                pattern.nat_space - NAT_SPACE_OF_ROLE, client.node_id, entry_node_id, target_node_id
+            get_node_for_role(
+                template.nat_space - NAT_SPACE_OF_FIRST_NODE_ROLE,
+                client.node_id,
+                entry_node_id,
+                target_node_id,
             ),
             route_set.destination_key,
         )
     return route_set_id
 
 
-def resolve_role(role: int, source_node_id: int, entry_node_id: int, target_node_id: int) -> int:
-    """Return the node that has this role in a route."""
-    if role >= ROLE_COUNT:
-        return role - ROLE_COUNT
+def get_node_for_role(
+    role: int, source_node_id: int, entry_node_id: int, target_node_id: int
+) -> int:
+    """Return the source, ingress or target node, as selected by a template's `role`."""
+    if role >= NODE_ROLE_COUNT:
+        return role - NODE_ROLE_COUNT
     if role == 0:
         return source_node_id
     return entry_node_id if role == 1 else target_node_id
@@ -275,7 +314,7 @@ def resolve_role(role: int, source_node_id: int, entry_node_id: int, target_node
 def instantiate_route(
     run: RunState, route_id: int, source_node_id: int, entry_node_id: int, target_node_id: int
 ) -> int:
-    """Copy a pattern's route for specific nodes, and return the new route's ID."""
+    """Copy one route of a template with specific nodes filled in, and return the copy's ID."""
     hop_count = run.routes[route_id].hop_count
     new_route_id = append_rows(run.routes, 1 + (hop_count + RouteRow.WIDTH - 1) // RouteRow.WIDTH)
     old, new = view_ints(run.routes[route_id]), view_ints(run.routes[new_route_id])
@@ -288,40 +327,48 @@ def instantiate_route(
 def resolve_hop(
     run: RunState, hop_code: int, source_node_id: int, entry_node_id: int, target_node_id: int
 ) -> int:
-    """Return the ID of a pattern's hop at specific nodes, creating the hop on first use.
+    """Return the ID of the hop that a template's hop becomes on specific nodes.
 
-    From high bits to low, `hop_code` holds the template hop's ID, the kind of location, and the
-    role.
+    From its high bits to its low bits, `hop_code` holds the ID of the template's hop, the kind of
+    device (a node or one of its links), and which node it belongs to (source, ingress or target).
     """
-    hop_id, role = hop_code >> LOCATION_BITS, hop_code & ((1 << ROLE_BITS) - 1)
-    location_kind = hop_code >> ROLE_BITS & ((1 << (LOCATION_BITS - ROLE_BITS)) - 1)
-    if location_kind == AT_FIXED_LOCATION:
+    hop_id, role = hop_code >> HOP_CODE_LOCATION_BITS, hop_code & ((1 << HOP_CODE_ROLE_BITS) - 1)
+    location_kind = hop_code >> HOP_CODE_ROLE_BITS & (
+        (1 << (HOP_CODE_LOCATION_BITS - HOP_CODE_ROLE_BITS)) - 1
+    )
+    if location_kind == HOP_LOCATION_FIXED:
         return hop_id
-    location_id = resolve_role(role, source_node_id, entry_node_id, target_node_id)
-    if location_kind >= AT_LINK:
-        location_id = view_ints(run.nodes[location_id])[FIRST_LINK_OFFSET + location_kind - AT_LINK]
-    located_hop_id = cache_get(run, LOCATED_HOP << KIND_SHIFT | hop_id, location_id)
+    link_or_node_id = get_node_for_role(role, source_node_id, entry_node_id, target_node_id)
+    if location_kind >= HOP_LOCATION_FIRST_LINK:
+        link_or_node_id = view_ints(run.nodes[link_or_node_id])[
+            FIRST_LINK_FIELD_OFFSET + location_kind - HOP_LOCATION_FIRST_LINK
+        ]
+    located_hop_id = cache_get(
+        run, CACHE_KIND_HOP << CACHE_KEY_KIND_SHIFT | hop_id, link_or_node_id
+    )
     if located_hop_id == NO_ROW:
         located_hop_id = append_rows(run.hops, 1)
         copy_ints(view_ints(run.hops[located_hop_id]), view_ints(run.hops[hop_id]), HopRow.WIDTH)
-        run.hops[located_hop_id].location_id = location_id
-        cache_put(run, LOCATED_HOP << KIND_SHIFT | hop_id, location_id, located_hop_id)
+        run.hops[located_hop_id].link_or_node_id = link_or_node_id
+        cache_put(
+            run, CACHE_KIND_HOP << CACHE_KEY_KIND_SHIFT | hop_id, link_or_node_id, located_hop_id
+        )
     return located_hop_id
 
 
 def create_namespace_set(
-    run: RunState, pattern: RoutePattern, source_node_id: int, entry_node_id: int, target: int
+    run: RunState, template: RouteTemplate, source_node_id: int, entry_node_id: int, target: int
 ) -> int:
-    """Create the flow-table record that lists the namespaces that a SYN passes."""
+    """Store the network namespaces whose conntrack tables a SYN passes, and return the ID."""
     tables = tables_at(run.flow_tables_address)
-    set_id, pattern_cells = allocate_record(tables), view_ints(pattern)
+    set_id, template_cells = allocate_record(tables), view_ints(template)
     ids = view_ints_at(tables, set_id)
     for i in range(MAX_NAMESPACES):
-        kind = pattern_cells[NAMESPACE_PAIRS_OFFSET + 2 * i]
+        kind = template_cells[NAMESPACE_PAIRS_FIELD_OFFSET + 2 * i]
         ids[i] = 0
         if kind:
-            node = resolve_role(
-                pattern_cells[NAMESPACE_PAIRS_OFFSET + 2 * i + 1],
+            node = get_node_for_role(
+                template_cells[NAMESPACE_PAIRS_FIELD_OFFSET + 2 * i + 1],
                 source_node_id,
                 entry_node_id,
                 get_target_node(run, target),
@@ -333,7 +380,7 @@ def create_namespace_set(
 def get_namespace_id(run: RunState, kind: int, node_id: int, target: int) -> int:
     """Return the ID of a conntrack namespace, creating it on first use."""
     key_high, key_low = (
-        NAMESPACE_ENTRY << KIND_SHIFT | kind,
+        CACHE_KIND_NAMESPACE << CACHE_KEY_KIND_SHIFT | kind,
         target if kind == TASK_NAMESPACE else node_id,
     )
     namespace_id = cache_get(run, key_high, key_low)
@@ -351,41 +398,51 @@ def get_namespace_id(run: RunState, kind: int, node_id: int, target: int) -> int
 
 
 @entry_point
-def create_route_set(run: RunState, client_id: int, entry_index: int, target: int) -> int:
-    """Create a route set for Python. Return `NO_ROW` if the pattern or space is missing."""
+def create_route_set(run: RunState, client_id: int, ingress_node_index: int, target: int) -> int:
+    """Let Python create the routes to a target, like `instantiate_route_set`."""
     client = run.clients[client_id]
-    return instantiate_route_set(run, client, get_entry_node(run, client, entry_index), target)
+    return instantiate_route_set(
+        run, client, get_ingress_node(run, client, ingress_node_index), target
+    )
 
 
 @entry_point
-def cache_route_entry(
-    run: RunState, client_id: int, entry_index: int, target: int, entry_kind: int, row_id: int
+def store_in_route_cache(
+    run: RunState,
+    client_id: int,
+    ingress_node_index: int,
+    target: int,
+    entry_kind: int,
+    row_id: int,
 ) -> None:
-    """Cache a route set (`TARGET_ROUTES`) or a pattern (`CLASS_PATTERN`, `NODE_PATTERN`)."""
+    """Let Python store the ID of new routes or of a new template in the route cache."""
     client = run.clients[client_id]
     entry_node_id, target_node_id = (
-        get_entry_node(run, client, entry_index),
+        get_ingress_node(run, client, ingress_node_index),
         get_target_node(run, target),
     )
-    if entry_kind == TARGET_ROUTES:
-        cache_put(
-            run, make_target_key(client, target), make_source_key(client, entry_node_id), row_id
-        )
-    elif entry_kind == NODE_PATTERN:
+    if entry_kind == CACHE_KIND_ROUTES_TO_TARGET:
         cache_put(
             run,
-            make_node_key(NODE_PATTERN, client, target_node_id),
-            make_source_key(client, entry_node_id),
+            make_target_cache_key(client, target),
+            make_source_cache_key(client, entry_node_id),
+            row_id,
+        )
+    elif entry_kind == CACHE_KIND_NODE_TEMPLATE:
+        cache_put(
+            run,
+            make_node_cache_key(CACHE_KIND_NODE_TEMPLATE, client, target_node_id),
+            make_source_cache_key(client, entry_node_id),
             row_id,
         )
     else:
-        key_high, key_low = make_pattern_key(run, client, entry_node_id, target_node_id)
+        key_high, key_low = make_template_cache_key(run, client, entry_node_id, target_node_id)
         cache_put(run, key_high, key_low, row_id)
 
 
 @entry_point
 def rehash_cache(run: RunState, old_entries: Ints) -> None:
-    """Insert the entries of the previous, smaller cache, given as a flat array."""
+    """Insert all entries of the old route cache into the new, larger hash table."""
     for i in range(0, len(old_entries), 3):
         if old_entries[i]:
             cache_put(run, old_entries[i], old_entries[i + 1], old_entries[i + 2])

@@ -18,9 +18,9 @@ from netsim.simulation.dataplane.handlers.attempt import draw_uniform
 from netsim.simulation.dataplane.handlers.requests import start_call
 from netsim.simulation.dataplane.handlers.server import get_route_work
 from netsim.simulation.dataplane.keys import hash_name
-from netsim.simulation.dataplane.random_streams import DRAW_STEPS
+from netsim.simulation.dataplane.random_streams import PROBABILITY_SCALE
 from netsim.simulation.dataplane.tables import (
-    DNS_API_DISCOVERY,
+    DNS_MODE_API_DISCOVERY,
     NEVER,
     RETRY_ON_NO_CONNECTION,
     RETRY_ON_NO_RESPONSE,
@@ -29,37 +29,41 @@ from netsim.simulation.dataplane.tables import (
     RunState,
 )
 
-ROUTE_STREAM_KEY = hash_name("route")
-SHARE_STREAM_KEY = hash_name("share")
-ADDRESS_STREAM_KEY = hash_name("nearest address")
+APP_ROUTE_RANDOM_KEY = hash_name("route")
+OPTIONAL_CALL_RANDOM_KEY = hash_name("share")
+NEAREST_ADDRESS_RANDOM_KEY = hash_name("nearest address")
 INVERSE_GOLDEN_RATIO = 0.6180339887498949
 
 
 def draw_uniform_int(run: RunState, key: int, purpose_key: int, index: int = 0) -> int:
-    """Draw a uniform integer below `DRAW_STEPS`."""
-    return int(draw_uniform(run, key, purpose_key, index) * DRAW_STEPS)
+    """Draw a uniform integer below `PROBABILITY_SCALE`."""
+    return int(draw_uniform(run, key, purpose_key, index) * PROBABILITY_SCALE)
 
 
 def get_quasi_random_int(index: int) -> int:
-    """Return an element of the golden ratio sequence, scaled to `DRAW_STEPS`. It spreads evenly."""
+    """Return a quasi-random integer below `PROBABILITY_SCALE`, from the golden ratio sequence."""
     steps = index * INVERSE_GOLDEN_RATIO
-    return int((steps - int(steps)) * DRAW_STEPS)
+    return int((steps - int(steps)) * PROBABILITY_SCALE)
 
 
 def draw_app_route(run: RunState, client_id: int, key: int) -> int:
-    """Draw the application route of the request with this key, according to the shares."""
-    client, steps = run.clients[client_id], draw_uniform_int(run, key, ROUTE_STREAM_KEY)
-    if run.uses_quasi_random:
+    """Draw which URL route of its target a request calls, according to the routes' shares."""
+    client, steps = run.clients[client_id], draw_uniform_int(run, key, APP_ROUTE_RANDOM_KEY)
+    if run.uses_quasi_random_draws:
         client.round_robin_counter += 1
         steps = get_quasi_random_int(client.round_robin_counter)
     for number in range(client.app_route_count):
-        if steps < run.int_lists[client.app_route_shares_offset + number]:
+        if steps < run.int_lists[client.app_route_share_list_offset + number]:
             return client.app_route_index + number
     return client.app_route_index + client.app_route_count - 1
 
 
 def select_discovered_backend(run: RunState, request_id: int) -> int:
-    """Return the client row of the next available discovered backend, or `NO_ROW`."""
+    """Pick the next backend in turn for a caller that gets its task list from the Swarm API.
+
+    Returns:
+        The ID of the client row that connects to that backend, or `NO_ROW` if none is available.
+    """
     request = run.requests[request_id]
     client, tables = run.clients[request.client_id], tables_at(run.flow_tables_address)
     if (
@@ -69,17 +73,17 @@ def select_discovered_backend(run: RunState, request_id: int) -> int:
     ):
         return request.backend_client_id
     listed_count = count_dns_records(
-        tables, client.address_list_id, client.candidate_count, run.now_ps
+        tables, client.dns_address_list_id, client.backend_count, run.now_ps
     )
     for _ in range(listed_count):
         client.round_robin_counter += 1
         index = find_nth_dns_record(
             tables,
-            client.address_list_id,
-            client.candidate_count,
+            client.dns_address_list_id,
+            client.backend_count,
             client.round_robin_counter % listed_count,
         )
-        backend_client_id = run.int_lists[client.backend_clients_offset + index]
+        backend_client_id = run.int_lists[client.backend_client_list_offset + index]
         if (
             listed_count == 1
             or client.backend_policy_id == NO_ROW
@@ -96,7 +100,7 @@ def get_backend_policy(run: RunState, client: ClientRow) -> BackendPolicy:
 
 
 def is_backend_available(run: RunState, policy: BackendPolicy, backend_client_id: int) -> bool:
-    """Return whether a backend is healthy, or has been skipped long enough for one new try."""
+    """Return whether a caller's passive health check lets it use a backend now."""
     if policy.max_fails == 0:
         return True
     health = get_backend_policy(run, run.clients[backend_client_id])
@@ -108,7 +112,10 @@ def is_backend_available(run: RunState, policy: BackendPolicy, backend_client_id
 
 
 def evaluate_retry_policy(run: RunState, attempt_id: int, outcome: int) -> int:
-    """Update a backend's passive health after an attempt, and return the retry limit."""
+    """Return how many retries a request may have, given how its last attempt ended.
+
+    The result of the attempt also counts toward the passive health check of its backend.
+    """
     attempt = run.attempts[attempt_id]
     client = run.clients[run.requests[attempt.request_id].client_id]
     policy, backend_client = get_backend_policy(run, client), run.clients[attempt.client_id]
@@ -128,13 +135,13 @@ def evaluate_retry_policy(run: RunState, attempt_id: int, outcome: int) -> int:
         return 0
     if not policy.tries_all_backends:
         return client.max_retries
-    if client.dns_mode != DNS_API_DISCOVERY:
+    if client.dns_mode != DNS_MODE_API_DISCOVERY:
         return 0
     return (
         count_dns_records(
             tables_at(run.flow_tables_address),
-            client.address_list_id,
-            client.candidate_count,
+            client.dns_address_list_id,
+            client.backend_count,
             run.now_ps,
         )
         - 1
@@ -149,14 +156,17 @@ def select_nearest_address(run: RunState, attempt_id: int, default_index: int) -
     """
     attempt = run.attempts[attempt_id]
     client = run.clients[attempt.client_id]
-    network_row, tables = run.clients[client.active_row_id], tables_at(run.flow_tables_address)
+    network_row, tables = (
+        run.clients[client.current_network_client_id],
+        tables_at(run.flow_tables_address),
+    )
     if (
         not get_backend_policy(run, client).prefers_nearest_address
         or network_row.source_address == 0
     ):
         return default_index
-    first_dest_id, best_suffix_bits, tie_count = (
-        balancer_at(tables, network_row.address_list_id).first_dest_id,
+    first_dest_id, best_suffix_bits, tied_event_count = (
+        balancer_at(tables, network_row.dns_address_list_id).first_dest_id,
         NEVER,
         0,
     )
@@ -164,19 +174,21 @@ def select_nearest_address(run: RunState, attempt_id: int, default_index: int) -
         answer_index, chosen = 0, 0
         if scan:
             chosen = (
-                draw_uniform_int(run, attempt.key, ADDRESS_STREAM_KEY) * tie_count // DRAW_STEPS
+                draw_uniform_int(run, attempt.entity_key, NEAREST_ADDRESS_RANDOM_KEY)
+                * tied_event_count
+                // PROBABILITY_SCALE
             )
-        for candidate_index in range(network_row.candidate_count):
-            if not has_dns_record(tables, first_dest_id, candidate_index):
+        for backend_index in range(network_row.backend_count):
+            if not has_dns_record(tables, first_dest_id, backend_index):
                 continue
             bits = (
-                dest_at(tables, first_dest_id + candidate_index * DESTINATION_WIDTH).addr
+                dest_at(tables, first_dest_id + backend_index * DESTINATION_WIDTH).addr
                 ^ network_row.source_address
             ).bit_length()
             if scan == 0:
                 if bits < best_suffix_bits:
-                    best_suffix_bits, tie_count = bits, 0
-                tie_count += bits == best_suffix_bits
+                    best_suffix_bits, tied_event_count = bits, 0
+                tied_event_count += bits == best_suffix_bits
             elif bits == best_suffix_bits:
                 if chosen == 0:
                     return answer_index
@@ -186,15 +198,19 @@ def select_nearest_address(run: RunState, attempt_id: int, default_index: int) -
 
 
 def decide_conditional_call(run: RunState, attempt_id: int, call_index: int) -> bool:
-    """Draw whether a call is made. Start an asynchronous one; return True if it blocks."""
+    """Draw whether a request makes an optional call, and start it if it is asynchronous.
+
+    Returns:
+        True if the call is made and the request must wait for its response.
+    """
     attempt = run.attempts[attempt_id]
     client_id = get_route_work(run, attempt_id).first_client_id + call_index
     client = run.clients[client_id]
-    if client.call_probability < DRAW_STEPS:
-        steps = draw_uniform_int(run, attempt.key, SHARE_STREAM_KEY, call_index)
-        if run.uses_quasi_random:
-            client.call_draw_count += 1
-            steps = get_quasi_random_int(client.call_draw_count)
+    if client.call_probability < PROBABILITY_SCALE:
+        steps = draw_uniform_int(run, attempt.entity_key, OPTIONAL_CALL_RANDOM_KEY, call_index)
+        if run.uses_quasi_random_draws:
+            client.quasi_random_call_counter += 1
+            steps = get_quasi_random_int(client.quasi_random_call_counter)
         if steps >= client.call_probability:
             return False
     if not client.is_async:

@@ -26,14 +26,14 @@ def compute_load_score(run: RunState, core: CpuCore) -> int:
     )
 
 
-def count_threads(run: RunState, core: CpuCore, done_opcode: int) -> int:
+def count_threads(run: RunState, core: CpuCore, completion_opcode: int) -> int:
     """Count the runnable threads of a core whose work ends with this opcode."""
     thread_id, count = core.running_thread_id, 0
     if thread_id != NO_ROW:
-        count += run.threads[thread_id].done_opcode == done_opcode
+        count += run.threads[thread_id].completion_opcode == completion_opcode
     thread_id = core.first_waiting_id
     for _ in range(core.waiting_count):
-        count += run.threads[thread_id].done_opcode == done_opcode
+        count += run.threads[thread_id].completion_opcode == completion_opcode
         thread_id = run.threads[thread_id].next_waiting_id
     return count
 
@@ -71,10 +71,15 @@ def choose_background_core(run: RunState, node_id: int) -> int:
     return best
 
 
-def record_special_cpu_time(run: RunState, core: CpuCore, thread_id: int, cpu_ps: int) -> None:
+def record_background_or_dockerd_cpu(
+    run: RunState, core: CpuCore, thread_id: int, cpu_ps: int
+) -> None:
     """Add CPU time to a core's counters if a background thread or dockerd used it."""
-    done_opcode, resource = run.threads[thread_id].done_opcode, run.resources[core.resource_id]
-    if done_opcode == Opcode.BACKGROUND_WORK_DONE:
+    completion_opcode, resource = (
+        run.threads[thread_id].completion_opcode,
+        run.resources[core.counters_id],
+    )
+    if completion_opcode == Opcode.BACKGROUND_WORK_DONE:
         resource.background_cpu_ps += cpu_ps
-    elif done_opcode == Opcode.DOCKERD_WORK_DONE:
+    elif completion_opcode == Opcode.DOCKERD_WORK_DONE:
         resource.dockerd_cpu_ps += cpu_ps

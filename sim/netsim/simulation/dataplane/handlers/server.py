@@ -22,18 +22,24 @@ from netsim.simulation.dataplane.handlers.messages import (
     begin_transfer,
     push_worker_release,
 )
-from netsim.simulation.dataplane.handlers.opcodes import MessageKind, Opcode, RequestChoice
+from netsim.simulation.dataplane.handlers.opcodes import MessageKind, Opcode, RequestDecision
 from netsim.simulation.dataplane.handlers.requests import end_attempt
 from netsim.simulation.dataplane.handlers.tcp_send import accept_connection, get_route_set
-from netsim.simulation.dataplane.keys import EventPhase, KeyTag, derive_key
-from netsim.simulation.dataplane.tables import NEVER, AttemptKind, RouteWork, RunState, has_exited
+from netsim.simulation.dataplane.keys import ChildKeyKind, EventPhase, derive_key
+from netsim.simulation.dataplane.tables import (
+    NEVER,
+    AppRouteWork,
+    AttemptKind,
+    RunState,
+    has_exited,
+)
 
 
 def acquire_worker(run: RunState, attempt_id: int, op: int) -> None:
-    """Assign a worker to an attempt, or queue the attempt. Then run `op`."""
+    """Assign a server worker to an attempt and run `op`, or queue the attempt for one."""
     server_id = get_server_id(run, attempt_id)
     server = run.servers[server_id]
-    primitives.record_arrival(run, server.resource_id)
+    primitives.record_arrival(run, server.counters_id)
     worker_id = take_idle_worker(run, server_id)
     if worker_id != NO_ROW:
         assign_worker(run, worker_id, run.now_ps, attempt_id, op)
@@ -53,7 +59,7 @@ def take_idle_worker(run: RunState, server_id: int) -> int:
         return NO_ROW
     worker_id = primitives.allocate_row(run, run.workers)
     worker = run.workers[worker_id]
-    key = derive_key(server.key, KeyTag.WORKER, server.worker_count)
+    key = derive_key(server.entity_key, ChildKeyKind.WORKER, server.worker_count)
     worker.thread_id = create_thread(run, key, server.node_id, server.quota_id, server_id)
     worker.older_worker_id = server.newest_worker_id
     server.newest_worker_id = worker_id
@@ -64,7 +70,7 @@ def take_idle_worker(run: RunState, server_id: int) -> int:
 def assign_worker(
     run: RunState, worker_id: int, queued_at_ps: int, attempt_id: int, op: int
 ) -> None:
-    """Mark a worker as busy with an attempt, and push `op`."""
+    """Mark a server worker as busy with an attempt, and run the operation `op` next."""
     run.workers[worker_id].busy_since_ps = run.now_ps
     run.attempts[attempt_id].queued_at_ps = queued_at_ps
     run.attempts[attempt_id].worker_id = worker_id
@@ -76,7 +82,7 @@ def record_worker_wait(run: RunState, attempt_id: int) -> None:
     queued_at_ps = run.attempts[attempt_id].queued_at_ps
     primitives.record_wait(
         run,
-        run.servers[get_server_id(run, attempt_id)].resource_id,
+        run.servers[get_server_id(run, attempt_id)].counters_id,
         queued_at_ps,
         run.now_ps - queued_at_ps,
     )
@@ -86,10 +92,10 @@ def record_worker_wait(run: RunState, attempt_id: int) -> None:
 def release_worker(run: RunState, server_id: int, worker_id: int) -> None:
     """Give a worker to the next waiting attempt, or mark it as idle."""
     server = run.servers[server_id]
-    resource_id = server.resource_id
-    run.resources[resource_id].served_count += 1
+    counters_id = server.counters_id
+    run.resources[counters_id].served_count += 1
     worker = run.workers[worker_id]
-    primitives.record_busy_time(run, resource_id, worker.busy_since_ps, run.now_ps)
+    primitives.record_busy_time(run, counters_id, worker.busy_since_ps, run.now_ps)
     if server.waiting_attempts.head != NO_ROW:
         queued_at_ps, attempt_id, op = primitives.pop_front(run, server.waiting_attempts)
         assign_worker(run, worker_id, queued_at_ps, attempt_id, op)
@@ -109,7 +115,7 @@ def start_service(run: RunState, attempt_id: int, worker_id: int) -> None:
     )
     client, work = (
         get_client(run, attempt_id),
-        run.route_works[server.first_work_id + attempt.app_route_index],
+        run.route_works[server.first_route_work_id + attempt.app_route_index],
     )
     record_worker_wait(run, attempt_id)
     if attempt.kind == AttemptKind.DATAGRAM:
@@ -126,7 +132,11 @@ def start_service(run: RunState, attempt_id: int, worker_id: int) -> None:
         run, attempt_id, route_set.request_route_id, client.request_bytes, is_sender=False
     )
     work_ps = draw_duration_ps(
-        run, work.cpu_distribution, work.cpu_float_index, attempt.key, server.cpu_stream_key
+        run,
+        work.cpu_distribution,
+        work.cpu_parameters_offset,
+        attempt.entity_key,
+        server.cpu_time_random_key,
     )
     cost_ps += attribute_cpu_cost(run, attempt_id, LatencyComponent.APP_WORK, work_ps)
     if client.uses_tls:
@@ -140,15 +150,19 @@ def start_app_wait(run: RunState, attempt_id: int) -> None:
     """Draw the application's wait time, which uses no CPU, and schedule its end."""
     attempt = run.attempts[attempt_id]
     server = run.servers[get_server_id(run, attempt_id)]
-    work = run.route_works[server.first_work_id + attempt.app_route_index]
+    work = run.route_works[server.first_route_work_id + attempt.app_route_index]
     wait_ps = draw_duration_ps(
-        run, work.wait_distribution, work.wait_float_index, attempt.key, server.wait_stream_key
+        run,
+        work.wait_distribution,
+        work.wait_parameters_offset,
+        attempt.entity_key,
+        server.wait_time_random_key,
     )
     primitives.schedule_after(
         run,
         wait_ps,
         EventPhase.FINISH,
-        derive_key(attempt.key, KeyTag.WAIT, 0),
+        derive_key(attempt.entity_key, ChildKeyKind.WAIT, 0),
         Opcode.APP_WAIT_END,
         attempt_id,
     )
@@ -159,7 +173,7 @@ def finish_app_wait(run: RunState, attempt_id: int) -> None:
     if has_server_exited(run, attempt_id):
         return
     attribute_elapsed_time(run, attempt_id, LatencyComponent.APP_WAIT)
-    primitives.push_operation(run, Opcode.NEXT_CALLS, attempt_id)
+    primitives.push_operation(run, Opcode.START_NEXT_CALLS, attempt_id)
     if (
         get_route_work(run, attempt_id).call_count
         and not run.servers[get_server_id(run, attempt_id)].is_blocking
@@ -168,16 +182,22 @@ def finish_app_wait(run: RunState, attempt_id: int) -> None:
         run.attempts[attempt_id].worker_id = NO_ROW
 
 
-def get_route_work(run: RunState, attempt_id: int) -> RouteWork:
-    """Return the work that the server does for an attempt's application route."""
+def get_route_work(run: RunState, attempt_id: int) -> AppRouteWork:
+    """Return the CPU time, wait time and calls for the URL route that an attempt requests."""
     server = run.servers[get_server_id(run, attempt_id)]
-    return run.route_works[server.first_work_id + run.attempts[attempt_id].app_route_index]
+    return run.route_works[server.first_route_work_id + run.attempts[attempt_id].app_route_index]
 
 
 def is_blocking_call(run: RunState, attempt_id: int, call_index: int) -> bool:
-    """Return whether an attempt makes this call and blocks on it; see `route_choice`."""
+    """Return whether a request makes an optional downstream call and waits for its response."""
     return (
-        call_at(run.choice_code_address, run, RequestChoice.BLOCKING_CALL, attempt_id, call_index)
+        call_at(
+            run.request_choice_code_address,
+            run,
+            RequestDecision.DECIDE_CALL,
+            attempt_id,
+            call_index,
+        )
         != 0
     )
 
@@ -187,7 +207,7 @@ def start_next_calls(run: RunState, attempt_id: int) -> None:
     attempt, work = run.attempts[attempt_id], get_route_work(run, attempt_id)
     first, count = attempt.next_call_index, work.call_count
     if work.publish_queue_id != NO_ROW and not call_at(
-        run.queue_code_address, run, Opcode.NEXT_CALLS, attempt_id, work.publish_queue_id
+        run.queue_code_address, run, Opcode.START_NEXT_CALLS, attempt_id, work.publish_queue_id
     ):
         return  # The publisher is blocked until the queue has space.
     if work.has_conditional_calls:
@@ -250,11 +270,11 @@ def send_response(run: RunState, attempt_id: int) -> None:
     # The response exceeds the send buffer, so the worker writes it as the window opens.
     if size_bytes > run.send_buffer_bytes:
         transfer_id = begin_transfer(
-            run, attempt_id, size_bytes, KeyTag.RESPONSE, MessageKind.RESPONSE
+            run, attempt_id, size_bytes, ChildKeyKind.RESPONSE, MessageKind.RESPONSE
         )
         transfer = run.transfers[transfer_id]
         transfer.writer_thread_id = run.workers[attempt.worker_id].thread_id
-        transfer.holds_worker = 1
+        transfer.blocks_server_worker = 1
         transfer.reference_count += 1  # Held by the connection, even while no skb is in flight.
         run.connections[conn_id].blocking_transfer_id = transfer_id
         return

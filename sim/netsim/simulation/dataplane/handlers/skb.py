@@ -14,10 +14,10 @@ from netsim.simulation.dataplane.handlers.primitives import (
     release_transfer,
     schedule_event,
 )
-from netsim.simulation.dataplane.keys import EventPhase, KeyTag, derive_key
+from netsim.simulation.dataplane.keys import ChildKeyKind, EventPhase, derive_key
 from netsim.simulation.dataplane.tables import (
-    TRACKS_LATENCY,
-    UNTRACKED,
+    SKB_TRACKS_LATENCY,
+    SKB_TRACKS_NOTHING,
     HopRow,
     RouteRow,
     RunState,
@@ -25,22 +25,22 @@ from netsim.simulation.dataplane.tables import (
 )
 
 # A TCP segment ID is the skb's number within its transfer times this, plus its loss count.
-SEGMENT_ID_STEP = 64
+TRANSMISSION_IDS_PER_SKB = 64
 
 
-def make_segment_id(skb_number: int, loss_count: int) -> int:
-    """Return the ID of a TCP segment, which differs for each retransmission."""
-    return skb_number * SEGMENT_ID_STEP + loss_count
+def make_transmission_id(skb_number: int, loss_count: int) -> int:
+    """Return an ID for one transmission of a TCP segment. Each retransmission gets a new one."""
+    return skb_number * TRANSMISSION_IDS_PER_SKB + loss_count
 
 
-def get_skb_number(segment_id: int) -> int:
-    """Return the number of a segment within its transfer."""
-    return segment_id // SEGMENT_ID_STEP
+def get_skb_number(transmission_id: int) -> int:
+    """Return which skb of its message a transmission ID refers to."""
+    return transmission_id // TRANSMISSION_IDS_PER_SKB
 
 
-def get_loss_count(segment_id: int) -> int:
-    """Return how often a segment's data has been lost."""
-    return segment_id % SEGMENT_ID_STEP
+def get_loss_count(transmission_id: int) -> int:
+    """Return how often the data with this transmission ID was lost before."""
+    return transmission_id % TRANSMISSION_IDS_PER_SKB
 
 
 def create_skb(
@@ -52,9 +52,12 @@ def create_skb(
     owner_id: int,
     *,
     payload_bytes: int = 0,
-    segment_id: int = 0,
+    transmission_id: int = 0,
 ) -> int:
-    """Allocate an skb at the start of its route, take a reference to its owner, return its ID."""
+    """Allocate an skb at the start of a packet route, and return its ID.
+
+    The skb keeps its owner, such as a TCP transfer, from being freed while it is in flight.
+    """
     skb_id = run.skbs.free
     skb = run.skbs[skb_id]
     run.skbs.free = skb.route_id
@@ -64,17 +67,17 @@ def create_skb(
     skb.payload_bytes = payload_bytes
     mss_bytes = run.routes[route_id].mss_bytes
     skb.packet_count = 1 if payload_bytes <= mss_bytes else -(-payload_bytes // mss_bytes)
-    skb.key = key
+    skb.entity_key = key
     skb.flow_hash = flow_hash
     skb.last_packet_at_ps = run.now_ps
     skb.accounted_until_ps = run.now_ps
     skb.kind = kind
     skb.owner_id = owner_id
-    skb.transfer_bytes = payload_bytes
-    skb.segment_id = segment_id
+    skb.carried_or_acked_bytes = payload_bytes
+    skb.transmission_id = transmission_id
     # Only the packets that a request waits for contribute to its latency breakdown.
     tracks_latency = kind in (PacketKind.SYN, PacketKind.SYN_ACK, PacketKind.UDP, PacketKind.DATA)
-    skb.accounting = TRACKS_LATENCY if tracks_latency else UNTRACKED
+    skb.accounting = SKB_TRACKS_LATENCY if tracks_latency else SKB_TRACKS_NOTHING
     skb.interleaving = 0
     skb.gro_skb_count = 1
     if kind <= PacketKind.SYN_RESET:
@@ -92,7 +95,7 @@ def create_skb(
 def send_stream_packet(run: RunState, stream_id: int, number: int) -> None:
     """Send one packet of a constant-rate stream, and schedule the next."""
     stream = run.packet_streams[stream_id]
-    key = derive_key(stream.key, KeyTag.DATAGRAM, number)
+    key = derive_key(stream.entity_key, ChildKeyKind.DATAGRAM, number)
     next_packet_ps = run.now_ps + stream.gap_ps
     if next_packet_ps < stream.end_ps:
         schedule_event(
@@ -100,7 +103,7 @@ def send_stream_packet(run: RunState, stream_id: int, number: int) -> None:
             next_packet_ps,
             EventPhase.ARRIVAL,
             key,
-            Opcode.STREAM_PACKET,
+            Opcode.SEND_STREAM_PACKET,
             stream_id,
             number + 1,
         )
@@ -132,7 +135,7 @@ def free_skb(run: RunState, skb_id: int) -> None:
 
 
 def attribute_skb_time(run: RunState, skb_id: int, component: int, until_ps: int) -> None:
-    """Attribute an skb's time up to `until_ps` to a component, if the skb tracks its latency."""
+    """Add an skb's time up to `until_ps` to one component of its latency breakdown."""
     skb = run.skbs[skb_id]
     if skb.accounting and until_ps > skb.accounted_until_ps:
         run.skb_breakdowns[skb_id][component] += until_ps - skb.accounted_until_ps
@@ -160,7 +163,7 @@ def get_next_hop(run: RunState, skb: Skb) -> HopRow:
 
 
 def compute_hop_ps(run: RunState, hop: HopRow, payload_bytes: int, packets: int) -> int:
-    """Return the time of all stages of a hop. The last result is cached, because sizes repeat."""
+    """Return the processing time of an skb at one hop, summed over the hop's stages."""
     if hop.cached_payload_bytes == payload_bytes and hop.cached_packet_count == packets:
         return hop.cached_cost_ps
     total_ps = 0
@@ -192,11 +195,13 @@ def compute_contended_stage_ps(
 def compute_contended_hop_ps(
     run: RunState, hop: HopRow, payload_bytes: int, packets: int, extra_ps: int, other_cores: int
 ) -> int:
-    """Return the time of a hop under contention. `extra_ps` is added to its first stage."""
+    """Return an skb's processing time at a hop while other cores compete for shared locks."""
     total_ps, first = 0, hop.first_stage_id
     for stage_id in range(first, first + hop.stage_count):
         cost_ps = compute_stage_ps(run, stage_id, payload_bytes, packets) + extra_ps
-        total_ps += compute_contended_stage_ps(run, hop.location_id, stage_id, cost_ps, other_cores)
+        total_ps += compute_contended_stage_ps(
+            run, hop.link_or_node_id, stage_id, cost_ps, other_cores
+        )
         extra_ps = 0
     return total_ps
 
@@ -204,7 +209,7 @@ def compute_contended_hop_ps(
 def attribute_hop_stages(
     run: RunState, skb_id: int, hop: HopRow, time_ps: int, extra_ps: int, other_cores: int
 ) -> None:
-    """Attribute each stage of a hop to its component. `extra_ps` is added to the first stage."""
+    """Add the time of each processing stage at a hop to the skb's latency breakdown."""
     skb = run.skbs[skb_id]
     payload_bytes, packets, accounted_until_ps = (
         skb.payload_bytes,
@@ -220,7 +225,7 @@ def attribute_hop_stages(
         extra_ps = 0
         if hop.has_contention_cost:
             cost_ps = compute_contended_stage_ps(
-                run, hop.location_id, stage_id, cost_ps, other_cores
+                run, hop.link_or_node_id, stage_id, cost_ps, other_cores
             )
         time_ps += cost_ps
         if time_ps > accounted_until_ps:
@@ -230,7 +235,7 @@ def attribute_hop_stages(
 
 
 def forward_skb(run: RunState, skb_id: int, first_packet_at_ps: int) -> None:
-    """Schedule an skb's arrival at its next resource or destination. Delay hops need no event."""
+    """Move an skb along its route, and schedule its arrival at the next queue or its end."""
     skb = run.skbs[skb_id]
     route = run.routes[skb.route_id]
     payload_bytes, packets = skb.payload_bytes, skb.packet_count
@@ -239,7 +244,7 @@ def forward_skb(run: RunState, skb_id: int, first_packet_at_ps: int) -> None:
         hop = run.hops[hop_id]
         context = hop.context
         if context != StageContext.DELAY:
-            key = derive_key(skb.key, KeyTag.HOP, skb.next_hop_index)
+            key = derive_key(skb.entity_key, ChildKeyKind.HOP, skb.next_hop_index)
             if context == StageContext.LINK:
                 schedule_event(
                     run,
@@ -256,7 +261,7 @@ def forward_skb(run: RunState, skb_id: int, first_packet_at_ps: int) -> None:
                     skb.last_packet_at_ps,
                     EventPhase.ARRIVAL,
                     key,
-                    Opcode.RING_ARRIVAL,
+                    Opcode.RX_RING_ARRIVAL,
                     skb_id,
                     hop_id,
                 )
@@ -268,13 +273,13 @@ def forward_skb(run: RunState, skb_id: int, first_packet_at_ps: int) -> None:
         first_packet_at_ps += cost_ps + extra_ps
         skb.last_packet_at_ps += cost_ps + extra_ps
         skb.next_hop_index += 1
-    if skb.kind == PacketKind.STREAM and skb.last_packet_at_ps < run.batch_end_ps:
+    if skb.kind == PacketKind.STREAM and skb.last_packet_at_ps < run.advance_until_ps:
         run.packet_streams[
             skb.owner_id
         ].arrived_count += 1  # Nothing waits for it, so it needs no event.
         free_skb(run, skb_id)
         return
-    key = derive_key(skb.key, KeyTag.HOP, skb.next_hop_index)
+    key = derive_key(skb.entity_key, ChildKeyKind.HOP, skb.next_hop_index)
     schedule_event(
         run, skb.last_packet_at_ps, EventPhase.ARRIVAL, key, Opcode.SKB_DELIVERED, skb_id
     )

@@ -13,7 +13,7 @@ from netsim.network.linux.conntrack.layout import (
 from netsim.results.records.latency_components import COMPONENT_COUNT, LatencyComponent
 from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers.attempt import get_client, get_client_thread_id
-from netsim.simulation.dataplane.handlers.connect import reselect_entry_node
+from netsim.simulation.dataplane.handlers.connect import reselect_ingress_node
 from netsim.simulation.dataplane.handlers.cpu import start_cpu_work
 from netsim.simulation.dataplane.handlers.latency_breakdown import (
     attribute_message_cost,
@@ -33,7 +33,7 @@ from netsim.simulation.dataplane.handlers.primitives import (
 from netsim.simulation.dataplane.handlers.route_cache import find_route_set
 from netsim.simulation.dataplane.handlers.skb import compute_stage_ps, create_skb, forward_skb
 from netsim.simulation.dataplane.handlers.tcp_send import get_route_set, record_handshake_rtt
-from netsim.simulation.dataplane.keys import EventPhase, KeyTag, derive_key
+from netsim.simulation.dataplane.keys import ChildKeyKind, EventPhase, derive_key
 from netsim.simulation.dataplane.tables import (
     NO_FLOATING_VIP,
     ConnectionRow,
@@ -42,51 +42,57 @@ from netsim.simulation.dataplane.tables import (
     Skb,
 )
 
-ROUTES_MISSING = -9  # An extra verdict: Python must first build the routes to the chosen backend.
+VERDICT_ROUTES_NOT_CACHED = (
+    -9
+)  # An extra verdict: Python must first build the routes to the chosen backend.
 
 
 def track_syn(run: RunState, conn_id: int) -> int:
-    """Pass a SYN through IPVS and conntrack. Return `ACCEPTED` or a negative verdict."""
+    """Pass a SYN through IPVS and conntrack. Return `ACCEPTED`, or a negative drop reason."""
     if run.connections[conn_id].is_closed:
         return ACCEPTED
     verdict = select_backend(run, conn_id)
     if verdict != ACCEPTED:
         return verdict
     conn, route_set = run.connections[conn_id], get_route_set(run, conn_id)
-    conn.last_verdict = steps.track_connection(
+    conn.last_conntrack_verdict = steps.track_connection(
         tables_at(run.flow_tables_address),
         conn.flow_id,
         route_set.namespace_set_id,
         route_set.nat_space,
         run.now_ps,
     )
-    return conn.last_verdict
+    return conn.last_conntrack_verdict
 
 
 def select_backend(run: RunState, conn_id: int) -> int:
-    """Let IPVS choose the backend, if there is a VIP. Return `ACCEPTED` or a negative verdict."""
+    """Let IPVS choose a connection's backend. Return `ACCEPTED`, or a negative drop reason."""
     conn = run.connections[conn_id]
     client = run.clients[conn.client_id]
     if client.ipvs_mode:
-        candidate_index = steps.choose_destination(
+        backend_index = steps.choose_destination(
             tables_at(run.flow_tables_address), conn.flow_id, run.now_ps
         )
-        if candidate_index < 0:
-            conn.last_verdict = candidate_index
-            return candidate_index
-        route_set_id = find_route_set(run, conn.client_id, conn.entry_index, candidate_index)
+        if backend_index < 0:
+            conn.last_conntrack_verdict = backend_index
+            return backend_index
+        route_set_id = find_route_set(run, conn.client_id, conn.ingress_node_index, backend_index)
         if route_set_id == NO_ROW:
-            return ROUTES_MISSING
+            return VERDICT_ROUTES_NOT_CACHED
         conn.route_set_id = route_set_id
         # With IPsec, NICs can hash only the node addresses.
         conn.flow_hash = run.route_sets[route_set_id].esp_flow_hash or conn.flow_hash
     return ACCEPTED
 
 
-def balance_syn(run: RunState, skb: Skb) -> int:
-    """Choose the backend for a SYN at its entry node, reroute it, and return the verdict."""
+def choose_syn_backend(run: RunState, skb: Skb) -> int:
+    """Let IPVS on the ingress node choose a SYN's backend, and send the SYN there.
+
+    Returns:
+        `ACCEPTED`, or a negative code for the reason why the SYN cannot continue.
+    """
     conn_id = run.attempts[skb.owner_id].connection_id
-    if run.clients[run.connections[conn_id].client_id].is_balanced_at_sender:
+    if run.clients[run.connections[conn_id].client_id].is_backend_chosen_by_sender:
         return ACCEPTED
     verdict = track_syn(run, conn_id)
     if verdict >= 0:
@@ -96,7 +102,7 @@ def balance_syn(run: RunState, skb: Skb) -> int:
 
 def get_connect_failure(conn: ConnectionRow) -> int:
     """Return the `RequestOutcome` that explains why a connection could not be opened."""
-    verdict = conn.last_verdict
+    verdict = conn.last_conntrack_verdict
     if verdict in (NO_DESTINATION, DESTINATION_REMOVED):
         return RequestOutcome.NO_BACKEND
     if verdict == TABLE_FULL:
@@ -107,7 +113,12 @@ def get_connect_failure(conn: ConnectionRow) -> int:
 
 
 def start_syn(run: RunState, attempt_id: int, retry_count: int) -> bool:
-    """Start the CPU work to send or retransmit a SYN. False means a missing route."""
+    """Start the client thread's CPU work to send or retransmit a SYN.
+
+    Returns:
+        False if the packet route to the backend has not been built yet. The event loop then has
+        Python build it and repeats the operation.
+    """
     attempt = run.attempts[attempt_id]
     conn_id = attempt.connection_id
     conn = run.connections[conn_id]
@@ -115,14 +126,14 @@ def start_syn(run: RunState, attempt_id: int, retry_count: int) -> bool:
         return True
     client = run.clients[conn.client_id]
     if retry_count > 0 and run.vip_holder_id != NO_FLOATING_VIP and conn.flow_id >= 0:
-        if not reselect_entry_node(run, attempt_id, conn_id, client):
+        if not reselect_ingress_node(run, attempt_id, conn_id, client):
             return False
         if conn.flow_id < 0:
             push_operation(run, Opcode.END_ATTEMPT, attempt_id, RequestOutcome.PORTS_EXHAUSTED)
             return True
-    if client.is_balanced_at_sender:
+    if client.is_backend_chosen_by_sender:
         verdict = track_syn(run, conn_id)
-        if verdict == ROUTES_MISSING:
+        if verdict == VERDICT_ROUTES_NOT_CACHED:
             return False
         if verdict == NO_DESTINATION:
             push_operation(run, Opcode.END_ATTEMPT, attempt_id, RequestOutcome.NO_BACKEND)
@@ -145,16 +156,16 @@ def start_syn(run: RunState, attempt_id: int, retry_count: int) -> bool:
 
 
 def send_syn(run: RunState, attempt_id: int, retry_count: int, cpu_wait_ps: int) -> None:
-    """Put a SYN on its route, with the sending thread's time in its latency breakdown."""
+    """Create a SYN packet and start it on its way, after its thread has done the CPU work."""
     attempt = run.attempts[attempt_id]
     conn_id = attempt.connection_id
     route_id, flow_hash = (
         get_route_set(run, conn_id).syn_route_id,
         run.connections[conn_id].flow_hash,
     )
-    key = derive_key(attempt.key, KeyTag.SYN, retry_count)
+    key = derive_key(attempt.entity_key, ChildKeyKind.SYN, retry_count)
     skb_id = create_skb(
-        run, route_id, key, flow_hash, PacketKind.SYN, attempt_id, segment_id=retry_count
+        run, route_id, key, flow_hash, PacketKind.SYN, attempt_id, transmission_id=retry_count
     )
     if get_client_thread_id(run, attempt_id) >= 0:
         breakdown, route = run.skb_breakdowns[skb_id], run.routes[route_id]
@@ -178,7 +189,7 @@ def schedule_syn_retry(run: RunState, attempt_id: int, retry_count: int) -> None
     if retry_count >= run.max_syn_retries:
         push_operation(run, Opcode.END_ATTEMPT, attempt_id, get_connect_failure(conn))
         return
-    key = derive_key(attempt.key, KeyTag.RETRY, retry_count)
+    key = derive_key(attempt.entity_key, ChildKeyKind.RETRY, retry_count)
     time_ps = max(
         run.now_ps + 1, attempt.syn_sent_at_ps + (run.syn_timeout_ps << min(retry_count, 7))
     )
@@ -203,21 +214,21 @@ def schedule_syn_retry(run: RunState, attempt_id: int, retry_count: int) -> None
 
 def is_at_connection_limit(run: RunState, server: ServerRow) -> bool:
     """Return whether a task has reached its limit of open connections."""
-    if server.limits_id == NO_ROW:
+    if server.task_limits_id == NO_ROW:
         return False
-    limits = run.task_limits[server.limits_id]
+    limits = run.task_limits[server.task_limits_id]
     return (
         limits.max_open_connections > 0 and limits.open_connections >= limits.max_open_connections
     )
 
 
 def is_peer_silent(run: RunState, conn: ConnectionRow, server_id: int) -> bool:
-    """Return whether a SYN or datagram gets no reply at all. `server_id` may be `NO_ROW`."""
+    """Return whether the destination is unreachable, so that it does not even send an RST."""
     client = run.clients[conn.client_id]
     return client.disconnect_flags & DisconnectFlag.BLOCKS_PACKETS != 0 or (
         server_id != NO_ROW
         and run.servers[server_id].is_unreachable != 0
-        and not client.targets_node_address
+        and not client.connects_to_node_address
     )
 
 
@@ -225,7 +236,7 @@ def is_port_closed(run: RunState, attempt_id: int, conn: ConnectionRow, server: 
     """Return whether the server's kernel refuses a connection, or its published port moved."""
     has_port_moved = (
         run.clients[conn.client_id].disconnect_flags & DisconnectFlag.PUBLISHED_PORT != 0
-        and get_client(run, attempt_id).active_row_id == conn.client_id
+        and get_client(run, attempt_id).current_network_client_id == conn.client_id
     )
     return not server.is_listening or has_port_moved
 
@@ -238,7 +249,10 @@ def handle_syn(run: RunState, attempt_id: int, retry_count: int, skb_id: int) ->
     if conn.is_closed:
         return
     route_set = get_route_set(run, conn_id)
-    server_id, key = route_set.server_id, derive_key(attempt.key, KeyTag.SYN_ACK, retry_count)
+    server_id, key = (
+        route_set.server_id,
+        derive_key(attempt.entity_key, ChildKeyKind.SYN_ACK, retry_count),
+    )
     if is_peer_silent(run, conn, server_id):
         schedule_syn_retry(run, attempt_id, retry_count)
         return
@@ -253,7 +267,7 @@ def handle_syn(run: RunState, attempt_id: int, retry_count: int, skb_id: int) ->
                 conn.flow_hash,
                 PacketKind.SYN_RESET,
                 attempt_id,
-                segment_id=retry_count,
+                transmission_id=retry_count,
             )
             forward_skb(run, rst, run.now_ps)
             return
@@ -263,9 +277,9 @@ def handle_syn(run: RunState, attempt_id: int, retry_count: int, skb_id: int) ->
             schedule_syn_retry(run, attempt_id, retry_count)
             return
         server.accept_queue_length += 1
-        if server.limits_id != NO_ROW:
-            run.task_limits[server.limits_id].open_connections += 1
-        conn.server_epoch = server.process_epoch
+        if server.task_limits_id != NO_ROW:
+            run.task_limits[server.task_limits_id].open_connections += 1
+        conn.server_process_epoch = server.process_epoch
     conn.server_id = server_id
     conn.peer_state = PeerState.ALIVE
     timers.establish_connection(tables_at(run.flow_tables_address), conn.flow_id, run.now_ps)
@@ -276,7 +290,7 @@ def handle_syn(run: RunState, attempt_id: int, retry_count: int, skb_id: int) ->
         conn.flow_hash,
         PacketKind.SYN_ACK,
         attempt_id,
-        segment_id=retry_count,
+        transmission_id=retry_count,
     )
     copy_ints(run.skb_breakdowns[syn_ack], run.skb_breakdowns[skb_id], COMPONENT_COUNT)
     forward_skb(run, syn_ack, run.now_ps)

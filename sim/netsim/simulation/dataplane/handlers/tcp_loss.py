@@ -16,7 +16,11 @@ from netsim.simulation.dataplane.handlers.primitives import (
     push_operation,
     schedule_event,
 )
-from netsim.simulation.dataplane.handlers.skb import get_loss_count, get_skb_number, make_segment_id
+from netsim.simulation.dataplane.handlers.skb import (
+    get_loss_count,
+    get_skb_number,
+    make_transmission_id,
+)
 from netsim.simulation.dataplane.handlers.tcp_send import (
     compute_rto_ps,
     get_mss_bytes,
@@ -25,7 +29,7 @@ from netsim.simulation.dataplane.handlers.tcp_send import (
     send_segment,
     update_window_on_ack,
 )
-from netsim.simulation.dataplane.keys import EventPhase, KeyTag, derive_key
+from netsim.simulation.dataplane.keys import ChildKeyKind, EventPhase, derive_key
 from netsim.simulation.dataplane.tables import NEVER, RunState
 
 #: A segment that is lost more often gets a new number, because its ID holds only this many losses.
@@ -62,9 +66,9 @@ def handle_ack(
 
 
 def detect_loss(run: RunState, transfer_id: int) -> None:
-    """Move the oldest undetected loss to the retransmit queue, and reduce the window."""
+    """Let the sender notice its oldest loss: queue the retransmission and reduce the window."""
     transfer, mss_bytes = run.transfers[transfer_id], get_mss_bytes(run, transfer_id)
-    size_bytes, segment_id, sent_at_ps = pop_front(run, transfer.undetected_losses)
+    size_bytes, transmission_id, sent_at_ps = pop_front(run, transfer.undetected_losses)
     transfer.in_flight_bytes -= size_bytes
     in_flight_packets = -(-transfer.in_flight_bytes // mss_bytes)
     steps.on_loss(
@@ -72,24 +76,24 @@ def detect_loss(run: RunState, transfer_id: int) -> None:
         -(-size_bytes // mss_bytes),
         in_flight_packets,
         sent_at_ps,
-        get_loss_count(segment_id) > 1,
+        get_loss_count(transmission_id) > 1,
     )
-    append_entry(run, transfer.retransmit_queue, size_bytes, segment_id)
+    append_entry(run, transfer.retransmit_queue, size_bytes, transmission_id)
 
 
 def handle_lost_ack(
-    run: RunState, transfer_id: int, size_bytes: int, segment_id: int, sent_at_ps: int
+    run: RunState, transfer_id: int, size_bytes: int, transmission_id: int, sent_at_ps: int
 ) -> None:
     """Replace a dropped ACK with a cumulative one that arrives a round trip later."""
     transfer = run.transfers[transfer_id]
     time_ps = run.now_ps + run.connections[transfer.connection_id].handshake_rtt_ps
-    key = derive_key(transfer.key, KeyTag.LATE_ACK, get_skb_number(segment_id))
-    op = Opcode.LATE_RETRANSMIT_ACK if get_loss_count(segment_id) > 0 else Opcode.LATE_ACK
+    key = derive_key(transfer.entity_key, ChildKeyKind.LATE_ACK, get_skb_number(transmission_id))
+    op = Opcode.LATE_RETRANSMIT_ACK if get_loss_count(transmission_id) > 0 else Opcode.LATE_ACK
     schedule_event(run, time_ps, EventPhase.TIMEOUT, key, op, transfer_id, size_bytes, sent_at_ps)
 
 
 def record_lost_segment(
-    run: RunState, transfer_id: int, size_bytes: int, segment_id: int, sent_at_ps: int
+    run: RunState, transfer_id: int, size_bytes: int, transmission_id: int, sent_at_ps: int
 ) -> None:
     """Record a dropped segment for later detection, or fail the attempt after `tcp_retries2`."""
     transfer = run.transfers[transfer_id]
@@ -104,23 +108,23 @@ def record_lost_segment(
             RequestOutcome.MTU if conn.exceeded_mtu else RequestOutcome.TIMEOUT,
         )
         return
-    if get_loss_count(segment_id) == MAX_LOSS_COUNT:
+    if get_loss_count(transmission_id) == MAX_LOSS_COUNT:
         transfer.skb_count += 1
-        segment_id = make_segment_id(transfer.skb_count, 0)
-    append_entry(run, transfer.undetected_losses, size_bytes, segment_id + 1, sent_at_ps)
+        transmission_id = make_transmission_id(transfer.skb_count, 0)
+    append_entry(run, transfer.undetected_losses, size_bytes, transmission_id + 1, sent_at_ps)
     transfer.missing_bytes += size_bytes
     arm_retransmit_timer(run, transfer_id)
 
 
 def record_partial_loss(run: RunState, skb_id: int, packets: int, *, is_tail: bool) -> None:
-    """Record that some packets of an skb were lost. They become a segment of their own."""
+    """Record that some packets of an skb were lost, so that TCP later retransmits them."""
     skb = run.skbs[skb_id]
     transfer_id, size_bytes = skb.owner_id, packets * run.routes[skb.route_id].mss_bytes
     transfer = run.transfers[transfer_id]
     transfer.skb_count += 1
-    segment_id = make_segment_id(transfer.skb_count, get_loss_count(skb.segment_id))
+    transmission_id = make_transmission_id(transfer.skb_count, get_loss_count(skb.transmission_id))
     # A lost tail counts as sent later than the rest, whose ACK therefore does not reveal the loss.
-    record_lost_segment(run, transfer_id, size_bytes, segment_id, skb.sent_at_ps + is_tail)
+    record_lost_segment(run, transfer_id, size_bytes, transmission_id, skb.sent_at_ps + is_tail)
 
 
 def compute_rto_deadline_ps(run: RunState, transfer_id: int) -> int:
@@ -157,8 +161,8 @@ def arm_retransmit_timer(run: RunState, transfer_id: int) -> None:
     if time_ps >= transfer.timer_at_ps:
         return
     transfer.timer_at_ps = time_ps
-    transfer.timer_number += 1
-    key = derive_key(transfer.key, KeyTag.RETRY, transfer.timer_number)
+    transfer.timer_generation += 1
+    key = derive_key(transfer.entity_key, ChildKeyKind.RETRY, transfer.timer_generation)
     schedule_event(
         run,
         time_ps,
@@ -166,7 +170,7 @@ def arm_retransmit_timer(run: RunState, transfer_id: int) -> None:
         key,
         Opcode.RETRANSMIT_TIMER,
         transfer_id,
-        transfer.timer_number,
+        transfer.timer_generation,
     )
 
 
@@ -199,7 +203,7 @@ def reset_if_backend_removed(run: RunState, transfer_id: int) -> bool:
         tables_at(run.flow_tables_address), conn.flow_id, run.now_ps
     ):
         return False
-    key = derive_key(transfer.key, KeyTag.RESET, transfer.timer_number)
+    key = derive_key(transfer.entity_key, ChildKeyKind.RESET, transfer.timer_generation)
     schedule_event(
         run,
         run.now_ps + max(1, conn.handshake_rtt_ps),
@@ -212,10 +216,10 @@ def reset_if_backend_removed(run: RunState, transfer_id: int) -> bool:
     return True
 
 
-def handle_retransmit_timer(run: RunState, transfer_id: int, timer_number: int) -> None:
+def handle_retransmit_timer(run: RunState, transfer_id: int, timer_generation: int) -> None:
     """Send a tail loss probe, or handle a retransmission timeout. A stale timer is ignored."""
     transfer = run.transfers[transfer_id]
-    if timer_number != transfer.timer_number:
+    if timer_generation != transfer.timer_generation:
         return
     transfer.timer_at_ps = NEVER
     if (

@@ -32,13 +32,13 @@ from netsim.simulation.dataplane.handlers.skb import (
     forward_skb,
     get_loss_count,
     get_skb_number,
-    make_segment_id,
+    make_transmission_id,
 )
 from netsim.simulation.dataplane.handlers.tsq import is_throttled, pause_transfer
-from netsim.simulation.dataplane.keys import EventPhase, KeyTag, derive_key
+from netsim.simulation.dataplane.keys import ChildKeyKind, EventPhase, derive_key
 from netsim.simulation.dataplane.tables import (
     NEVER,
-    TRACKS_LATENCY_AND_TSQ,
+    SKB_TRACKS_LATENCY_AND_TSQ,
     UNSET,
     ConnectionRow,
     RouteRow,
@@ -65,7 +65,7 @@ def create_transfer(run: RunState, attempt_id: int, size_bytes: int, key: int, k
     transfer.connection_id = run.attempts[attempt_id].connection_id
     transfer.is_to_client = kind in (MessageKind.SERVER_HELLO, MessageKind.RESPONSE)
     transfer.size_bytes = max(1, size_bytes)
-    transfer.key = key
+    transfer.entity_key = key
     transfer.kind = kind
     transfer.attempt_id = attempt_id
     transfer.writer_thread_id = transfer.reader_thread_id = NO_ROW
@@ -125,7 +125,7 @@ def get_data_route(run: RunState, transfer_id: int) -> RouteRow:
 
 
 def get_route_set(run: RunState, conn_id: int) -> RouteSet:
-    """Return the route set of a connection."""
+    """Return the packet routes that a connection uses in both directions."""
     return run.route_sets[run.connections[conn_id].route_set_id]
 
 
@@ -135,7 +135,7 @@ def get_mss_bytes(run: RunState, transfer_id: int) -> int:
 
 
 def get_batch_packets(run: RunState, transfer_id: int) -> int:
-    """Return the packets per batch if a bulk flow's receiver cannot merge them, or else 0."""
+    """Return how many packets of a bulk flow are handled together, or 0 for whole skbs."""
     return (
         0
         if run.transfers[transfer_id].reader_thread_id == NO_ROW
@@ -230,7 +230,7 @@ def send_pending_data(run: RunState, transfer_id: int, *, is_new_write: bool) ->
 def compute_max_skb_bytes(
     run: RunState, transfer: TcpTransfer, window: CongestionState, mss_bytes: int
 ) -> int:
-    """Return the largest skb size: the TSO limit, or less for a long message on a slow flow."""
+    """Return the largest skb that TCP would build now, as limited by TSO and the pacing rate."""
     tso_bytes = run.max_skb_bytes // mss_bytes * mss_bytes
     if transfer.size_bytes <= tso_bytes:
         return tso_bytes
@@ -249,20 +249,24 @@ def fit_to_window(transfer: TcpTransfer, size_bytes: int, window_bytes: int, mss
 
 
 def retransmit(run: RunState, transfer_id: int, size_bytes: int) -> None:
-    """Retransmit the oldest lost segment. A part of it becomes a segment of its own."""
+    """Retransmit the oldest lost segment, or as much of it as the window allows."""
     transfer = run.transfers[transfer_id]
     entry = run.queue_entries[transfer.retransmit_queue.head]
-    segment_id = entry.second
+    transmission_id = entry.second
     if size_bytes < entry.first:
         entry.first -= size_bytes
         transfer.skb_count += 1
-        segment_id = make_segment_id(transfer.skb_count, get_loss_count(segment_id))
+        transmission_id = make_transmission_id(transfer.skb_count, get_loss_count(transmission_id))
     else:
         pop_front(run, transfer.retransmit_queue)
     transfer.missing_bytes -= size_bytes
     transfer.in_flight_bytes += size_bytes
     send_segment(
-        run, transfer_id, size_bytes, get_skb_number(segment_id), get_loss_count(segment_id)
+        run,
+        transfer_id,
+        size_bytes,
+        get_skb_number(transmission_id),
+        get_loss_count(transmission_id),
     )
 
 
@@ -275,7 +279,11 @@ def compute_thread_cost_ps(
     *,
     continues_syscall: bool,
 ) -> int:
-    """Return the CPU time of thread stages for an skb. A continued call skips their fixed costs."""
+    """Return the CPU time that a thread needs to send or receive one skb.
+
+    If the skb is handled within the same system call as the previous one, the fixed costs are
+    skipped.
+    """
     packets, cost_ps = max(1, -(-size_bytes // route.mss_bytes)), 0
     for stage_id in range(first_stage_id, first_stage_id + stage_count):
         cost_ps += compute_stage_ps(run, stage_id, size_bytes, packets)
@@ -297,10 +305,12 @@ def start_skb_write(
     transfer.is_writing = 1
     transfer.writing_skb_number = transfer.skb_count
     route = get_data_route(run, transfer_id)
-    continues_skb = get_batch_packets(run, transfer_id) > 0 and transfer.gso_remaining_bytes > 0
+    continues_skb = (
+        get_batch_packets(run, transfer_id) > 0 and transfer.current_gso_skb_bytes_left > 0
+    )
     if not continues_skb:
-        transfer.gso_remaining_bytes = gso_bytes
-    transfer.gso_remaining_bytes -= size_bytes
+        transfer.current_gso_skb_bytes_left = gso_bytes
+    transfer.current_gso_skb_bytes_left -= size_bytes
     cost_ps = compute_thread_cost_ps(
         run,
         route,
@@ -333,7 +343,7 @@ def finish_skb_write(run: RunState, transfer_id: int, size_bytes: int) -> bool:
 def send_segment(
     run: RunState, transfer_id: int, size_bytes: int, skb_number: int, loss_count: int
 ) -> None:
-    """Put a data segment on its route, and save what rate sampling needs for its ACK."""
+    """Create the skb for one TCP data segment, and start it on its way to the receiver."""
     transfer = run.transfers[transfer_id]
     conn_id = transfer.connection_id
     conn = run.connections[conn_id]
@@ -341,8 +351,8 @@ def send_segment(
         return
     route_set = get_route_set(run, conn_id)
     route_id = route_set.response_route_id if transfer.is_to_client else route_set.request_route_id
-    segment_id = make_segment_id(skb_number, loss_count)
-    key = derive_key(transfer.key, KeyTag.SKB, segment_id)
+    transmission_id = make_transmission_id(skb_number, loss_count)
+    key = derive_key(transfer.entity_key, ChildKeyKind.SKB, transmission_id)
     skb_id = create_skb(
         run,
         route_id,
@@ -351,11 +361,11 @@ def send_segment(
         PacketKind.DATA,
         transfer_id,
         payload_bytes=size_bytes,
-        segment_id=segment_id,
+        transmission_id=transmission_id,
     )
     if transfer.tsq_limit_bytes > 0:
         transfer.tsq_queued_bytes += size_bytes
-        run.skbs[skb_id].accounting = TRACKS_LATENCY_AND_TSQ
+        run.skbs[skb_id].accounting = SKB_TRACKS_LATENCY_AND_TSQ
     window = get_window(run, transfer_id)
     sent_at_ps = steps.on_send(window, run.now_ps, transfer.in_flight_bytes == size_bytes)
     run.skbs[skb_id].sent_at_ps = sent_at_ps
@@ -401,7 +411,7 @@ def update_window_on_ack(
 def load_rate_snapshot(
     run: RunState, window: CongestionState, sent_at_ps: int, rtt_ps: int
 ) -> None:
-    """Load the delivery rate snapshot of an acknowledged skb, and discard all older ones."""
+    """Restore the delivery counters from when an acknowledged skb was sent, for BBR."""
     window.prior_delivered = UNSET
     while (
         window.rate_snapshots.head != NO_ROW
@@ -416,7 +426,7 @@ def load_rate_snapshot(
 
 
 def acknowledge_segment(
-    run: RunState, transfer_id: int, size_bytes: int, segment_id: int, sent_at_ps: int
+    run: RunState, transfer_id: int, size_bytes: int, transmission_id: int, sent_at_ps: int
 ) -> bool:
     """Acknowledge a received segment, and return whether it completes the message."""
     transfer = run.transfers[transfer_id]
@@ -430,11 +440,17 @@ def acknowledge_segment(
             if transfer.is_to_client
             else route_set.request_ack_route_id
         )
-        key = derive_key(transfer.key, KeyTag.ACK, get_skb_number(segment_id))
+        key = derive_key(transfer.entity_key, ChildKeyKind.ACK, get_skb_number(transmission_id))
         skb_id = create_skb(
-            run, route_id, key, conn.flow_hash, PacketKind.ACK, transfer_id, segment_id=segment_id
+            run,
+            route_id,
+            key,
+            conn.flow_hash,
+            PacketKind.ACK,
+            transfer_id,
+            transmission_id=transmission_id,
         )
-        run.skbs[skb_id].transfer_bytes = size_bytes
+        run.skbs[skb_id].carried_or_acked_bytes = size_bytes
         run.skbs[skb_id].sent_at_ps = sent_at_ps
         forward_skb(run, skb_id, run.now_ps)
         return False
@@ -448,7 +464,7 @@ def acknowledge_segment(
             size_bytes,
             sent_at_ps,
             UNSET,
-            was_retransmitted=get_loss_count(segment_id) > 0,
+            was_retransmitted=get_loss_count(transmission_id) > 0,
         )
     transfer.in_flight_bytes -= size_bytes
     return is_complete
@@ -469,8 +485,8 @@ def detach_from_server(run: RunState, conn: ConnectionRow) -> None:
         run.servers[conn.server_id].accept_queue_length -= 1
     if run.task_limits.rows > 0 and conn.server_id != NO_ROW:
         server = run.servers[conn.server_id]
-        if server.limits_id != NO_ROW and conn.server_epoch == server.process_epoch:
-            run.task_limits[server.limits_id].open_connections -= 1
+        if server.task_limits_id != NO_ROW and conn.server_process_epoch == server.process_epoch:
+            run.task_limits[server.task_limits_id].open_connections -= 1
 
 
 def close_gracefully(run: RunState, conn_id: int) -> None:
@@ -496,16 +512,16 @@ def send_fin(run: RunState, conn_id: int, side: int) -> None:
     route_id = (
         route_set.request_ack_route_id if side == SERVER_FIN else route_set.response_ack_route_id
     )
-    key = derive_key(conn.key, KeyTag.FIN, side)
+    key = derive_key(conn.entity_key, ChildKeyKind.FIN, side)
     skb_id = create_skb(
-        run, route_id, key, conn.flow_hash, PacketKind.FIN, conn_id, segment_id=side
+        run, route_id, key, conn.flow_hash, PacketKind.FIN, conn_id, transmission_id=side
     )
     run.skbs[skb_id].packet_count = 1 if side == SERVER_FIN else 3
     forward_skb(run, skb_id, run.now_ps)
 
 
 def close_connection(run: RunState, conn_id: int) -> None:
-    """Mark a connection as closed, update the flow tables, and abort any blocked response."""
+    """Mark a connection as closed, tell conntrack, and abort a response that is being written."""
     conn = run.connections[conn_id]
     if conn.is_closed:
         return
@@ -522,8 +538,8 @@ def close_connection(run: RunState, conn_id: int) -> None:
             CLOSED_BY_SERVER if is_closed_by_server else 0,
         )
     transfer_id = conn.blocking_transfer_id
-    if transfer_id != NO_ROW and run.transfers[transfer_id].holds_worker:
-        key = derive_key(run.transfers[transfer_id].key, KeyTag.ABORT, 0)
+    if transfer_id != NO_ROW and run.transfers[transfer_id].blocks_server_worker:
+        key = derive_key(run.transfers[transfer_id].entity_key, ChildKeyKind.ABORT, 0)
         schedule_event(
             run,
             run.now_ps + conn.handshake_rtt_ps // 2 + 1,

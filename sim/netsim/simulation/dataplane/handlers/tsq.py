@@ -9,8 +9,8 @@ from netsim.network.linux.congestion import steps
 from netsim.network.linux.congestion.window import CongestionState
 from netsim.simulation.dataplane.handlers.opcodes import Opcode
 from netsim.simulation.dataplane.handlers.primitives import append_entry, pop_front, schedule_event
-from netsim.simulation.dataplane.keys import EventPhase, KeyTag, derive_key
-from netsim.simulation.dataplane.tables import TRACKS_LATENCY, RunState
+from netsim.simulation.dataplane.keys import ChildKeyKind, EventPhase, derive_key
+from netsim.simulation.dataplane.tables import SKB_TRACKS_LATENCY, RunState
 
 
 def pause_transfer(run: RunState, transfer_id: int, until_ps: int) -> None:
@@ -19,11 +19,11 @@ def pause_transfer(run: RunState, transfer_id: int, until_ps: int) -> None:
     if not transfer.is_paused:
         transfer.is_paused = 1
         transfer.pause_count += 1
-        key = derive_key(transfer.key, KeyTag.PACE, transfer.pause_count)
+        key = derive_key(transfer.entity_key, ChildKeyKind.PACE, transfer.pause_count)
         schedule_event(run, until_ps, EventPhase.TIMEOUT, key, Opcode.RESUME_TRANSFER, transfer_id)
 
 
-def resume_after_nic(run: RunState, transfer_id: int, time_ps: int) -> None:
+def resume_when_skb_reaches_nic(run: RunState, transfer_id: int, time_ps: int) -> None:
     """Schedule the resumption of a transfer that was waiting for an skb to reach the NIC."""
     transfer = run.transfers[transfer_id]
     if transfer.is_waiting_for_nic:
@@ -71,14 +71,14 @@ def record_nic_departure(run: RunState, skb_id: int, time_ps: int) -> None:
     skb = run.skbs[skb_id]
     transfer_id = skb.owner_id
     transfer = run.transfers[transfer_id]
-    skb.accounting = TRACKS_LATENCY
-    append_entry(run, transfer.tsq_departures, time_ps, skb.transfer_bytes)
-    resume_after_nic(run, transfer_id, time_ps)
+    skb.accounting = SKB_TRACKS_LATENCY
+    append_entry(run, transfer.tsq_departures, time_ps, skb.carried_or_acked_bytes)
+    resume_when_skb_reaches_nic(run, transfer_id, time_ps)
 
 
 def release_dropped_bytes(run: RunState, skb_id: int) -> None:
     """Release the TSQ bytes of an skb that was dropped inside its sender's host."""
     skb = run.skbs[skb_id]
     transfer_id = skb.owner_id
-    run.transfers[transfer_id].tsq_queued_bytes -= skb.transfer_bytes
-    resume_after_nic(run, transfer_id, run.now_ps + 1)
+    run.transfers[transfer_id].tsq_queued_bytes -= skb.carried_or_acked_bytes
+    resume_when_skb_reaches_nic(run, transfer_id, run.now_ps + 1)

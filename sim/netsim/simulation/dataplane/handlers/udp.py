@@ -5,7 +5,7 @@ selects a backend. Later datagrams follow the entries (`netsim.network.linux.con
 even to a task that has exited. One thread sends for each socket. At the receiver, a datagram waits
 in the socket's buffer until a worker takes it.
 
-A socket resolves the name once. If the external load balancer stops using its entry node, the
+A socket resolves the name once. If the external load balancer stops using its ingress node, the
 socket starts a new flow through another node, as a proxy in front of a swarm would.
 """
 
@@ -49,21 +49,21 @@ from netsim.simulation.dataplane.handlers.primitives import (
     record_arrival,
     record_drop,
 )
-from netsim.simulation.dataplane.handlers.requests import create_single_attempt, end_attempt
+from netsim.simulation.dataplane.handlers.requests import create_unretried_request, end_attempt
 from netsim.simulation.dataplane.handlers.server import finish_datagram
 from netsim.simulation.dataplane.handlers.skb import create_skb, forward_skb, get_next_hop
 from netsim.simulation.dataplane.handlers.tcp_handshake import (
-    ROUTES_MISSING,
+    VERDICT_ROUTES_NOT_CACHED,
     get_connect_failure,
     is_peer_silent,
     is_port_closed,
     select_backend,
 )
 from netsim.simulation.dataplane.handlers.tcp_send import get_route_set
-from netsim.simulation.dataplane.keys import KeyTag, derive_key
+from netsim.simulation.dataplane.keys import ChildKeyKind, derive_key
 from netsim.simulation.dataplane.tables import (
-    DNS_NONE,
-    IPVS_ROUTING_MESH,
+    DNS_MODE_NONE,
+    IPVS_MODE_ROUTING_MESH,
     NEVER,
     AttemptKind,
     ConnectionRow,
@@ -81,12 +81,12 @@ def get_socket(run: RunState, attempt_id: int) -> UdpSocket:
 def create_datagram(run: RunState, workload_id: int, index: int) -> int:
     """Create a datagram and queue it. Return its request ID, or `NO_ROW` if the client is down."""
     workload = run.workloads[workload_id]
-    socket_id = run.int_lists[workload.sockets_offset + index % workload.flow_count]
+    socket_id = run.int_lists[workload.socket_list_offset + index % workload.flow_count]
     socket = run.udp_sockets[socket_id]
     if has_exited(run.clients[socket.client_id].process_epoch):
         return NO_ROW
-    key = derive_key(workload.key, KeyTag.ARRIVAL, index)
-    attempt_id = create_single_attempt(
+    key = derive_key(workload.entity_key, ChildKeyKind.ARRIVAL, index)
+    attempt_id = create_unretried_request(
         run, socket.client_id, key, workload_id, index, AttemptKind.DATAGRAM
     )
     run.attempts[attempt_id].socket_id = socket_id
@@ -105,53 +105,57 @@ def send_next_datagram(run: RunState, socket: UdpSocket) -> None:
         )
 
 
-def has_left_rotation(run: RunState, conn_id: int) -> bool:
+def has_flow_node_left_rotation(run: RunState, conn_id: int) -> bool:
     """Return whether the external load balancer has stopped using a flow's node or host port."""
     conn = run.connections[conn_id]
     client = run.clients[conn.client_id]
-    if client.port_owner_key >= 0:
+    if client.ephemeral_port_owner_key >= 0:
         return False
-    if client.entry_node_count > 0:
-        return not is_in_rotation(run, client.entry_nodes_offset, conn.entry_index)
+    if client.ingress_node_count > 0:
+        return not is_in_rotation(run, client.ingress_node_list_offset, conn.ingress_node_index)
     if not client.uses_host_port:
         return False
-    if client.address_list_id != NO_ROW and not is_destination_available(
-        tables_at(run.flow_tables_address), client.address_list_id, conn.candidate_index, run.now_ps
+    if client.dns_address_list_id != NO_ROW and not is_destination_available(
+        tables_at(run.flow_tables_address),
+        client.dns_address_list_id,
+        conn.backend_index,
+        run.now_ps,
     ):
         return True
-    return not is_in_rotation(run, client.entry_nodes_offset, conn.candidate_index)
+    return not is_in_rotation(run, client.ingress_node_list_offset, conn.backend_index)
 
 
 def track_udp_flow(run: RunState, conn_id: int) -> int:
-    """Pass a datagram through conntrack and IPVS, and return the verdict.
+    """Pass a datagram through conntrack and IPVS, and create the entries for a new flow.
 
-    `NO_ENTRY` means that it has created the flow's entries. A negative verdict drops it, except for
-    `ROUTES_MISSING`.
+    Returns:
+        `ACCEPTED` for a known flow, `NO_ENTRY` for a new one, or a negative code for the reason why
+        the datagram cannot continue.
     """
     conn, tables = run.connections[conn_id], tables_at(run.flow_tables_address)
     if conn.is_closed:
         return ACCEPTED
     entry_verdict = match_datagram(tables, conn.flow_id, run.now_ps)
     if entry_verdict == NO_ENTRY:
-        if run.now_ps < conn.untranslated_until_ps:
-            conn.untranslated_until_ps = run.now_ps + timer_list_at(tables, UDP_ACTIVE).timeout_ps
+        if run.now_ps < conn.bypasses_nat_until_ps:
+            conn.bypasses_nat_until_ps = run.now_ps + timer_list_at(tables, UDP_ACTIVE).timeout_ps
             return NO_DESTINATION
         verdict = select_backend(run, conn_id)
         if verdict != ACCEPTED:
             if verdict == NO_DESTINATION and conn.server_phase == ServerPhase.IDLE:
-                add_untranslated_entry(run, conn)
+                add_conntrack_entry_without_nat(run, conn)
             return verdict
         route_set = get_route_set(run, conn_id)
         verdict = track_datagram(
             tables, conn.flow_id, route_set.namespace_set_id, route_set.nat_space, run.now_ps
         )
-        conn.last_verdict = verdict
+        conn.last_conntrack_verdict = verdict
         return NO_ENTRY if verdict == ACCEPTED else verdict
-    conn.last_verdict = entry_verdict
+    conn.last_conntrack_verdict = entry_verdict
     return entry_verdict
 
 
-def add_untranslated_entry(run: RunState, conn: ConnectionRow) -> None:
+def add_conntrack_entry_without_nat(run: RunState, conn: ConnectionRow) -> None:
     """Add a conntrack entry without NAT for a flow to a routing mesh port that has no tasks.
 
     NAT rules apply only to new entries, so the flow misses the service for as long as it keeps
@@ -159,18 +163,22 @@ def add_untranslated_entry(run: RunState, conn: ConnectionRow) -> None:
     """
     tables = tables_at(run.flow_tables_address)
     balancer_id = flow_at(tables, conn.flow_id).balancer_id
-    if run.clients[conn.client_id].ipvs_mode == IPVS_ROUTING_MESH and not has_vip_record(
+    if run.clients[conn.client_id].ipvs_mode == IPVS_MODE_ROUTING_MESH and not has_vip_record(
         tables, balancer_id, run.now_ps
     ):
-        conn.untranslated_until_ps = run.now_ps + timer_list_at(tables, UDP_ACTIVE).timeout_ps
+        conn.bypasses_nat_until_ps = run.now_ps + timer_list_at(tables, UDP_ACTIVE).timeout_ps
 
 
-def balance_datagram(run: RunState, skb_id: int) -> int:
-    """Choose the backend for a datagram at its entry node, reroute it, and return the verdict."""
+def choose_datagram_backend(run: RunState, skb_id: int) -> int:
+    """Let IPVS on the ingress node choose a datagram's backend, and send it there.
+
+    Returns:
+        The same code as `track_udp_flow`. A negative one means that the datagram cannot continue.
+    """
     skb = run.skbs[skb_id]
     attempt = run.attempts[skb.owner_id]
     conn = run.connections[attempt.connection_id]
-    if run.clients[conn.client_id].is_balanced_at_sender:
+    if run.clients[conn.client_id].is_backend_chosen_by_sender:
         return ACCEPTED
     verdict = track_udp_flow(run, attempt.connection_id)
     if verdict < 0:
@@ -183,11 +191,16 @@ def balance_datagram(run: RunState, skb_id: int) -> int:
 
 
 def open_udp_flow(run: RunState, attempt_id: int) -> bool:
-    """Resolve a socket's target at no cost, and create its flow. False means a missing route."""
+    """Resolve a UDP socket's target, and allocate its source port and conntrack flow.
+
+    Returns:
+        False if the packet route to the backend has not been built yet. The event loop then has
+        Python build it and repeats the operation.
+    """
     attempt, socket = run.attempts[attempt_id], get_socket(run, attempt_id)
     client, slot = run.clients[socket.client_id], run.pool_slots[socket.slot_id]
-    if client.dns_mode != DNS_NONE:
-        disconnect_flags = run.clients[client.resolved_row_id].disconnect_flags
+    if client.dns_mode != DNS_MODE_NONE:
+        disconnect_flags = run.clients[client.next_network_client_id].disconnect_flags
         if disconnect_flags & DisconnectFlag.BLOCKS_DNS or not pick_dns_address(run, attempt_id):
             end_attempt(run, attempt_id, RequestOutcome.DNS)
             return True
@@ -199,18 +212,23 @@ def open_udp_flow(run: RunState, attempt_id: int) -> bool:
         conn = run.connections[slot.connection_id]
         conn.is_accepted = 1
         conn.attempt_id = NO_ROW  # All datagrams of the socket share the flow.
-        conn.untranslated_until_ps = -NEVER
+        conn.bypasses_nat_until_ps = -NEVER
     return True
 
 
 def start_datagram_send(run: RunState, attempt_id: int) -> bool:
-    """Start to send a socket's first datagram. False means a missing route."""
+    """Start to send the oldest unsent datagram of a socket.
+
+    Returns:
+        False if the packet route to the backend has not been built yet. The event loop then has
+        Python build it and repeats the operation.
+    """
     attempt, socket = run.attempts[attempt_id], get_socket(run, attempt_id)
     attribute_elapsed_time(run, attempt_id, LatencyComponent.QUEUE_CONNECTION)
     if socket.slot_id == NO_ROW:
         socket.slot_id = create_slot(run, socket.client_id, socket.number)
     slot = run.pool_slots[socket.slot_id]
-    if slot.connection_id != NO_ROW and has_left_rotation(run, slot.connection_id):
+    if slot.connection_id != NO_ROW and has_flow_node_left_rotation(run, slot.connection_id):
         clear_slot_connection(run, slot)
     if slot.connection_id == NO_ROW:
         if not open_udp_flow(run, attempt_id):
@@ -224,9 +242,9 @@ def start_datagram_send(run: RunState, attempt_id: int) -> bool:
         attempt.connection_id = conn_id
         conn.reference_count += 1
     is_first_datagram = conn.server_phase == ServerPhase.IDLE
-    if run.clients[conn.client_id].is_balanced_at_sender:
+    if run.clients[conn.client_id].is_backend_chosen_by_sender:
         verdict = track_udp_flow(run, conn_id)
-        if verdict == ROUTES_MISSING:
+        if verdict == VERDICT_ROUTES_NOT_CACHED:
             return False
         if verdict < 0:
             send_next_datagram(run, socket)
@@ -246,7 +264,7 @@ def start_datagram_send(run: RunState, attempt_id: int) -> bool:
 
 
 def start_send_syscall(run: RunState, attempt_id: int, thread_id: int, route_id: int) -> None:
-    """Start the CPU work of the send call. External clients have none."""
+    """Start the CPU work of a `sendmsg` call. An external client sends without any delay."""
     if thread_id == NO_ROW:
         emit_datagram(run, attempt_id, route_id)
         return
@@ -262,7 +280,7 @@ def emit_datagram(run: RunState, attempt_id: int, route_id: int) -> None:
     attempt, socket = run.attempts[attempt_id], get_socket(run, attempt_id)
     attribute_cpu_wait(run, attempt_id)
     key, flow_hash = (
-        derive_key(attempt.key, KeyTag.SKB, 0),
+        derive_key(attempt.entity_key, ChildKeyKind.SKB, 0),
         run.connections[attempt.connection_id].flow_hash,
     )
     skb_id = create_skb(
@@ -305,16 +323,16 @@ def receive_datagram(run: RunState, skb_id: int) -> None:
     ):
         server.udp_buffered_bytes += size_bytes
         attempt.truesize_bytes = size_bytes
-        attempt.receiver_epoch = server.process_epoch
+        attempt.receiver_process_epoch = server.process_epoch
         push_operation(run, Opcode.ACQUIRE_WORKER, attempt_id)
     else:
-        record_arrival(run, server.resource_id)
-        record_drop(run, server.resource_id)
+        record_arrival(run, server.counters_id)
+        record_drop(run, server.counters_id)
         end_attempt(run, attempt_id, RequestOutcome.BUFFER_FULL)
 
 
 def fail_dropped_datagram(run: RunState, skb_id: int, cause: int) -> None:
-    """Fail a dropped datagram with the outcome that matches its `DropCause` and hop."""
+    """Count a dropped datagram as failed, with an error that says where it was lost."""
     skb = run.skbs[skb_id]
     attempt_id = skb.owner_id
     if cause == DropCause.SILENT:

@@ -3,5 +3,5 @@
 Read `topology` first: it creates the `resources`, each `server` and each `client`. `builder` turns
 them into rows, with help from `machine_rows` and `workloads`. `flow_tables` sets up conntrack and
 IPVS. Routes are built when a connection first needs them: `connection_routes` lists their stages,
-`route_patterns` generalizes them to similar nodes, and `route_rows` stores them.
+`route_templates` generalizes them to similar nodes, and `route_rows` stores them.
 """

@@ -26,15 +26,19 @@ from netsim.scenario.schema.work import DISCOVER_ONCE, Distribution
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.commands import AddressHolder
 from netsim.simulation.dataplane.keys import hash_name
-from netsim.simulation.dataplane.random_streams import DRAW_STEPS, DistributionKind, make_stream_key
-from netsim.simulation.dataplane.setup.client import Client, RequestSettings
+from netsim.simulation.dataplane.random_streams import (
+    PROBABILITY_SCALE,
+    DistributionKind,
+    make_stream_key,
+)
+from netsim.simulation.dataplane.setup.client import RequestSettings, SimulatedClient
 from netsim.simulation.dataplane.setup.machine_rows import add_links, add_nodes
 from netsim.simulation.dataplane.setup.packet_stream import PacketStream
 from netsim.simulation.dataplane.setup.resources import SimulatedResource
-from netsim.simulation.dataplane.setup.route_patterns import RoutePatternBuilder
 from netsim.simulation.dataplane.setup.route_rows import RouteTables
+from netsim.simulation.dataplane.setup.route_templates import RouteTemplateBuilder
 from netsim.simulation.dataplane.setup.row_buffer import RowBuffer, RowCells, encode_optional
-from netsim.simulation.dataplane.setup.server import Server
+from netsim.simulation.dataplane.setup.server import SimulatedServer
 from netsim.simulation.dataplane.setup.topology import Topology
 from netsim.simulation.dataplane.setup.workloads import WorkloadSources
 
@@ -64,7 +68,7 @@ class TableBuilder:
         self.task_limit_ids: dict[str, int] = {}  # By task.
         self.message_queues = RowBuffer(tables.MessageQueue)
         self.queue_ids: dict[tuple[str, str], int] = {}  # By queue and broker task.
-        self.route_works = RowBuffer(tables.RouteWork)
+        self.route_works = RowBuffer(tables.AppRouteWork)
         self.shared_work_ids: dict[int, int] = {}  # By the `id` of a service's spec.
         self.server_templates: dict[tuple[str, int, int], RowCells] = {}
         self.cpu_quotas = RowBuffer(tables.CpuQuota)
@@ -84,11 +88,11 @@ class TableBuilder:
         self.server_ids = {name: i for i, name in enumerate(topology.servers)}
         self.link_ids: dict[str, int] = {}
         self.route_tables = RouteTables(self.node_ids, self.link_ids)
-        self.patterns = RoutePatternBuilder(proxy(self))  # A proxy avoids a reference cycle.
+        self.templates = RouteTemplateBuilder(proxy(self))  # A proxy avoids a reference cycle.
         self._shared_list_offsets: dict[tuple[str, tuple[str, ...]], int] = {}
-        self.client_and_network_by_row: list[tuple[Client, str]] = []
-        self.client_ids_by_network: dict[tuple[Client, str], int] = {}
-        self.client_ids: dict[Client, int] = {}
+        self.client_and_network_by_row: list[tuple[SimulatedClient, str]] = []
+        self.client_ids_by_network: dict[tuple[SimulatedClient, str], int] = {}
+        self.client_ids: dict[SimulatedClient, int] = {}
         self.pending_updates: list[tuple[str, int, dict[str, int]]] = []
         self.max_calls_per_request = 1
         self._completed_client_count = 0  # Clients that have rows for all their networks.
@@ -103,7 +107,7 @@ class TableBuilder:
                 route_id=route,
                 payload_bytes=size,
                 gap_ps=stream.gap_ps,
-                key=key,
+                entity_key=key,
                 end_ps=stream.until_ps,
             )
         self.workload_sources = WorkloadSources(proxy(self))
@@ -123,7 +127,7 @@ class TableBuilder:
         kinds = {resource.kind for resource in resources}
         rows = {
             kind: self.resources.make_template(
-                wait_component=COMPONENT_INDEX.get(f"queue:{kind}", 0)
+                wait_latency_component=COMPONENT_INDEX.get(f"queue:{kind}", 0)
             )
             for kind in kinds
         }
@@ -144,27 +148,27 @@ class TableBuilder:
             parameters
         ]
 
-    def _add_servers(self, servers: Sequence[Server]) -> None:
+    def _add_servers(self, servers: Sequence[SimulatedServer]) -> None:
         """Add the rows of all tasks, and of the clients for their calls and deliveries."""
         works = [self._add_calls_and_works(server) for server in servers]
         self.servers.extend(
             [self._get_server_template(server) for server in servers],
-            key=[server.key for server in servers],
+            entity_key=[server.entity_key for server in servers],
             node_id=[self.node_ids[server.node] for server in servers],
-            first_work_id=works,
+            first_route_work_id=works,
             quota_id=[
                 NO_ROW if server.quota_ps is None else self._add_cpu_quota(server.quota_ps)
                 for server in servers
             ],
-            resource_id=[server.worker_pool.row_id for server in servers],
+            counters_id=[server.worker_pool.row_id for server in servers],
             is_listening=[server.listens_at_start for server in servers],
-            limits_id=[self.task_limit_ids.get(server.name, NO_ROW) for server in servers],
+            task_limits_id=[self.task_limit_ids.get(server.name, NO_ROW) for server in servers],
         )
         for server in servers:
             for client, backends in server.backend_clients.items():
                 rows = [self.add_client(backend) for backend in backends]
                 self.clients.set(
-                    self.client_ids[client], backend_clients_offset=self.add_int_list(rows)
+                    self.client_ids[client], backend_client_list_offset=self.add_int_list(rows)
                 )
         for queue_key, clients in self.topology.deliveries.items():
             rows = [
@@ -175,17 +179,17 @@ class TableBuilder:
             self.queue_update(
                 "message_queues",
                 self.queue_ids[queue_key],
-                consumers_offset=first,
+                consumer_list_offset=first,
                 consumer_count=len(rows),
             )
 
-    def _add_message_queue(self, name: str, server: Server) -> int:
+    def _add_message_queue(self, name: str, server: SimulatedServer) -> int:
         """Add the row of a message queue at a broker task, and return its ID."""
         spec = self.topology.scenario.queues[name]
         self.queue_ids[name, server.name] = self.message_queues.add(
-            key=hash_name(f"{name}@{server.name}"),
+            entity_key=hash_name(f"{name}@{server.name}"),
             server_id=self.server_ids[server.name],
-            resource_id=self.topology.resources.by_name[name].row_id,
+            counters_id=self.topology.resources.by_name[name].row_id,
             max_depth=tables.NEVER if spec.size is None else spec.size,
             overflow_policy=("reject", "block", "drop").index(spec.overflow),
             messages=NO_ROW,
@@ -193,8 +197,8 @@ class TableBuilder:
         )
         return self.queue_ids[name, server.name]
 
-    def _add_calls_and_works(self, server: Server) -> int:
-        """Add a server's client rows and work rows, and return its first work ID."""
+    def _add_calls_and_works(self, server: SimulatedServer) -> int:
+        """Add the rows of a server's calls and URL routes, and return the first route's ID."""
         first = len(self.clients.rows)
         for client in server.call_clients:
             self.add_client(client)
@@ -212,7 +216,7 @@ class TableBuilder:
             budget_ps=quota_ps, remaining_ps=quota_ps, period_index=-tables.NEVER
         )
 
-    def _get_server_template(self, server: Server) -> RowCells:
+    def _get_server_template(self, server: SimulatedServer) -> RowCells:
         """Return the row template that all tasks of a service on the same kernel share."""
         work, endpoint, profile = server.work, server.task.endpoint, server.task.node.profile
         template_key = endpoint, id(server.task.spec), id(profile)
@@ -222,8 +226,8 @@ class TableBuilder:
                 max_workers=work.workers,
                 is_blocking=work.blocking,
                 listen_backlog=work.backlog,
-                cpu_stream_key=hash_name(f"{endpoint}.cpu"),
-                wait_stream_key=hash_name(f"{endpoint}.wait"),
+                cpu_time_random_key=hash_name(f"{endpoint}.cpu"),
+                wait_time_random_key=hash_name(f"{endpoint}.wait"),
                 newest_worker_id=NO_ROW,
                 free_worker_id=NO_ROW,
                 waiting_attempts=NO_ROW,
@@ -234,8 +238,8 @@ class TableBuilder:
             )
         return self.server_templates[template_key]
 
-    def _add_route_works(self, server: Server, first_client_id: int) -> int:
-        """Add a server's work rows and return the first ID. Tasks without calls share them."""
+    def _add_route_works(self, server: SimulatedServer, first_client_id: int) -> int:
+        """Add a server's work for each of its URL routes, and return the ID of the first row."""
         spec = server.task.spec
         if not server.call_clients and id(spec) in self.shared_work_ids:
             return self.shared_work_ids[id(spec)]
@@ -259,11 +263,13 @@ class TableBuilder:
             max_connections = self.topology.servers[task].work.connections or 0
             self.task_limit_ids[task] = self.task_limits.add(max_open_connections=max_connections)
             if self.server_ids[task] < len(self.servers.rows):
-                self.servers.set(self.server_ids[task], limits_id=self.task_limit_ids[task])
+                self.servers.set(self.server_ids[task], task_limits_id=self.task_limit_ids[task])
         return self.task_limit_ids[task]
 
-    def _add_route_work(self, server: Server, handler: RouteHandler, first_client_id: int) -> int:
-        """Add the work row of one application route. `first` is the server's first client row."""
+    def _add_route_work(
+        self, server: SimulatedServer, handler: RouteHandler, first_client_id: int
+    ) -> int:
+        """Add the row with the CPU time, wait time and calls of one URL route of a server."""
         cpu_kind, cpu = self.add_distribution(handler.cpu)
         wait_kind, wait = self.add_distribution(handler.io_wait)
         clients = server.call_clients[
@@ -271,9 +277,9 @@ class TableBuilder:
         ]
         return self.route_works.add(
             cpu_distribution=cpu_kind,
-            cpu_float_index=cpu,
+            cpu_parameters_offset=cpu,
             wait_distribution=wait_kind,
-            wait_float_index=wait,
+            wait_parameters_offset=wait,
             first_client_id=first_client_id + handler.first_call_index,
             call_count=len(clients),
             publish_queue_id=NO_ROW,
@@ -282,10 +288,10 @@ class TableBuilder:
             ),
         )
 
-    def _build_call_fields(self, client: Client) -> dict[str, int]:
-        """Return the client fields that select the target's route and the call's frequency."""
+    def _build_call_fields(self, client: SimulatedClient) -> dict[str, int]:
+        """Return the client row's fields for which URL route it calls, and how often."""
         columns: dict[str, int] = {
-            "call_probability": round(client.call_probability * DRAW_STEPS),
+            "call_probability": round(client.call_probability * PROBABILITY_SCALE),
             "is_async": not client.is_blocking,
             "message_queue_id": NO_ROW,
         }
@@ -313,11 +319,12 @@ class TableBuilder:
                 ),
             }
         shares = self.add_int_list(
-            round(share * DRAW_STEPS) for share in accumulate(handler.share for handler in works)
+            round(share * PROBABILITY_SCALE)
+            for share in accumulate(handler.share for handler in works)
         )
-        return {**columns, "app_route_count": len(works), "app_route_shares_offset": shares}
+        return {**columns, "app_route_count": len(works), "app_route_share_list_offset": shares}
 
-    def add_client(self, client: Client) -> int:
+    def add_client(self, client: SimulatedClient) -> int:
         """Add a client's row for its first network, and return the ID."""
         settings, spec, topology, dns_lookup = (
             client.settings,
@@ -352,7 +359,7 @@ class TableBuilder:
             backoff_ps=settings.retries.backoff
             if settings.retries.exponential
             else -settings.retries.backoff,
-            jitter_float_index=len(self.floats) - 1,
+            jitter_parameter_offset=len(self.floats) - 1,
             repeat_count=client.repeat_count,
             is_parallel=client.is_parallel,
             has_thread=not outside,
@@ -362,18 +369,18 @@ class TableBuilder:
             else self.timeout_queue_ids.setdefault(
                 settings.timeout_ps, len(self.timeout_queue_ids)
             ),
-            port_owner_key=NO_ROW if outside else hash_name(client.source),
+            ephemeral_port_owner_key=NO_ROW if outside else hash_name(client.source),
             first_ephemeral_port=first_port,
             ephemeral_port_count=ports,
             dns_cost_id=NO_ROW if dns_lookup is None else self._add_dns_cost(dns_lookup),
-            dns_cache_mode=tables.CACHE_FOREVER if settings.dns.once else settings.dns.cache,
+            dns_cache_mode=tables.DNS_CACHE_FOREVER if settings.dns.once else settings.dns.cache,
             dns_valid_until_ps=-tables.NEVER,
             congestion_algorithm=CONGESTION_NAMES.index(spec.congestion),
             first_free_slot_id=NO_ROW,
             waiting_attempts=NO_ROW,
             flow_hash_key=client.flow_hash_key,
-            active_row_id=row,
-            resolved_row_id=row,
+            current_network_client_id=row,
+            next_network_client_id=row,
             connect_timeout_ps=encode_optional(settings.connect_timeout_ps),
             backend_policy_id=self._add_backend_policy(settings),
             **self._build_call_fields(client),
@@ -397,7 +404,7 @@ class TableBuilder:
         )
 
     def _add_secondary_network_rows(self) -> None:
-        """Add a row for each further network of the clients that are new."""
+        """Add one more row for each additional network over which a new client can connect."""
         for client in self.topology.clients[self._completed_client_count :]:
             for network in client.networks[1:]:
                 self._reserve_client_id(client, network)
@@ -407,13 +414,13 @@ class TableBuilder:
                 )
         self._completed_client_count = len(self.topology.clients)
 
-    def _reserve_client_id(self, client: Client, network: str) -> int:
+    def _reserve_client_id(self, client: SimulatedClient, network: str) -> int:
         """Reserve the ID of the next client row for a client and network."""
         row = self.client_ids_by_network[client, network] = len(self.client_and_network_by_row)
         self.client_and_network_by_row.append((client, network))
         return row
 
-    def _build_reachability_fields(self, client: Client, network: str) -> dict[str, int]:
+    def _build_reachability_fields(self, client: SimulatedClient, network: str) -> dict[str, int]:
         """Return the client fields that describe how it reaches its target over a network."""
         settings, topology, reach = client.settings, self.topology, client.get_reachability(network)
         flow_tables, nodes = topology.flow_tables, reach.entry_nodes or (client.node,)
@@ -423,14 +430,16 @@ class TableBuilder:
         destinations = self.add_int_list(
             flow_tables.get_destination_key(name, settings.target, reach, "") for name in nodes
         )
-        entries = self._add_shared_list(self._get_node_id, reach.entry_nodes or reach.candidates)
+        entries = self._add_deduplicated_int_list(
+            self._get_node_id, reach.entry_nodes or reach.candidates
+        )
         balanced, dns_lookup = reach.balancer is not None, client.dns_lookup is not None
         dns = (
-            tables.DNS_NONE
+            tables.DNS_MODE_NONE
             if not dns_lookup
-            else tables.DNS_VIP
+            else tables.DNS_MODE_VIP
             if balanced
-            else tables.DNS_ROUND_ROBIN
+            else tables.DNS_MODE_ROUND_ROBIN
         )
         names = (
             flow_tables.get_dns_list_id(client.node, settings.target, reach)
@@ -445,29 +454,33 @@ class TableBuilder:
                 else drawn % settings.discovery_interval_ps
             )
             dns, names = (
-                tables.DNS_API_DISCOVERY,
+                tables.DNS_MODE_API_DISCOVERY,
                 flow_tables.get_discovery_list_id(
                     client.source, settings.target, reach, settings.discovery_interval_ps, first
                 ),
             )
         if client.source == OUTSIDE:
-            names = flow_tables.get_host_port_list_id(settings.target, reach)
+            names = flow_tables.get_host_port_backend_list_id(settings.target, reach)
         is_mesh = balanced and reach.network == topology.model.ingress_network
         return {
-            "ipvs_mode": tables.IPVS_ROUTING_MESH if is_mesh else balanced,
-            "is_balanced_at_sender": not balanced or reach.kind == "vip",
-            "entry_node_count": len(reach.entry_nodes),
-            "candidate_count": len(reach.candidates),
-            "route_class": self.patterns.get_route_class(client.node, reach, udp=settings.is_udp),
-            "targets_offset": self._add_shared_list(self.encode_target, reach.candidates),
-            "balancers_offset": balancers,
-            "destination_keys_offset": destinations,
-            "entry_nodes_offset": entries,
+            "ipvs_mode": tables.IPVS_MODE_ROUTING_MESH if is_mesh else balanced,
+            "is_backend_chosen_by_sender": not balanced or reach.kind == "vip",
+            "ingress_node_count": len(reach.entry_nodes),
+            "backend_count": len(reach.candidates),
+            "route_equivalence_class": self.templates.get_route_equivalence_class(
+                client.node, reach, udp=settings.is_udp
+            ),
+            "backend_list_offset": self._add_deduplicated_int_list(
+                self.encode_target, reach.candidates
+            ),
+            "ipvs_service_list_offset": balancers,
+            "destination_key_list_offset": destinations,
+            "ingress_node_list_offset": entries,
             "dns_mode": dns,
             "source_address": flow_tables.get_source_address(client.source, reach.network),
             "uses_host_port": reach.kind == "host" and not balanced,
-            "address_list_id": names,
-            "targets_node_address": uses_node_address(topology.model, reach),
+            "dns_address_list_id": names,
+            "connects_to_node_address": uses_node_address(topology.model, reach),
         }
 
     def encode_target(self, name: str) -> int:
@@ -480,7 +493,9 @@ class TableBuilder:
         tasks = self.topology.model.tasks
         return self.node_ids.get(tasks[name].node.name if name in tasks else name, NO_ROW)
 
-    def _add_shared_list(self, encode: Callable[[str], int], names: tuple[str, ...]) -> int:
+    def _add_deduplicated_int_list(
+        self, encode: Callable[[str], int], names: tuple[str, ...]
+    ) -> int:
         """Return the offset of the encoded names in `int_lists`. Equal lists are shared."""
         if (first := self._shared_list_offsets.get(key := (encode.__name__, names))) is None:
             first = self._shared_list_offsets[key] = self.add_int_list(map(encode, names))

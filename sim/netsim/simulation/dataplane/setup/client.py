@@ -37,7 +37,7 @@ class RequestSettings:
     connect_timeout_ps: int | None = None
 
 
-class Client:
+class SimulatedClient:
     """An external host, a task or a node that sends requests to one target.
 
     Args:

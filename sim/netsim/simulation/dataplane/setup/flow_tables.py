@@ -27,17 +27,17 @@ from netsim.simulation.dataplane.keys import hash_name
 #: The address of the first external client, from the benchmarking range of RFC 2544.
 FIRST_EXTERNAL_ADDRESS = address_to_int("198.18.0.0")
 HOST_NETNS, SANDBOX_NETNS, TASK_NETNS = "host", "sandbox", "task"
-LIST_OPERATION_BY_COMMAND = {
+BACKEND_LIST_OPERATION_BY_COMMAND = {
     CommandKind.BACKEND_ADD: layout.ADD,
     CommandKind.BACKEND_WEIGHT: layout.SET_WEIGHT,
     CommandKind.BACKEND_REMOVE: layout.REMOVE,
     CommandKind.HOST_PORT_ADD: layout.ADD,
     CommandKind.HOST_PORT_REMOVE: layout.REMOVE,
-    CommandKind.DISCOVERY_ADD: layout.ADD,
-    CommandKind.DISCOVERY_REMOVE: layout.REMOVE,
+    CommandKind.DISCOVERED_BACKEND_ADD: layout.ADD,
+    CommandKind.DISCOVERED_BACKEND_REMOVE: layout.REMOVE,
 }
 HOST_PORT_COMMANDS = (CommandKind.HOST_PORT_ADD, CommandKind.HOST_PORT_REMOVE)
-DISCOVERY_COMMANDS = (CommandKind.DISCOVERY_ADD, CommandKind.DISCOVERY_REMOVE)
+DISCOVERY_COMMANDS = (CommandKind.DISCOVERED_BACKEND_ADD, CommandKind.DISCOVERED_BACKEND_REMOVE)
 _IPVS_FLAGS = {"fallback": FALLBACK, "port": BY_PORT}
 
 
@@ -45,7 +45,7 @@ _IPVS_FLAGS = {"fallback": FALLBACK, "port": BY_PORT}
 BackendListKey = tuple[str, str, str]
 
 
-def _make_list_name(owner: str, target: str, reach: Reachability) -> str:
+def _make_backend_list_name(owner: str, target: str, reach: Reachability) -> str:
     return f"{owner}|{target}" + (f"|{reach.requested_network}" if reach.requested_network else "")
 
 
@@ -92,7 +92,7 @@ class BackendListGroup:
     node_indexes: list[int]
 
     def has_same_backends(self, reach: Reachability) -> bool:
-        """Return whether these lists have the same network and candidates as `reach`."""
+        """Return whether these lists have the same network and backends as `reach`."""
         other = self.reach
         return other is reach or (
             other.network == reach.network and other.candidates == reach.candidates
@@ -136,9 +136,9 @@ class FlowTableRegistry:
         return address_to_int(address) if address else 0
 
     def get_destination_key(self, owner: str, target: str, reach: Reachability, dst: str) -> int:
-        """Return the key of the destination, a VIP or a backend, that ports must be unique for."""
+        """Return a hash of a connection's destination. Source ports are unique per destination."""
         return hash_name(
-            _make_list_name(owner, target, reach) if reach.balancer is not None else dst
+            _make_backend_list_name(owner, target, reach) if reach.balancer is not None else dst
         )
 
     def get_ipvs_service_id(self, owner: str, target: str, reach: Reachability) -> int:
@@ -153,7 +153,7 @@ class FlowTableRegistry:
             flags = 0 if service is None else sum(_IPVS_FLAGS[flag] for flag in service.ipvs.flags)
             vip = self.model.networks[reach.network].vips.get(endpoint, "")
             row = self.table.add_balancer(
-                hash_name(_make_list_name(owner, target, reach)),
+                hash_name(_make_backend_list_name(owner, target, reach)),
                 scheduler,
                 flags,
                 address_to_int(vip) if vip else 0,
@@ -170,7 +170,7 @@ class FlowTableRegistry:
                     self.get_kernel_setting(owner, "version")
                 ),
             )
-            self._register_list(key, row, reach)
+            self._register_backend_list(key, row, reach)
         return self._balancer_ids[key]
 
     def get_dns_list_id(self, owner: str, target: str, reach: Reachability) -> int:
@@ -195,8 +195,8 @@ class FlowTableRegistry:
             return NO_ROW
         return self._get_address_list_id(owner, target, reach)
 
-    def get_host_port_list_id(self, target: str, reach: Reachability) -> int:
-        """Return the external load balancer's list for a host-mode port, or `NO_ROW`."""
+    def get_host_port_backend_list_id(self, target: str, reach: Reachability) -> int:
+        """Return the ID of the list of tasks that publish a port in host mode, or `NO_ROW`."""
         if reach.kind != "host" or target.partition(":")[0] not in self.model.services:
             return NO_ROW
         return self._get_address_list_id(OUTSIDE, target, reach)
@@ -216,7 +216,7 @@ class FlowTableRegistry:
         key = (owner, target, reach.requested_network)
         if key not in self._balancer_ids:
             row = self.table.add_balancer(
-                hash_name(_make_list_name(owner, target, reach)),
+                hash_name(_make_backend_list_name(owner, target, reach)),
                 "rr",
                 0,
                 0,
@@ -226,10 +226,10 @@ class FlowTableRegistry:
                 expire_nodest=False,
                 node=self.node_ids.get(owner, 0),
             )
-            self._register_list(key, row, reach)
+            self._register_backend_list(key, row, reach)
         return self._balancer_ids[key]
 
-    def _register_list(self, key: BackendListKey, row: int, reach: Reachability) -> None:
+    def _register_backend_list(self, key: BackendListKey, row: int, reach: Reachability) -> None:
         """Register a new backend list, and replay all earlier commands on it."""
         owner, target, network = key
         group_key = (
@@ -249,7 +249,7 @@ class FlowTableRegistry:
         self._balancer_ids[key] = row
         index = self.model.nodes[owner].index if owner in self.node_ids else 0
         for command in self._past_commands:
-            self._schedule_in_lists(
+            self._schedule_backend_change(
                 group_key,
                 replace(group, balancer_ids=[row], node_indexes=[index]),
                 command,
@@ -259,7 +259,7 @@ class FlowTableRegistry:
         group.node_indexes.append(index)
 
     def _get_backend_array(self, reach: Reachability) -> Ints:
-        """Return the address and weight of each candidate. All nodes share the array."""
+        """Return the IP address and IPVS weight of each backend of a target, as a cached array."""
         key = (reach.network, reach.candidates)
         if key not in self._backend_arrays:
             dests = [(self.get_source_address(name, reach.network), 1) for name in reach.candidates]
@@ -285,7 +285,7 @@ class FlowTableRegistry:
         task = self.model.tasks[command.subject]
         groups = [(key, group) for key, groups in self._list_groups.items() for group in groups]
         for key, group in groups:
-            is_affected = self._is_list_affected(key, command) and group.reach.network in (
+            is_affected = self._is_backend_list_affected(key, command) and group.reach.network in (
                 *task.networks,
                 self.model.ingress_network,
             )
@@ -299,7 +299,7 @@ class FlowTableRegistry:
                 )
         self._past_commands.append(command)
         for key, group in groups:
-            self._schedule_in_lists(key, group, command)
+            self._schedule_backend_change(key, group, command)
 
     def reset_node(self, node: str, now_ps: int) -> None:
         """Clear the conntrack and IPVS connection entries of a node that has rebooted."""
@@ -308,13 +308,13 @@ class FlowTableRegistry:
         ]
         self.table.clear_node(self.node_ids[node], balancers, now_ps)
 
-    def _is_list_affected(self, key: BackendListKey, command: DataPlaneCommand) -> bool:
-        """Return whether this kind of command applies to this kind of list."""
+    def _is_backend_list_affected(self, key: BackendListKey, command: DataPlaneCommand) -> bool:
+        """Return whether a command is for this kind of list: IPVS, host ports or discovery."""
         if key in self._poll_schedules or command.kind in DISCOVERY_COMMANDS:
             return key in self._poll_schedules and command.kind in DISCOVERY_COMMANDS
         return (key[0] == OUTSIDE) == (command.kind in HOST_PORT_COMMANDS)
 
-    def _schedule_in_lists(
+    def _schedule_backend_change(
         self,
         key: BackendListKey,
         group: BackendListGroup,
@@ -322,8 +322,10 @@ class FlowTableRegistry:
         *,
         is_replay: bool = False,
     ) -> None:
-        """Schedule a command in a group of lists. `is_replay` means that it predates the lists."""
-        if command.subject not in group.index_by_task or not self._is_list_affected(key, command):
+        """Schedule a backend change in each node's list, for when that node learns of it."""
+        if command.subject not in group.index_by_task or not self._is_backend_list_affected(
+            key, command
+        ):
             return
         if command.network and command.network != group.reach.network:
             return
@@ -346,7 +348,7 @@ class FlowTableRegistry:
         self.table.schedule_change(
             np.array(group.balancer_ids),
             group.index_by_task[command.subject],
-            LIST_OPERATION_BY_COMMAND[command.kind],
+            BACKEND_LIST_OPERATION_BY_COMMAND[command.kind],
             command.value,
             due_ps,
         )

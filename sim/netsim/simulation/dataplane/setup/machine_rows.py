@@ -39,13 +39,13 @@ def add_links(builder: TableBuilder) -> None:
     for name, spec in resources.links.items():
         resource = resources.by_name[name]
         builder.link_ids[name] = builder.links.add(
-            resource_id=resource.row_id,
+            counters_id=resource.row_id,
             rate_bps=spec.rate_bps or 0,
             buffer_bytes=encode_optional(spec.buffer_bytes),
             ring_packets=encode_optional(spec.ring_packets),
             free_at_ps=-tables.NEVER,
             older_skbs=NO_ROW,
-            sparse_free_at_ps=-tables.NEVER,
+            sparse_flows_done_at_ps=-tables.NEVER,
             node_id=builder.node_ids.get(resource.node, NO_ROW),
             is_switch_port=resource.kind == "switch",
             **_build_link_features(
@@ -54,17 +54,17 @@ def add_links(builder: TableBuilder) -> None:
         )
     for group, count, spread in parallel_link_groups(model):
         first = builder.link_ids[f"{group}1"]
-        builder.links.set(first, active_lane_count=count if spread else 1)
+        builder.links.set(first, active_parallel_link_count=count if spread else 1)
         for index, name in enumerate(parallel_link_names(group, count)):
             # Parallel links have consecutive rows.
             assert builder.link_ids[name] == first + index
-            builder.links.set(first + index, lane_offset=index)
+            builder.links.set(first + index, substitute_link_offset=index)
     for memory in resources.switch_buffers:
         ports = builder.add_int_list(builder.link_ids[name] for name in memory.links)
         builder.switch_buffers.add(
             size_bytes=memory.size_bytes,
             alpha_permille=memory.alpha_permille,
-            links_offset=ports,
+            link_list_offset=ports,
             link_count=len(memory.links),
         )
 
@@ -91,11 +91,11 @@ def _build_link_features(
         )
         flows = INTERLEAVE_SLOTS if cpus is None else min(INTERLEAVE_SLOTS, len(cpus.cores))
         columns |= {
-            "flow_departures_id": len(builder.flow_departures_ps),
+            "flow_departure_times_id": len(builder.flow_departures_ps),
             "max_interleaved_flows": flows,
         }
         builder.flow_departures_ps.append(pack_cells([-tables.NEVER] * INTERLEAVE_SLOTS))
-        features |= tables.TRACKS_INTERLEAVING
+        features |= tables.LINK_TRACKS_FLOW_INTERLEAVING
     if spec.baseline_bps is not None:
         columns |= {
             "baseline_bytes_per_s": max(1, spec.baseline_bps // 8),
@@ -126,8 +126,8 @@ def add_nodes(builder: TableBuilder) -> None:
     cores = [core for machine in resources.cores_by_machine.values() for core in machine]
     builder.cores.extend(
         [idle] * len(cores),
-        key=[hash_name(item.name) for item in cores],
-        resource_id=[item.row_id for item in cores],
+        entity_key=[hash_name(item.name) for item in cores],
+        counters_id=[item.row_id for item in cores],
     )
     rows, all_rings = {core: row for row, core in enumerate(cores)}, list[RingSpec]()
     for name, node in builder.topology.model.nodes.items():
@@ -153,18 +153,18 @@ def add_nodes(builder: TableBuilder) -> None:
             tls_record_ps=cost("tls.record").fixed_ps,
             tls_per_byte_fs=cost("tls.record").per_byte_fs,
             accept_cpu_ps=cost("tcp.socket").fixed_ps,
-            key=hash_name(name),
+            entity_key=hash_name(name),
             partition_index=tables.UNSET,
             conntrack_node_id=state.node_ids[name],
             conntrack_buckets=state.get_conntrack_size(name)[1],
             rejects_late_packets=rejects_late_packets(node.profile.kernel["version"]),
-            **builder.patterns.build_node_fields(node),
+            **builder.templates.build_node_fields(node),
             **state.get_conntrack_limits(name),
         )
         all_rings += rings
     builder.rings.extend(
         [empty] * len(all_rings),
-        resource_id=[item.resource.row_id for item in all_rings],
+        counters_id=[item.resource.row_id for item in all_rings],
         size_packets=[item.size_packets for item in all_rings],
         core_index=[item.core_index for item in all_rings],
         moderation_ps=[item.moderation_ps for item in all_rings],

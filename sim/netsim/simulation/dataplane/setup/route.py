@@ -16,7 +16,7 @@ MIN_FRAME_BYTES = 84  # A 64-byte frame, the preamble and the interframe gap (IE
 StageCosts = list[tuple[str, int]]
 
 
-def stage_cost_ps(stage: PacketStage, payload_bytes: int, packets: int) -> int:
+def compute_stage_cost_ps(stage: PacketStage, payload_bytes: int, packets: int) -> int:
     """Return the time that one stage needs for an skb, without contention."""
     if payload_bytes <= stage.free_up_to_bytes:
         return 0
@@ -79,7 +79,7 @@ class RouteHop:
         return True
 
     @property
-    def extra_skb_ps(self) -> int:
+    def cost_per_extra_skb_ps(self) -> int:
         """The CPU time for each further skb when GRO cannot merge all packets into one."""
         return sum(s.fixed_ps for s in self.stages if s.stage != "nic.rx")
 
@@ -90,13 +90,15 @@ class RouteHop:
     def get_stage_costs(self, payload_bytes: int, packets: int) -> StageCosts:
         """Return each stage's name and time for an skb, at least 1 ps in total. It is cached."""
         if payload_bytes not in self._costs_by_size:
-            costs = [(s.stage, stage_cost_ps(s, payload_bytes, packets)) for s in self.stages]
+            costs = [
+                (s.stage, compute_stage_cost_ps(s, payload_bytes, packets)) for s in self.stages
+            ]
             self._costs_by_size[payload_bytes] = (
                 costs if any(ps for _, ps in costs) else [(costs[0][0], 1), *costs[1:]]
             )
         return self._costs_by_size[payload_bytes]
 
-    def select_lane(self, flow: int, active_lanes: Sequence[int] | None = None) -> str:
+    def select_parallel_link(self, flow: int, active_lanes: Sequence[int] | None = None) -> str:
         """Return the parallel link that a flow hashes to, among the `active_lanes` if given."""
         if active_lanes is None:
             return self.lane_resources[select_link(flow, len(self.lane_resources))]
@@ -166,7 +168,8 @@ class PacketRoute:
         return [
             (
                 s.stage,
-                stage_cost_ps(s, payload_bytes, packets) - (s.fixed_ps if continues_syscall else 0),
+                compute_stage_cost_ps(s, payload_bytes, packets)
+                - (s.fixed_ps if continues_syscall else 0),
             )
             for s in stages
         ]

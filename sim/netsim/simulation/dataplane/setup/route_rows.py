@@ -51,7 +51,7 @@ class RouteTables:
         return row
 
     def add_hop_row(self, hop: tuple[int, ...]) -> int:
-        """Add a hop from its fields up to `extra_skb_ps`, and return its ID."""
+        """Add a hop from its fields up to `cost_per_extra_skb_ps`, and return its ID."""
         row = self._hop_ids.get(hop)
         if row is None:
             row = self._hop_ids[hop] = len(self.hops.rows)
@@ -61,13 +61,15 @@ class RouteTables:
         return row
 
     def build_hop_fields(self, hop: RouteHop) -> tuple[int, ...]:
-        """Return the `HopRow` fields up to `extra_skb_ps`."""
-        location_id = self.node_ids.get(hop.node, NO_ROW)
+        """Return the `HopRow` fields up to `cost_per_extra_skb_ps`."""
+        link_or_node_id = self.node_ids.get(hop.node, NO_ROW)
         if hop.context == StageContext.LINK:
-            location_id = self.link_ids[hop.lane_resources[0]]  # Parallel links follow the first.
+            link_or_node_id = self.link_ids[
+                hop.lane_resources[0]
+            ]  # Parallel links follow the first.
         return (
             int(hop.context),
-            location_id,
+            link_or_node_id,
             len(hop.lane_resources),
             *self.build_hop_cost_fields(hop),
         )
@@ -83,7 +85,7 @@ class RouteTables:
             hop.interrupt_ps,
             hop.fragment_count,
             hop.rps_mode,
-            hop.extra_skb_ps if hop.context == StageContext.SOFTIRQ else 0,
+            hop.cost_per_extra_skb_ps if hop.context == StageContext.SOFTIRQ else 0,
         )
 
     def add_stages(self, stages: Sequence[PacketStage]) -> tuple[int, int]:

@@ -20,9 +20,9 @@ def pack_cells(values: Iterable[int]) -> RowCells:
     return array("q", values)
 
 
-def encode_optional(row_id: int | None) -> int:
+def encode_optional(limit: int | None) -> int:
     """Return a field's value for an optional limit: the number itself, or `UNSET` for None."""
-    return UNSET if row_id is None else row_id
+    return UNSET if limit is None else limit
 
 
 class RowBuffer:

@@ -11,10 +11,10 @@ from netsim.simulation.dataplane.setup.resources import ResourceInventory
 
 if TYPE_CHECKING:
     from netsim.network.model.entities import Task
-    from netsim.simulation.dataplane.setup.client import Client
+    from netsim.simulation.dataplane.setup.client import SimulatedClient
 
 
-class Server:
+class SimulatedServer:
     """One task that serves requests.
 
     Attributes:
@@ -30,17 +30,17 @@ class Server:
         self.name = task.name
         self.node = task.node.name
         self.work = task.spec.work
-        self.key = hash_name(task.name)
+        self.entity_key = hash_name(task.name)
         cpus = task.spec.resources.limits.cpus
         #: The CPU time that it may use in each 100 ms period, or None without a limit.
         self.quota_ps = None if cpus is None else max(1, round(cpus * QUOTA_PERIOD_PS))
         self.worker_pool = resources.add(
             f"{task.name}/workers", "workers", self.node, self.work.workers
         )
-        self.call_clients: list[Client] = []
-        self.other_clients: list[Client] = []
+        self.call_clients: list[SimulatedClient] = []
+        self.other_clients: list[SimulatedClient] = []
         #: For each call with API discovery, one client for each backend.
-        self.backend_clients: dict[Client, list[Client]] = {}
+        self.backend_clients: dict[SimulatedClient, list[SimulatedClient]] = {}
         self.listens_at_start, self.starts_later = True, False
         self.exited_at_ps = -NEVER_PS
 

@@ -13,10 +13,10 @@ from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.work import CallSpec, ConnectionPolicy, RetrySpec
 from netsim.simulation.dataplane.random_streams import make_stream_key
 from netsim.simulation.dataplane.request_stats import RequestAggregator
-from netsim.simulation.dataplane.setup.client import Client, RequestSettings
+from netsim.simulation.dataplane.setup.client import RequestSettings, SimulatedClient
 from netsim.simulation.dataplane.setup.flow_tables import FlowTableRegistry
 from netsim.simulation.dataplane.setup.resources import ResourceInventory
-from netsim.simulation.dataplane.setup.server import Server
+from netsim.simulation.dataplane.setup.server import SimulatedServer
 
 #: The size of a consumer's acknowledgment: an AMQP frame (8 bytes) with basic.ack (13 bytes).
 AMQP_ACK_BYTES = 21
@@ -59,11 +59,11 @@ class Topology:
         #: A cached `resolve_target(source, target, network)`.
         self.resolve_target = cache(partial(resolve_target, model))
         #: All clients, in order of creation.
-        self.clients: list[Client] = []
+        self.clients: list[SimulatedClient] = []
         self.flow_tables = FlowTableRegistry(model)
         self._calls_by_spec: dict[int, list[CallSpec]] = {}  # By the `id` of a service's spec.
         self.servers = {
-            name: Server(self.resources, model.tasks[name]) for name in sorted(model.tasks)
+            name: SimulatedServer(self.resources, model.tasks[name]) for name in sorted(model.tasks)
         }
         for server in self.servers.values():
             self._add_call_clients(server)
@@ -74,7 +74,7 @@ class Topology:
             )
             self.resources.add(name, "queue", node_name, queue.size or UNBOUNDED_QUEUE_SIZE)
         #: By queue and broker task: one delivering client for each consumer task.
-        self.deliveries: dict[tuple[str, str], list[Client]] = {}
+        self.deliveries: dict[tuple[str, str], list[SimulatedClient]] = {}
         for server in self.servers.values():
             self.add_delivery_clients(server)
 
@@ -83,7 +83,7 @@ class Topology:
         key = make_stream_key(self.seed, self.replication, name, purpose)
         return key - (1 << 64) if key >= 1 << 63 else key
 
-    def _add_call_clients(self, server: Server) -> None:
+    def _add_call_clients(self, server: SimulatedServer) -> None:
         spec = server.task.spec
         if id(spec) not in self._calls_by_spec:
             self._calls_by_spec[id(spec)] = [call for _, call in iter_calls(spec)]
@@ -97,10 +97,12 @@ class Topology:
                 ]
                 server.other_clients += server.backend_clients[client]
 
-    def _create_backend_client(self, client: Client, number: int, task: str) -> Client:
+    def _create_backend_client(
+        self, client: SimulatedClient, number: int, task: str
+    ) -> SimulatedClient:
         """Create the client, with its own pool, for one backend of a call with API discovery."""
         settings = replace(client.settings, target=task, discovery_interval_ps=None)
-        backend_client = Client(
+        backend_client = SimulatedClient(
             self,
             f"{client.source}/{number}>{task}",
             client.source,
@@ -110,7 +112,9 @@ class Topology:
         backend_client.dns_lookup, backend_client.is_discovered_backend = None, True
         return backend_client
 
-    def _create_call_client(self, server: Server, number: int, call: CallSpec) -> Client:
+    def _create_call_client(
+        self, server: SimulatedServer, number: int, call: CallSpec
+    ) -> SimulatedClient:
         settings = RequestSettings(
             call.to,
             call.request_size,
@@ -125,7 +129,7 @@ class Topology:
             passive_check=call.passive_check,
             connect_timeout_ps=call.connect_timeout,
         )
-        return Client(
+        return SimulatedClient(
             self,
             f"{server.name}/{number}",
             server.name,
@@ -137,7 +141,7 @@ class Topology:
             waits=call.wait,
         )
 
-    def add_delivery_clients(self, server: Server) -> None:
+    def add_delivery_clients(self, server: SimulatedServer) -> None:
         """Create the clients that connect a broker or consumer task to the other side."""
         for name, queue in self.scenario.queues.items():
             if server.task.endpoint == queue.at:
@@ -152,11 +156,13 @@ class Topology:
                     ):
                         self._add_delivery_client(name, self.servers[broker], server)
 
-    def _is_consumer(self, server: Server, queue: str) -> bool:
+    def _is_consumer(self, server: SimulatedServer, queue: str) -> bool:
         service = self.scenario.services.get(server.task.endpoint)
         return service is not None and service.consume == queue
 
-    def _add_delivery_client(self, queue: str, broker: Server, consumer: Server) -> None:
+    def _add_delivery_client(
+        self, queue: str, broker: SimulatedServer, consumer: SimulatedServer
+    ) -> None:
         """Create the client that delivers a queue's messages to one consumer, without DNS."""
         calls = [
             call for service in self.scenario.services.values() for _, call in iter_calls(service)
@@ -170,7 +176,7 @@ class Topology:
             None,
             RetrySpec(),
         )
-        client = Client(
+        client = SimulatedClient(
             self,
             f"{queue}@{broker.name}/{consumer.name}",
             broker.name,

@@ -10,8 +10,8 @@ from netsim.network.model.entities import OUTSIDE
 from netsim.scenario.call_graph import list_workload_routes
 from netsim.simulation.dataplane.arrival_process import PiecewiseLinearRate
 from netsim.simulation.dataplane.keys import hash_name
-from netsim.simulation.dataplane.random_streams import GAP_DISTRIBUTIONS
-from netsim.simulation.dataplane.setup.client import Client, RequestSettings
+from netsim.simulation.dataplane.random_streams import INTERARRIVAL_DISTRIBUTIONS
+from netsim.simulation.dataplane.setup.client import RequestSettings, SimulatedClient
 from netsim.simulation.dataplane.tables import CLOSED_LOOP, UNSET
 
 if TYPE_CHECKING:
@@ -29,10 +29,10 @@ class WorkloadSources:
     def __init__(self, builder: TableBuilder) -> None:
         self.builder, self.topology = builder, builder.topology
         self.names = sorted(self.topology.scenario.load)  # In row order.
-        self.clients: dict[str, list[Client]] = {}
-        self.clients_by_node: dict[str, list[Client]] = {}
+        self.clients: dict[str, list[SimulatedClient]] = {}
+        self.clients_by_node: dict[str, list[SimulatedClient]] = {}
         #: By task that has yet to start: its workloads and their clients.
-        self._future_clients: dict[str, list[tuple[str, Client]]] = {}
+        self._future_clients: dict[str, list[tuple[str, SimulatedClient]]] = {}
         self._socket_ids: dict[str, list[int]] = {}  # By UDP workload, one for each flow.
         for name in self.names:
             self._create_initial_clients(name)
@@ -42,10 +42,11 @@ class WorkloadSources:
         # Further rows hold the totals of each application route.
         for number, name in enumerate(self.names):
             if routes := list_workload_routes(self.topology.scenario, name):
-                rows.set(number, first_route_row_id=len(rows.rows))
+                rows.set(number, first_app_route_totals_id=len(rows.rows))
                 for _ in routes:
                     rows.add(
-                        response_bytes=rows.get(number, "response_bytes"), first_route_row_id=NO_ROW
+                        response_bytes=rows.get(number, "response_bytes"),
+                        first_app_route_totals_id=NO_ROW,
                     )
 
     def _add_workload(self, name: str) -> None:
@@ -58,29 +59,29 @@ class WorkloadSources:
         begin = -topology.scenario.warmup_ps if load.start == 0 else load.start
         think_kind, think = self.builder.add_distribution(load.think_time)
         row = self.builder.workloads.add(
-            key=hash_name(name),
-            gap_distribution=CLOSED_LOOP,
+            entity_key=hash_name(name),
+            interarrival_distribution=CLOSED_LOOP,
             think_distribution=think_kind,
-            think_float_index=think,
+            think_parameters_offset=think,
             start_ps=begin,
             end_ps=topology.scenario.duration,
             response_bytes=load.response_size if load.datagram is None else load.datagram,
             bulk_bytes=load.bulk or 0,
             flow_count=load.flows,
             write_bytes=load.write_size or 0,
-            first_route_row_id=NO_ROW,
+            first_app_route_totals_id=NO_ROW,
         )
         if load.rate is not None:
             kind, key = (
-                GAP_DISTRIBUTIONS[load.rate.kind],
+                INTERARRIVAL_DISTRIBUTIONS[load.rate.kind],
                 topology.make_stream_key(name, "arrivals"),
             )
             self.builder.workloads.set(
                 row,
-                gap_distribution=kind,
-                gap_stream_key=key,
-                gap_cv_float_index=len(floats),
-                rate_profile_float_index=len(floats) + 1,
+                interarrival_distribution=kind,
+                interarrival_random_key=key,
+                interarrival_cv_offset=len(floats),
+                rate_profile_offset=len(floats) + 1,
             )
             profile = PiecewiseLinearRate(load.rate.points, begin)
             floats += [
@@ -110,7 +111,7 @@ class WorkloadSources:
                     (workload, self._create_client(workload, name, pool_size))
                 )
 
-    def _create_client(self, workload: str, source: str, pool_size: int) -> Client:
+    def _create_client(self, workload: str, source: str, pool_size: int) -> SimulatedClient:
         """Create a workload's client on one source, with its row."""
         load = self.topology.scenario.load[workload]
         settings = RequestSettings(
@@ -125,7 +126,7 @@ class WorkloadSources:
             connect_timeout_ps=load.connect_timeout,
         )
         name = workload if source == OUTSIDE else f"{workload}@{source}"
-        client = Client(self.topology, name, source, settings, pool=pool_size)
+        client = SimulatedClient(self.topology, name, source, settings, pool=pool_size)
         if source in self.topology.servers:
             self.topology.servers[source].other_clients.append(client)
         else:
@@ -160,9 +161,9 @@ class WorkloadSources:
         builder.queue_update(
             "workloads",
             number,
-            clients_offset=builder.add_int_list(rows),
+            client_list_offset=builder.add_int_list(rows),
             client_count=len(rows),
-            sockets_offset=sockets,
+            socket_list_offset=sockets,
         )
 
     def activate_task(self, task: str) -> None:
@@ -170,7 +171,7 @@ class WorkloadSources:
         for workload, client in self._future_clients.pop(task, []):
             self._replace_slot_client(workload, client)
 
-    def _replace_slot_client(self, workload: str, new: Client) -> None:
+    def _replace_slot_client(self, workload: str, new: SimulatedClient) -> None:
         """Replace the client in the same service slot (or node, if global), or append it."""
         clients = self.clients[workload]
         index = next(
@@ -189,7 +190,7 @@ class WorkloadSources:
                 ]
                 self._distribute_workload(workload)
 
-    def _get_slot(self, client: Client) -> tuple[str | None, object]:
+    def _get_slot(self, client: SimulatedClient) -> tuple[str | None, object]:
         task = self.topology.model.tasks[client.source]
         is_global = (
             task.service is not None and self.topology.scenario.services[task.service].is_global

@@ -6,7 +6,8 @@ row classes of `hosts`, `routes`, `applications` and `in_flight`.
 
 All fields are integers. A field named `*_id` holds the ID of a row, or `NO_ROW`. A field named
 `is_*`, `has_*` or `uses_*` is 0 or 1. Times are on the simulation clock, where the measured period
-starts at 0. A `key` identifies its row for random draws and tie-breaking; see `dataplane.keys`.
+starts at 0. An `entity_key` identifies its row for random draws and tie-breaking; see
+`dataplane.keys`.
 """
 
 # ruff: noqa: F401
@@ -27,13 +28,13 @@ from netsim.network.linux.gro import INTERLEAVE_SLOTS
 from netsim.results.records.latency_components import COMPONENT_COUNT
 from netsim.simulation.dataplane.request_stats import REQUEST_ROW_CELLS
 from netsim.simulation.dataplane.tables.applications import (
-    CACHE_FOREVER,
     CLOSED_LOOP,
-    DNS_API_DISCOVERY,
-    DNS_NONE,
-    DNS_ROUND_ROBIN,
-    DNS_VIP,
-    IPVS_ROUTING_MESH,
+    DNS_CACHE_FOREVER,
+    DNS_MODE_API_DISCOVERY,
+    DNS_MODE_NONE,
+    DNS_MODE_ROUND_ROBIN,
+    DNS_MODE_VIP,
+    IPVS_MODE_ROUTING_MESH,
     OVERFLOW_BLOCK,
     OVERFLOW_DROP_OLDEST,
     OVERFLOW_REJECT,
@@ -42,13 +43,13 @@ from netsim.simulation.dataplane.tables.applications import (
     RETRY_ON_ANY_FAILURE,
     RETRY_ON_NO_CONNECTION,
     RETRY_ON_NO_RESPONSE,
+    AppRouteWork,
     BackendPolicy,
     ClientRow,
     DnsCostRow,
     MessageQueue,
     PacketStreamRow,
     PoolSlot,
-    RouteWork,
     ServerRow,
     ServerWorker,
     TaskLimits,
@@ -62,7 +63,7 @@ from netsim.simulation.dataplane.tables.hosts import (
     HAS_FAIR_QUEUEING,
     HAS_PACKET_RATE_LIMIT,
     HAS_SHARED_BUFFER,
-    TRACKS_INTERLEAVING,
+    LINK_TRACKS_FLOW_INTERLEAVING,
     CpuCore,
     CpuQuota,
     CpuThread,
@@ -74,10 +75,10 @@ from netsim.simulation.dataplane.tables.hosts import (
 )
 from netsim.simulation.dataplane.tables.in_flight import (
     INTERLEAVE_FLOW_BITS,
-    TRACKS_LATENCY,
-    TRACKS_LATENCY_AND_TSQ,
+    SKB_TRACKS_LATENCY,
+    SKB_TRACKS_LATENCY_AND_TSQ,
+    SKB_TRACKS_NOTHING,
     UNREAD_SIZE_BITS,
-    UNTRACKED,
     AttemptKind,
     ConnectionRow,
     RequestAttempt,
@@ -86,15 +87,15 @@ from netsim.simulation.dataplane.tables.in_flight import (
     TcpTransfer,
 )
 from netsim.simulation.dataplane.tables.routes import (
-    NAT_SPACE_OF_ROLE,
+    NAT_SPACE_OF_FIRST_NODE_ROLE,
     NAT_SPACE_PER_DESTINATION,
     NO_NAT_SPACE,
     HopRow,
     RouteCacheEntry,
     RouteIds,
-    RoutePattern,
     RouteRow,
     RouteSet,
+    RouteTemplate,
     StageRow,
 )
 
@@ -103,16 +104,16 @@ NEVER = 1 << 62
 #: The value of a limit or duration field that is not set.
 UNSET = -1
 #: The cells in a latency breakdown: one per latency component, padded to whole cache lines.
-BREAKDOWN_CELLS = -(-COMPONENT_COUNT // CELLS_PER_CACHE_LINE) * CELLS_PER_CACHE_LINE
+LATENCY_BREAKDOWN_CELLS = -(-COMPONENT_COUNT // CELLS_PER_CACHE_LINE) * CELLS_PER_CACHE_LINE
 HEAP_ENTRY_CELLS = 3  # A heap entry holds the time, the sort order and the ID of an event.
 WHEEL_BUCKET_COUNT = 1 << 12  # Buckets in the timing wheel.
-MAX_TIES = 1 << 8  # The most simultaneous events that are sorted in one batch.
+MAX_SIMULTANEOUS_EVENTS = 1 << 8  # The most simultaneous events that are sorted in one batch.
 MAX_PREFETCH_ITEMS = 1 << 10  # The most rows that are prefetched in one batch.
 SIMD_WIDTH = 8  # Integers that one SIMD comparison handles.
 #: The values of `RunState.vip_holder_id` that are not a node.
 NO_FLOATING_VIP, VIP_UNASSIGNED = -2, -1
-#: The values of `ScheduledEvent.location`.
-NOT_QUEUED, IN_WHEEL, IN_HEAP, IN_TIES = range(4)
+#: The values of `QueuedEvent.location`.
+EVENT_NOT_QUEUED, EVENT_IN_WHEEL, EVENT_IN_HEAP, EVENT_IN_TIE_BATCH = range(4)
 
 
 class QueueEntry(Row, line=False):
@@ -128,24 +129,24 @@ class PendingOperation(Row, line=False):
     """An opcode with its subject and operands. `handlers.opcodes.Op` lists their meanings."""
 
     opcode: int
-    subject_id: int
+    subject_row_id: int
     first_operand: int
     second_operand: int
 
 
-class ScheduledEvent(PendingOperation):
+class QueuedEvent(PendingOperation):
     """An operation that is scheduled for a simulation time."""
 
     time_ps: int
     sort_order: int  # Orders simultaneous events; see `events.queue.make_sort_order`.
     next_id: int  # The next event in the same wheel bucket, or in the free list.
-    location: int  # The structure that holds the event, such as `IN_WHEEL`.
+    location: int  # The structure that holds the event, such as `EVENT_IN_WHEEL`.
 
 
 class PrefetchItem(Row, line=False):
     """A row that is being prefetched and whose references will be followed next."""
 
-    step: int  # A `handlers.prefetch.PrefetchStep`.
+    step: int  # A `handlers.prefetch.PrefetchRowKind`.
     row_id: int
     opcode: int  # The operation that will need the row.
 
@@ -166,17 +167,17 @@ class RunState(Row):
     slice_start_ps: int
     slice_end_ps: int
 
-    batch_end_ps: int  # The time that the current call of `advance` runs to.
+    advance_until_ps: int  # The time that the current call of `advance` runs to.
     open_request_count: int  # Measured requests that have not finished.
     started_request_count: int
     finished_request_count: int  # Used rows of `finished_requests`.
     random_key: int  # Derived from the seed and the replication; salts all draws.
-    uses_quasi_random: int  # Spread shares evenly, so that few requests give a good mean.
+    uses_quasi_random_draws: int  # Spread shares evenly, so that few requests give a good mean.
 
     # The routes that are missing when the loop returns `LoopStatus.NEEDS_ROUTES`.
-    missing_client_id: int
-    missing_entry_index: int
-    missing_candidate_index: int
+    uncached_route_client_id: int
+    uncached_route_ingress_index: int
+    uncached_route_backend_index: int
 
     # The external load balancer in front of the swarm.
     external_lb_policy: int  # An `ExternalLbPolicy`.
@@ -185,7 +186,8 @@ class RunState(Row):
     vip_holder_id: int  # The node that has its floating (VRRP) address.
     out_of_rotation_count: int
 
-    # The probabilities, in units of 1 / `DRAW_STEPS`, for each packet from an external client.
+    # The probabilities, in units of 1 / `PROBABILITY_SCALE`, for each packet from an external
+    # client.
     external_loss_probability: int
     external_reorder_probability: int
 
@@ -219,18 +221,18 @@ class RunState(Row):
     bulk_code_address: int
     link_fault_code_address: int
     udp_code_address: int
-    choice_code_address: int
+    request_choice_code_address: int
     queue_code_address: int
     prefetch_code_address: int
 
     # The event queue; see the `events` package.
     bucket_width_log2: int
-    occupied_word_mask: int  # Bit i is set if word i of `bucket_bitmap` is not 0.
-    events_until_tuning: int
-    tuned_at_ps: int
-    tie_head: int  # The index of the next event in the sorted batch of ties.
-    tie_count: int
-    tie_time_ps: int
+    nonempty_bitmap_words_mask: int  # Bit i is set if word i of `bucket_bitmap` is not 0.
+    events_until_wheel_tuning: int
+    wheel_tuned_at_ps: int
+    next_tied_event_index: int  # The index of the next event in the sorted batch of ties.
+    tied_event_count: int
+    tied_events_time_ps: int
 
     prefetched_until_ps: int
     prefetch_count: int  # Used rows of `prefetch_queue`.
@@ -246,7 +248,7 @@ class RunState(Row):
     hops: Table[HopRow]
     stages: Table[StageRow]
     route_sets: Table[RouteSet]
-    route_patterns: Table[RoutePattern]
+    route_templates: Table[RouteTemplate]
     route_cache: Table[RouteCacheEntry]
     clients: Table[ClientRow]
     backend_policies: Table[BackendPolicy]
@@ -254,7 +256,7 @@ class RunState(Row):
     dns_costs: Table[DnsCostRow]
     servers: Table[ServerRow]
     task_limits: Table[TaskLimits]
-    route_works: Table[RouteWork]
+    route_works: Table[AppRouteWork]
     message_queues: Table[MessageQueue]
     workers: Table[ServerWorker]
     cpu_quotas: Table[CpuQuota]
@@ -267,21 +269,21 @@ class RunState(Row):
     flow_departures_ps: Table[Annotated[IntView, INTERLEAVE_SLOTS]]
     fq_departures_ps: Table[Annotated[IntView, 1]]  # The same for each fq_codel flow queue.
     skbs: Table[Skb]
-    skb_breakdowns: Table[Annotated[IntView, BREAKDOWN_CELLS]]
+    skb_breakdowns: Table[Annotated[IntView, LATENCY_BREAKDOWN_CELLS]]
     attempts: Table[RequestAttempt]
-    attempt_breakdowns: Table[Annotated[IntView, BREAKDOWN_CELLS]]
+    attempt_breakdowns: Table[Annotated[IntView, LATENCY_BREAKDOWN_CELLS]]
     requests: Table[RequestRow]
-    request_breakdowns: Table[Annotated[IntView, BREAKDOWN_CELLS]]
+    request_breakdowns: Table[Annotated[IntView, LATENCY_BREAKDOWN_CELLS]]
     transfers: Table[TcpTransfer]
     connections: Table[ConnectionRow]
     pool_slots: Table[PoolSlot]
     threads: Table[CpuThread]
     queue_entries: Table[QueueEntry]
-    events: Table[ScheduledEvent]
+    events: Table[QueuedEvent]
     event_heap: Table[Annotated[IntView, HEAP_ENTRY_CELLS]]
     wheel_buckets: Table[Annotated[IntView, 1]]  # The first event of each bucket.
     bucket_bitmap: Table[Annotated[IntView, 1]]  # One bit for each bucket that has events.
-    tie_buffer: Table[Annotated[IntView, 1]]
+    tied_events_buffer: Table[Annotated[IntView, 1]]
     prefetch_queue: Table[PrefetchItem]
     operation_stack: Table[PendingOperation]  # Runs before the next event, at the same time.
     finished_requests: Table[

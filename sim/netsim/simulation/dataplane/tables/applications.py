@@ -6,12 +6,12 @@ from netsim.core.jit.records import QueueEnds, Row
 
 # The values of `ClientRow.dns_mode`: no lookup, a VIP, one of the tasks' addresses (DNS round
 # robin), or a task list that the client polls from the Swarm API.
-DNS_NONE, DNS_VIP, DNS_ROUND_ROBIN, DNS_API_DISCOVERY = range(4)
+DNS_MODE_NONE, DNS_MODE_VIP, DNS_MODE_ROUND_ROBIN, DNS_MODE_API_DISCOVERY = range(4)
 # The value of `ClientRow.dns_cache_mode` for a client that resolves a name only once.
-CACHE_FOREVER = 2
+DNS_CACHE_FOREVER = 2
 # The value of `ClientRow.ipvs_mode` for a port of the routing mesh. Its NAT rules exist only while
 # the service has tasks.
-IPVS_ROUTING_MESH = 2
+IPVS_MODE_ROUTING_MESH = 2
 # The values of `ClientRow.pool_mode`. A pool either uses all its connections in turn, like many
 # separate machines, or prefers an idle connection to a new one, like a single process.
 POOL_ROUND_ROBIN, POOL_IDLE_FIRST = 1, 2
@@ -19,7 +19,7 @@ POOL_ROUND_ROBIN, POOL_IDLE_FIRST = 1, 2
 RETRY_ON_ANY_FAILURE, RETRY_ON_NO_RESPONSE, RETRY_ON_NO_CONNECTION = range(3)
 # The values of `MessageQueue.overflow_policy`.
 OVERFLOW_REJECT, OVERFLOW_BLOCK, OVERFLOW_DROP_OLDEST = range(3)
-#: The value of `WorkloadRow.gap_distribution` for a workload of users or bulk flows.
+#: The value of `WorkloadRow.interarrival_distribution` for a workload of users or bulk flows.
 CLOSED_LOOP = -1
 
 
@@ -59,45 +59,45 @@ class ClientRow(Row):
     app_route_count: int  # The number of routes to draw from. 0: no draw.
     backend_policy_id: int
     # A request on an open connection reads only the three cache lines above.
-    ipvs_mode: int  # 0 without IPVS, 1 for a VIP, or `IPVS_ROUTING_MESH`.
-    is_balanced_at_sender: int  # Whether the backend is known when the SYN leaves.
-    active_row_id: int  # The client row of the network that new connections use.
-    entry_node_count: int  # Nodes that the external load balancer can choose from.
-    resolved_row_id: int  # Becomes `active_row_id` after the next DNS lookup.
-    candidate_count: int  # Backends that may serve a connection.
-    route_class: int  # Clients of one class have equal routes between the same nodes.
-    targets_offset: int  # For each candidate, see `route_cache.get_target_node`.
-    balancers_offset: int  # For each entry node, its IPVS service.
+    ipvs_mode: int  # 0 without IPVS, 1 for a VIP, or `IPVS_MODE_ROUTING_MESH`.
+    is_backend_chosen_by_sender: int  # Whether the backend is known when the SYN leaves.
+    current_network_client_id: int  # The client row of the network that new connections use.
+    ingress_node_count: int  # Nodes that the external load balancer can choose from.
+    next_network_client_id: int  # Becomes `current_network_client_id` after the next DNS lookup.
+    backend_count: int  # Backends that may serve a connection.
+    route_equivalence_class: int  # Clients of one class have equal routes between the same nodes.
+    backend_list_offset: int  # For each candidate, see `route_cache.get_target_node`.
+    ipvs_service_list_offset: int  # For each ingress node, its IPVS service.
     backoff_ps: int  # Doubles with each retry. If negative: a fixed retry interval.
-    jitter_float_index: int
+    jitter_parameter_offset: int
     has_thread: int  # False for external clients, whose CPU time is not modeled.
     machine_count: int  # The number of external machines that this row stands for.
     flow_hash_key: int
     opened_connection_count: int
     uses_host_port: int  # Whether the target publishes its port in host mode.
-    entry_nodes_offset: int  # The entry nodes, or else the nodes of the candidates.
+    ingress_node_list_offset: int  # The ingress nodes, or else the nodes of the candidates.
     dns_cost_id: int
-    dns_cache_mode: int  # 0 for no cache, 1 to respect the TTL, or `CACHE_FOREVER`.
-    resolved_candidate_index: int
+    dns_cache_mode: int  # 0 for no cache, 1 to respect the TTL, or `DNS_CACHE_FOREVER`.
+    resolved_backend_index: int
     dns_valid_until_ps: int
-    port_owner_key: int  # Names its ephemeral port range. Negative: one for each machine.
+    ephemeral_port_owner_key: int  # Names its ephemeral port range. Negative: one for each machine.
     source_address: int
     first_ephemeral_port: int
     ephemeral_port_count: int
-    destination_keys_offset: int  # For each entry node, the key of its virtual service.
+    destination_key_list_offset: int  # For each ingress node, the key of its virtual service.
     disconnect_flags: int  # See `opcodes.DisconnectFlag`.
     congestion_algorithm: int
-    app_route_shares_offset: int  # Cumulative, in units of 1 / `DRAW_STEPS`.
-    call_probability: int  # In units of 1 / `DRAW_STEPS`.
-    call_draw_count: int  # Only counted if `RunState.uses_quasi_random`.
+    app_route_share_list_offset: int  # Cumulative, in units of 1 / `PROBABILITY_SCALE`.
+    call_probability: int  # In units of 1 / `PROBABILITY_SCALE`.
+    quasi_random_call_counter: int  # Only counted if `RunState.uses_quasi_random_draws`.
     round_robin_counter: int
-    backend_clients_offset: int  # With API discovery: one client row for each task.
+    backend_client_list_offset: int  # With API discovery: one client row for each task.
     is_async: int  # Whether the caller continues without waiting for the response.
     message_queue_id: int  # The queue whose messages this client delivers.
     consumer_server_id: int
     free_consumer_workers: int  # As the broker counts them.
-    address_list_id: int  # The DNS records or host ports to choose from. Static: `NO_ROW`.
-    targets_node_address: int  # If so, the node refuses SYNs when the task is gone.
+    dns_address_list_id: int  # The DNS records or host ports to choose from. Static: `NO_ROW`.
+    connects_to_node_address: int  # If so, the node refuses SYNs when the task is gone.
     connect_timeout_ps: int  # Or `UNSET`, to wait for all SYN retries.
 
 
@@ -121,7 +121,7 @@ class TimeoutQueue(Row, line=False):
     first_attempt_id: int
     last_attempt_id: int
     timer_at_ps: int
-    timer_key: int
+    timer_tiebreak_key: int
 
 
 class DnsCostRow(Row, line=False):
@@ -143,18 +143,18 @@ class DnsCostRow(Row, line=False):
 class ServerRow(Row):
     """A task that serves requests. Its workers get their rows when they are first needed."""
 
-    key: int
+    entity_key: int
     node_id: int
     max_workers: int
     is_blocking: int  # Whether a worker stays occupied during downstream calls.
     listen_backlog: int
     accept_queue_length: int
-    first_work_id: int  # The `RouteWork` of its first route. The others follow.
-    cpu_stream_key: int
-    wait_stream_key: int
+    first_route_work_id: int  # The `AppRouteWork` of its first route. The others follow.
+    cpu_time_random_key: int
+    wait_time_random_key: int
     quota_id: int
     extra_thread_count: int  # Threads that are not workers.
-    resource_id: int
+    counters_id: int
     worker_count: int
     newest_worker_id: int
     free_worker_id: int  # The top of the stack of idle workers.
@@ -165,7 +165,7 @@ class ServerRow(Row):
     udp_buffer_bytes: int
     udp_buffered_bytes: int
     must_datagram_fit: int  # Whether the kernel refuses to overfill the buffer.
-    limits_id: int
+    task_limits_id: int
 
 
 class TaskLimits(Row, line=False):
@@ -176,13 +176,13 @@ class TaskLimits(Row, line=False):
     forwarded_queries: int  # In flight or waiting.
 
 
-class RouteWork(Row, line=False):
-    """The CPU time, wait time and downstream calls of one application route of a server."""
+class AppRouteWork(Row, line=False):
+    """The CPU time, wait time and downstream calls with which a server handles one URL route."""
 
     cpu_distribution: int
-    cpu_float_index: int  # Locates the distribution's parameters.
+    cpu_parameters_offset: int  # Locates the distribution's parameters.
     wait_distribution: int
-    wait_float_index: int
+    wait_parameters_offset: int
     first_client_id: int  # Each call has a client row, and the rows are consecutive.
     call_count: int
     has_conditional_calls: int  # Whether any call is asynchronous or made only sometimes.
@@ -192,16 +192,16 @@ class RouteWork(Row, line=False):
 class MessageQueue(Row):
     """A message queue at a broker task. The totals cover the measured period."""
 
-    key: int
+    entity_key: int
     server_id: int
-    resource_id: int
+    counters_id: int
     max_depth: int
     overflow_policy: int
     depth: int
     messages: QueueEnds  # Entries: publish time, message number, redelivery count.
     blocked_publishers: QueueEnds  # Entries: attempt ID.
     next_message_number: int
-    consumers_offset: int  # The client rows that deliver to the consumers.
+    consumer_list_offset: int  # The client rows that deliver to the consumers.
     consumer_count: int
     next_consumer_index: int
     published_count: int
@@ -226,15 +226,15 @@ class ServerWorker(Row, line=False):
 class WorkloadRow(Row):
     """A workload's arrival process and its totals in the measured period."""
 
-    clients_offset: int
+    client_list_offset: int
     client_count: int
-    key: int
-    gap_distribution: int  # Of the time between arrivals, or `CLOSED_LOOP`.
-    gap_stream_key: int
-    gap_cv_float_index: int
-    rate_profile_float_index: int  # Point count, segment, time, then all times and rates.
+    entity_key: int
+    interarrival_distribution: int  # Of the time between arrivals, or `CLOSED_LOOP`.
+    interarrival_random_key: int
+    interarrival_cv_offset: int
+    rate_profile_offset: int  # Point count, segment, time, then all times and rates.
     think_distribution: int
-    think_float_index: int
+    think_parameters_offset: int
     response_bytes: int
     start_ps: int
     end_ps: int
@@ -242,11 +242,11 @@ class WorkloadRow(Row):
     goodput_bytes: int
     bulk_bytes: int  # The total of all flows.
     flow_count: int
-    sockets_offset: int  # `NO_ROW` unless it sends datagrams.
+    socket_list_offset: int  # `NO_ROW` unless it sends datagrams.
     jitter_sum_ps: int  # Latency differences between consecutive datagrams.
     jitter_sample_count: int
     write_bytes: int  # The size of each write call of a bulk flow.
-    first_route_row_id: int  # Further rows hold the totals of each application route.
+    first_app_route_totals_id: int  # Further rows hold the totals of each application route.
 
 
 class PacketStreamRow(Row):
@@ -255,7 +255,7 @@ class PacketStreamRow(Row):
     route_id: int
     payload_bytes: int
     gap_ps: int
-    key: int
+    entity_key: int
     end_ps: int
     sent_count: int
     arrived_count: int

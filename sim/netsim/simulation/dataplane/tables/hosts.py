@@ -8,7 +8,7 @@ from netsim.core.jit.records import QueueEnds, Row
 HAS_PACKET_RATE_LIMIT = 1
 HAS_BURST_CREDIT = 2
 HAS_SHARED_BUFFER = 4
-TRACKS_INTERLEAVING = 8
+LINK_TRACKS_FLOW_INTERLEAVING = 8
 HAS_FAIR_QUEUEING = 16
 
 
@@ -21,8 +21,8 @@ class ResourceCounters(Row):
     arrival_count: int  # Since the start of the warm-up, like the next field.
     served_count: int
     sent_bytes: int  # In the measured period.
-    wait_component: int  # The latency component that waiting here is attributed to.
-    sliced_busy_ps: int  # The part of `busy_ps` that the time slices already contain.
+    wait_latency_component: int  # The latency component that waiting here is attributed to.
+    busy_ps_in_time_slices: int  # The part of `busy_ps` that the time slices already contain.
     measured_drop_count: int
     total_drop_count: int
     background_cpu_ps: int  # For a core: the time of tasks' background threads.
@@ -35,7 +35,7 @@ class Transmitter(Row):
     The newest skb is stored in the row itself, so an idle link needs no queue entry.
     """
 
-    resource_id: int
+    counters_id: int
     feature_flags: int  # If 0, the fields from `min_packet_interval_ps` on are not read.
     buffer_bytes: int  # Or `UNSET`.
     ring_packets: int  # Or `UNSET`.
@@ -52,8 +52,8 @@ class Transmitter(Row):
     node_id: int
     is_switch_port: int
     is_down: int
-    loss_probability: int  # In units of 1 / `DRAW_STEPS`.
-    checks_partition: int  # Whether packets from another side of a partition are dropped.
+    loss_probability: int  # In units of 1 / `PROBABILITY_SCALE`.
+    drops_across_partition: int  # Whether packets from another side of a partition are dropped.
     min_packet_interval_ps: int
     baseline_bytes_per_s: int  # The rate without burst credit.
     max_credit_microbytes: int
@@ -61,13 +61,13 @@ class Transmitter(Row):
     credit_updated_at_ps: int
     credit_exhausted_at_ps: int  # When an skb first had to wait for credit.
     switch_buffer_id: int
-    active_lane_count: int  # For the first of several parallel links: how many are used.
-    lane_offset: int  # The parallel link that carries the flows hashed to this one.
-    flow_departures_id: int
+    active_parallel_link_count: int  # For the first of several parallel links: how many are used.
+    substitute_link_offset: int  # The parallel link that carries the flows hashed to this one.
+    flow_departure_times_id: int
     max_interleaved_flows: int
     first_flow_queue_id: int  # A row of `RunState.fq_departures_ps`.
     flow_queue_count: int
-    sparse_free_at_ps: int  # When the skbs of sparse flows, which go first, have left.
+    sparse_flows_done_at_ps: int  # When the skbs of sparse flows, which go first, have left.
 
 
 class SwitchBufferRow(Row, line=False):
@@ -76,29 +76,29 @@ class SwitchBufferRow(Row, line=False):
     size_bytes: int
     alpha_permille: int  # The factor of the dynamic threshold.
     used_bytes: int  # Includes departed skbs until their port calls `dequeue_departed`.
-    links_offset: int
+    link_list_offset: int
     link_count: int
 
 
 class CpuCore(Row):
     """A CPU core with its run queue, which is sorted by virtual deadline."""
 
-    key: int
-    resource_id: int
+    entity_key: int
+    counters_id: int
     softirq_until_ps: int  # When all softirq work accepted so far is done.
     first_waiting_id: int
     last_waiting_id: int
     waiting_count: int
     running_thread_id: int
-    granted_ps: int  # The CPU time that the running thread gets in this turn.
+    turn_length_ps: int  # The CPU time that the running thread gets in this turn.
     turn_end_ps: int
-    turn_number: int  # An end-of-turn event with another number is stale.
+    turn_generation: int  # An end-of-turn event with another number is stale.
     last_thread_id: int  # The last thread that finished before its time slice was over.
     last_finished_at_ps: int
     runnable_count: int  # Running and waiting threads.
     base_vruntime_ps: int
     vruntime_sum_ps: int  # Of the runnable threads, relative to `base_vruntime_ps`.
-    protected_vruntime_ps: int  # A wakeup cannot preempt before this vruntime.
+    no_preempt_until_vruntime_ps: int  # A wakeup cannot preempt before this vruntime.
 
 
 class NodeRow(Row):
@@ -112,7 +112,7 @@ class NodeRow(Row):
     tls_handshake_ps: int  # CPU time for one side.
     tls_record_ps: int  # CPU time to encrypt or decrypt a message, plus the next field.
     tls_per_byte_fs: int
-    key: int
+    entity_key: int
     host_thread_count: int  # Threads of processes that run outside any container.
     is_down: int
     cpu_steal_ppm: int
@@ -128,10 +128,10 @@ class NodeRow(Row):
     softirq_until_ps: int  # The maximum over its cores.
     rx_queue_count: int  # The NIC's rings. Any further rings are per-core RPS backlogs.
     accept_cpu_ps: int
-    node_class: int  # Nodes of one class differ only in name, location and hypervisor.
-    location_index: int  # Identifies the rack and site.
+    node_equivalence_class: int  # Nodes of one class differ only in name, location and hypervisor.
+    rack_and_site_index: int  # Identifies the rack and site.
     hypervisor_index: int
-    # The links, in the order of `setup.route_patterns.LINK_FIELDS`.
+    # The links, in the order of `setup.route_templates.LINK_FIELDS`.
     nic_link_id: int
     switch_port_link_id: int
     rack_uplink_id: int
@@ -147,7 +147,7 @@ class NodeRow(Row):
 class ReceiveRing(Row):
     """A NIC receive ring, or the RPS backlog of a core."""
 
-    resource_id: int
+    counters_id: int
     size_packets: int
     core_index: int  # The core of the node that polls it.
     backlog_packets: int
@@ -167,15 +167,15 @@ class CpuQuota(Row, line=False):
 class CpuThread(Row):
     """A schedulable thread, its current work, and the operation to run when that is done."""
 
-    key: int
+    entity_key: int
     quota_id: int
     core_index: int  # The core that it last ran on, or `NO_ROW`.
     remaining_ps: int
     work_ps: int
     work_started_ps: int
-    done_opcode: int
-    done_subject_id: int
-    done_operand: int
+    completion_opcode: int
+    completion_subject_row_id: int
+    completion_operand: int
     next_waiting_id: int
     node_id: int
     server_id: int  # `NO_ROW` for a thread outside any container.

@@ -7,10 +7,10 @@ from netsim.network.linux.congestion.window import CongestionState
 
 # The values of `Skb.accounting`: nothing, its latency breakdown, or also its bytes in the sender's
 # TCP small queues limit.
-UNTRACKED, TRACKS_LATENCY, TRACKS_LATENCY_AND_TSQ = range(3)
+SKB_TRACKS_NOTHING, SKB_TRACKS_LATENCY, SKB_TRACKS_LATENCY_AND_TSQ = range(3)
 #: The low bits of `Skb.interleaving` that hold the flow count.
 INTERLEAVE_FLOW_BITS = 7
-#: The low bits of the first value in `TcpTransfer.unread` that hold the size in bytes.
+#: The low bits of the first value in `TcpTransfer.unread_skbs` that hold the size in bytes.
 UNREAD_SIZE_BITS = 32
 
 
@@ -27,14 +27,14 @@ class Skb(Row):
     next_hop_index: int
     payload_bytes: int
     packet_count: int
-    key: int
+    entity_key: int
     flow_hash: int
     last_packet_at_ps: int  # When its last packet reaches the next hop.
     accounted_until_ps: int  # The end of the time in its latency breakdown.
     kind: int  # A `PacketKind`, which also determines the table of `owner_id`.
     owner_id: int
-    transfer_bytes: int  # The bytes of a transfer that it carries or acknowledges.
-    segment_id: int  # Distinguishes it from its owner's other skbs of the same kind.
+    carried_or_acked_bytes: int  # The bytes of a transfer that it carries or acknowledges.
+    transmission_id: int  # Distinguishes it from its owner's other skbs of the same kind.
     accounting: int
     sent_at_ps: int  # Unique within the connection; see `congestion.steps.on_send`.
     # The packet spacing at the slowest link so far, and the number of flows interleaved there.
@@ -46,7 +46,7 @@ class RequestAttempt(Row):
     """One attempt of a request, at both client and server. Also a bulk flow or a datagram."""
 
     request_id: int
-    key: int
+    entity_key: int
     accounted_until_ps: int  # The end of the time in its latency breakdown.
     slot_id: int
     connection_id: int
@@ -60,10 +60,10 @@ class RequestAttempt(Row):
     pending_cpu_ps: int  # Already in its breakdown, but not yet spent by a thread.
     client_id: int
     reference_count: int
-    abandoned_slot_id: int  # Freed together with this row.
+    abandoned_pool_slot_id: int  # Freed together with this row.
     has_deadline: int
     deadline_ps: int
-    deadline_key: int
+    timeout_tiebreak_key: int
     previous_timeout_id: int  # Its neighbors in the `TimeoutQueue`.
     next_timeout_id: int
     kind: int  # An `AttemptKind`.
@@ -82,14 +82,16 @@ class RequestAttempt(Row):
     route_set_id: int  # For a datagram, like the next three fields.
     socket_id: int
     truesize_bytes: int
-    receiver_epoch: int  # The server's `process_epoch` when it took the datagram, or `UNSET`.
+    receiver_process_epoch: (
+        int  # The server's `process_epoch` when it took the datagram, or `UNSET`.
+    )
 
 
 class RequestRow(Row):
     """A request across all its attempts: from a workload, a downstream call or a queue message."""
 
     client_id: int
-    key: int
+    entity_key: int
     parent_attempt_id: int  # The attempt that waits for this call.
     call_index: int  # Its position among the parent's calls.
     repeat_index: int  # For a call that is made several times.
@@ -100,14 +102,14 @@ class RequestRow(Row):
     start_ps: int
     attempt_count: int
     is_measured: int  # Whether it started in the measured period.
-    measured_index: int
-    client_epoch: int  # The client's `process_epoch` at the start.
+    index_among_measured: int
+    client_process_epoch: int  # The client's `process_epoch` at the start.
     app_route_index: int
     call_depth: int
     backend_client_id: int  # With API discovery: the client row of the last backend tried.
     published_at_ps: int  # For a queue message, like the next two fields.
     redelivery_count: int
-    consumer_epoch: int
+    consumer_process_epoch: int
 
 
 class ConnectionRow(Row):
@@ -122,20 +124,20 @@ class ConnectionRow(Row):
     is_accepted: int
     server_id: int
     hit_full_backlog: int
-    entry_index: int
+    ingress_node_index: int
     client_id: int  # The client row of the network that it uses.
     flow_id: int  # Its record in the conntrack and IPVS tables. Negative: none.
     reference_count: int
-    key: int
+    entity_key: int
     attempt_id: int  # The attempt that is using it.
     peer_state: int  # A `PeerState`.
     server_phase: int  # A `ServerPhase`.
-    last_verdict: int  # The verdict of conntrack and IPVS on its last SYN or datagram.
+    last_conntrack_verdict: int  # The verdict of conntrack and IPVS on its last SYN or datagram.
     blocking_transfer_id: int  # A large response that occupies a worker.
     exceeded_mtu: int
-    server_epoch: int  # The server's `process_epoch` at the handshake.
-    candidate_index: int
-    untranslated_until_ps: int  # For UDP: how long a conntrack entry without NAT diverts the flow.
+    server_process_epoch: int  # The server's `process_epoch` at the handshake.
+    backend_index: int
+    bypasses_nat_until_ps: int  # For UDP: how long a conntrack entry without NAT diverts the flow.
     client_window: CongestionState
     server_window: CongestionState
 
@@ -146,7 +148,7 @@ class TcpTransfer(Row):
     connection_id: int
     is_to_client: int
     size_bytes: int
-    key: int
+    entity_key: int
     kind: int  # A `MessageKind`.
     attempt_id: int
     sent_bytes: int  # Not counting retransmissions.
@@ -157,17 +159,17 @@ class TcpTransfer(Row):
     writer_thread_id: int  # `NO_ROW` if the kernel already has the whole message.
     is_writing: int  # Whether the writer thread is preparing an skb.
     writing_skb_number: int
-    holds_worker: int
+    blocks_server_worker: int
     reader_thread_id: int  # For a bulk flow.
     unread_skbs: QueueEnds  # Entries: size and GRO skb count, segment ID, send time.
     undetected_losses: QueueEnds  # Entries: bytes, segment ID, send time.
     retransmit_queue: QueueEnds  # Entries: bytes, segment ID.
     missing_bytes: int  # Lost and not yet retransmitted.
     timer_at_ps: int
-    timer_number: int  # A timer event with another number is stale.
+    timer_generation: int  # A timer event with another number is stale.
     is_paused: int  # Whether a resume event is scheduled.
     pause_count: int
-    gso_remaining_bytes: int  # The rest of the skb that the writer has already paid for.
+    current_gso_skb_bytes_left: int  # The rest of the skb that the writer has already paid for.
     write_bytes: int  # The size of each write call. 0: at least one full skb.
     last_ack_at_ps: int
     last_probe_at_ps: int

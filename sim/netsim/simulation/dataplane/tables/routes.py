@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from netsim.core.jit.records import Row
 
-# The values of `RoutePattern.nat_space`: no source NAT, a port space for each destination, or
-# `NAT_SPACE_OF_ROLE` plus the role of the node whose address is used.
-NO_NAT_SPACE, NAT_SPACE_PER_DESTINATION, NAT_SPACE_OF_ROLE = range(3)
+# The values of `RouteTemplate.nat_space`: no source NAT, a port space for each destination, or
+# `NAT_SPACE_OF_FIRST_NODE_ROLE` plus the role of the node whose address is used.
+NO_NAT_SPACE, NAT_SPACE_PER_DESTINATION, NAT_SPACE_OF_FIRST_NODE_ROLE = range(3)
 
 
 class RouteRow(Row):
@@ -26,8 +26,8 @@ class HopRow(Row):
     """Consecutive stages of a route that run on the same resource."""
 
     context: int  # A `StageContext`: a link, softirq or a pure delay.
-    location_id: int  # A link or a node, depending on `context`.
-    lane_count: int  # Parallel links, as in a bond.
+    link_or_node_id: int  # A link or a node, depending on `context`.
+    parallel_link_count: int  # Parallel links, as in a bond.
     overhead_bytes: int  # Headers and framing of each packet.
     selects_backend: int
     max_payload_bytes: int  # A larger skb is dropped at a NIC, or fragmented on a link.
@@ -37,7 +37,7 @@ class HopRow(Row):
     interrupt_ps: int
     fragment_count: int
     rps_mode: int  # 0 without RPS; 1 to queue whole skbs, 2 to queue single packets.
-    extra_skb_ps: int  # The cost of each further skb if GRO cannot merge all packets.
+    cost_per_extra_skb_ps: int  # The cost of each further skb if GRO cannot merge all packets.
     cached_payload_bytes: int  # The last arguments and result of `compute_hop_ps`.
     cached_packet_count: int
     cached_cost_ps: int
@@ -69,7 +69,7 @@ class RouteIds(Row, line=False):
 
 
 class RouteSet(RouteIds):
-    """The routes between one source and one destination, and the tables that their SYNs pass."""
+    """The packet routes of connections between one source and one backend, and their NAT."""
 
     server_id: int
     namespace_set_id: int  # A record of the flow tables.
@@ -77,15 +77,15 @@ class RouteSet(RouteIds):
     destination_key: int  # Ephemeral ports are unique for each destination.
     crosses_nic: int
     esp_flow_hash: int  # Shared by all connections if IPsec hides their ports. Otherwise 0.
-    pattern_id: int
+    template_id: int
 
 
-class RoutePattern(RouteIds, behind=7):
-    """A template for the routes between nodes of given classes; see `route_cache.resolve_hop`."""
+class RouteTemplate(RouteIds, behind=7):
+    """Packet routes with placeholders for the nodes, shared by all nodes with equal hardware."""
 
     hides_ports: int  # Whether IPsec hides the ports of connections between nodes.
     nat_space: int
-    namespace_pairs: int  # The first cell of up to four pairs of namespace kind and role.
+    first_namespace_kind: int  # The first cell of up to four pairs of namespace kind and role.
 
 
 class RouteCacheEntry(Row, line=False):

@@ -1,4 +1,4 @@
-"""Builds route patterns: templates that hold for all nodes with the same profile and NIC.
+"""Builds route templates: templates that hold for all nodes with the same profile and NIC.
 
 A swarm of hundreds of nodes has tens of thousands of combinations of source, entry and target.
 Their routes differ only in whose links and cores they use, so each kind is built once, with roles
@@ -16,23 +16,23 @@ from netsim.network.model.fabric import BACKPLANE, DOWN, UP, WAN, fabric_port_na
 from netsim.network.path.reachability import Reachability
 from netsim.network.path.stage import StageContext
 from netsim.simulation.dataplane.handlers import route_cache
-from netsim.simulation.dataplane.setup.client import Client
+from netsim.simulation.dataplane.setup.client import SimulatedClient
 from netsim.simulation.dataplane.setup.connection_routes import ConnectionRoutes
 from netsim.simulation.dataplane.setup.flow_tables import SANDBOX_NETNS, TASK_NETNS, ConntrackPath
 from netsim.simulation.dataplane.setup.route import PacketRoute, RouteHop
 from netsim.simulation.dataplane.setup.row_buffer import RowBuffer, pack_cells
 from netsim.simulation.dataplane.tables import (
-    NAT_SPACE_OF_ROLE,
+    NAT_SPACE_OF_FIRST_NODE_ROLE,
     NAT_SPACE_PER_DESTINATION,
     NO_NAT_SPACE,
     RouteIds,
-    RoutePattern,
+    RouteTemplate,
 )
 
 if TYPE_CHECKING:
     from netsim.simulation.dataplane.setup.builder import TableBuilder
 
-NodesByRole = Sequence[str | None]
+SourceIngressTargetNodes = Sequence[str | None]
 #: The link fields of `NodeRow`, in order.
 LINK_FIELDS = (
     "nic_link_id",
@@ -45,32 +45,40 @@ LINK_FIELDS = (
 )
 
 
-class RoutePatternBuilder:
-    """Builds a run's route patterns, and sorts nodes and clients into classes that share them."""
+class RouteTemplateBuilder:
+    """Builds the route templates of a run, each of which serves all equivalent nodes."""
 
     def __init__(self, builder: TableBuilder) -> None:
         self.builder = builder
-        self.rows = RowBuffer(RoutePattern)
-        self._node_classes: dict[object, int] = {}
+        self.rows = RowBuffer(RouteTemplate)
+        self._node_equivalence_classes: dict[object, int] = {}
         self._location_indexes: dict[str, int] = {}
         self._hypervisor_indexes: dict[str, int] = {"": 0}
         self._route_classes: dict[object, int] = {}
         self._sandbox_kinds: dict[str, int] = {}
 
-    def get_node_class(self, name: str) -> int:
-        """Return a node's class, which depends on its group, and on its site if WANs differ."""
+    def get_node_equivalence_class(self, name: str) -> int:
+        """Return a number that is equal for nodes whose packets take equivalent routes."""
         model, wan = self.builder.topology.model, self.builder.topology.model.fabric.wan
         node = model.nodes.get(name)
         class_key: object = name
         if node is not None:
             site = site_of(model, node) if wan is not None and wan.between else ""
             class_key = node.group, node.hypervisor_nic is not None, site
-        return self._node_classes.setdefault(class_key, len(self._node_classes) + 1)
+        return self._node_equivalence_classes.setdefault(
+            class_key, len(self._node_equivalence_classes) + 1
+        )
 
-    def get_route_class(self, source: str, reach: Reachability, *, udp: bool) -> int:
-        """Return the class of all clients that have the same routes from the same node."""
+    def get_route_equivalence_class(self, source: str, reach: Reachability, *, udp: bool) -> int:
+        """Return a number that is equal for clients whose packets take equivalent routes."""
         return self._route_classes.setdefault(
-            (self.get_node_class(source), reach.kind, reach.network, reach.egress_network, udp),
+            (
+                self.get_node_equivalence_class(source),
+                reach.kind,
+                reach.network,
+                reach.egress_network,
+                udp,
+            ),
             len(self._route_classes) + 1,
         )
 
@@ -80,8 +88,10 @@ class RoutePatternBuilder:
         place = f"{rack_of(model, node)} {site_of(model, node)}"
         machine = node.machine if node.hypervisor_nic else ""
         fields = {
-            "node_class": self.get_node_class(node.name),
-            "location_index": self._location_indexes.setdefault(place, len(self._location_indexes)),
+            "node_equivalence_class": self.get_node_equivalence_class(node.name),
+            "rack_and_site_index": self._location_indexes.setdefault(
+                place, len(self._location_indexes)
+            ),
             "hypervisor_index": self._hypervisor_indexes.setdefault(
                 machine, len(self._hypervisor_indexes)
             ),
@@ -92,7 +102,7 @@ class RoutePatternBuilder:
         }
 
     def _list_link_names(self, node: SwarmNode) -> tuple[tuple[str, ...], ...]:
-        """Return the possible names of each link in `LINK_FIELDS`, single or parallel."""
+        """Return the names that each of a node's links can have, in the order of `LINK_FIELDS`."""
         model = self.builder.topology.model
         ports = (
             (rack_of(model, node), UP),
@@ -115,14 +125,14 @@ class RoutePatternBuilder:
             *hypervisor_links,
         )
 
-    def build_pattern(
-        self, client: Client, reach: Reachability, entry: str | None, target: str
+    def build_template(
+        self, client: SimulatedClient, reach: Reachability, entry: str | None, target: str
     ) -> tuple[int, bool]:
-        """Build the pattern of a client's routes to a target.
+        """Build the template of a client's routes to a target.
 
         Returns:
-            The pattern's ID, and True if it holds only for these exact nodes because a route passes
-            through others.
+            The template's ID, and True if it holds only for these exact nodes because a route
+            passes through others.
         """
         topology, rows = self.builder.topology, self.builder.route_tables
         nodes = (
@@ -133,10 +143,10 @@ class RoutePatternBuilder:
         routes = ConnectionRoutes(
             topology.model, reach, client.source, target, entry, udp=client.settings.is_udp
         )
-        locations, is_node_specific = self._map_locations(nodes), False
+        locations, is_node_specific = self._map_names_to_hop_locations(nodes), False
         row = self.rows.add(
             nat_space=self._encode_nat_space(routes.conntrack_path, reach, nodes),
-            hides_ports=self._is_port_hidden(reach),
+            hides_ports=self._are_ports_hidden_by_ipsec(reach),
         )
         for field in RouteIds.PLACES:
             route: PacketRoute = getattr(routes, field.removesuffix("_route_id"))
@@ -148,37 +158,41 @@ class RoutePatternBuilder:
         for number, (node, kind) in enumerate(routes.conntrack_path.entries):
             is_node_specific |= node not in nodes
             pair = self._encode_namespace_kind(kind, reach.network), self._encode_role(node, nodes)
-            first = route_cache.NAMESPACE_PAIRS_OFFSET + 2 * number
+            first = route_cache.NAMESPACE_PAIRS_FIELD_OFFSET + 2 * number
             self.rows.rows[row][first : first + 2] = pack_cells(pair)
         return row, is_node_specific or (
             routes.conntrack_path.snat_node is not None
             and routes.conntrack_path.snat_node not in nodes
         )
 
-    def _is_port_hidden(self, reach: Reachability) -> bool:
+    def _are_ports_hidden_by_ipsec(self, reach: Reachability) -> bool:
         """Return whether IPsec hides the ports. Ingress traffic starts unencrypted."""
         plan = self.builder.topology.model.networks[reach.network]
         return not reach.entry_nodes and plan.driver.hides_flows(plan.spec)
 
     def _encode_namespace_kind(self, kind: str, network: str) -> int:
-        """Return the number for a kind of namespace: host, task or a network's sandbox."""
+        """Return the integer code that route templates use for a kind of network namespace.
+
+        The host's and a task's namespace have fixed codes. Each network's load balancer sandbox
+        gets the next free one.
+        """
         if kind == SANDBOX_NETNS:
             return self._sandbox_kinds.setdefault(
                 network, route_cache.TASK_NAMESPACE + 1 + len(self._sandbox_kinds)
             )
         return route_cache.TASK_NAMESPACE if kind == TASK_NETNS else route_cache.HOST_NAMESPACE
 
-    def _encode_role(self, node: str, nodes: NodesByRole) -> int:
+    def _encode_role(self, node: str, nodes: SourceIngressTargetNodes) -> int:
         return (
             nodes.index(node)
             if node in nodes
-            else route_cache.ROLE_COUNT + self.builder.node_ids[node]
+            else route_cache.NODE_ROLE_COUNT + self.builder.node_ids[node]
         )
 
     def _encode_nat_space(
-        self, conntrack_path: ConntrackPath, reach: Reachability, nodes: NodesByRole
+        self, conntrack_path: ConntrackPath, reach: Reachability, nodes: SourceIngressTargetNodes
     ) -> int:
-        """Return a pattern's `nat_space`. Direct routing has no source NAT."""
+        """Return the code for which pool of ports source NAT allocates from on this route."""
         if reach.balancer is not None:
             return (
                 NAT_SPACE_PER_DESTINATION
@@ -188,45 +202,52 @@ class RoutePatternBuilder:
         return (
             NO_NAT_SPACE
             if conntrack_path.snat_node is None
-            else NAT_SPACE_OF_ROLE + self._encode_role(conntrack_path.snat_node, nodes)
+            else NAT_SPACE_OF_FIRST_NODE_ROLE + self._encode_role(conntrack_path.snat_node, nodes)
         )
 
-    def _map_locations(self, nodes: NodesByRole) -> dict[str, tuple[int, int]]:
-        """Map each resource or node name to its kind of location and its role or fixed link."""
+    def _map_names_to_hop_locations(
+        self, nodes: SourceIngressTargetNodes
+    ) -> dict[str, tuple[int, int]]:
+        """Map the names of the route's nodes and links to the placeholders that templates use."""
         model = self.builder.topology.model
         locations = {
-            name: (route_cache.AT_FIXED_LOCATION, self.builder.link_ids.get(name, NO_ROW))
+            name: (route_cache.HOP_LOCATION_FIXED, self.builder.link_ids.get(name, NO_ROW))
             for name in (f"switch/{OUTSIDE}", BACKPLANE)
         }
-        locations[OUTSIDE] = (route_cache.AT_FIXED_LOCATION, NO_ROW)
+        locations[OUTSIDE] = (route_cache.HOP_LOCATION_FIXED, NO_ROW)
         for role, name in enumerate(nodes):
             if name in model.nodes:
                 node = model.nodes[name]
-                locations[name] = (route_cache.AT_NODE, role)
-                for kind, names in enumerate(self._list_link_names(node), route_cache.AT_LINK):
+                locations[name] = (route_cache.HOP_LOCATION_NODE, role)
+                for kind, names in enumerate(
+                    self._list_link_names(node), route_cache.HOP_LOCATION_FIRST_LINK
+                ):
                     locations |= dict.fromkeys(names, (kind, role))
                 for place in (rack_of(model, node), site_of(model, node), node.machine):
                     locations.setdefault(
-                        place, (route_cache.AT_FIXED_LOCATION, NO_ROW)
+                        place, (route_cache.HOP_LOCATION_FIXED, NO_ROW)
                     )  # Pure wire delays.
         return locations
 
     def _encode_hop(self, hop: RouteHop, locations: dict[str, tuple[int, int]]) -> int:
-        """Encode a hop of a pattern as `route_cache.resolve_hop` expects."""
+        """Pack a hop and its node placeholder into the integer that `resolve_hop` decodes."""
         routes = self.builder.route_tables
         if self._get_location_name(hop) not in locations:
-            return routes.add_hop_row(routes.build_hop_fields(hop)) << route_cache.LOCATION_BITS
+            return (
+                routes.add_hop_row(routes.build_hop_fields(hop))
+                << route_cache.HOP_CODE_LOCATION_BITS
+            )
         location_kind, role = locations[self._get_location_name(hop)]
         fields = (
             int(hop.context),
-            role if location_kind == route_cache.AT_FIXED_LOCATION else NO_ROW,
+            role if location_kind == route_cache.HOP_LOCATION_FIXED else NO_ROW,
             len(hop.lane_resources),
             *routes.build_hop_cost_fields(hop),
         )
-        return routes.add_hop_row(fields) << route_cache.LOCATION_BITS | (
+        return routes.add_hop_row(fields) << route_cache.HOP_CODE_LOCATION_BITS | (
             0
-            if location_kind == route_cache.AT_FIXED_LOCATION
-            else location_kind << route_cache.ROLE_BITS | role
+            if location_kind == route_cache.HOP_LOCATION_FIXED
+            else location_kind << route_cache.HOP_CODE_ROLE_BITS | role
         )
 
     @staticmethod
