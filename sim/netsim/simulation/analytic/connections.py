@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Any
 
 from netsim.core.jit.interpreted import Interpreter
 from netsim.simulation.dataplane.engine import DataPlane
@@ -16,6 +15,8 @@ from netsim.simulation.dataplane.handlers import bulk, tcp_send
 from netsim.simulation.dataplane.handlers.opcodes import MessageKind
 from netsim.simulation.dataplane.setup.connection_routes import ConnectionRoutes
 from netsim.simulation.dataplane.setup.topology import Topology
+from netsim.simulation.dataplane.tables import RunState
+from netsim.simulation.dataplane.tables.in_flight import TcpTransfer
 
 #: A data plane handler. Its first argument is the simulation state.
 DataPlaneEventHandler = Callable[..., None]
@@ -78,15 +79,16 @@ class BulkConnectionOpener:
                 flow = BulkFlow(name, index, size_bytes + (index < remainder), load.start)
                 self.flows[name, index] = flow
 
-    def _find_flow(self, run: Any, attempt_id: int) -> BulkFlow:
+    def _find_flow(self, run: RunState, attempt_id: int) -> BulkFlow:
         """Return the flow that an attempt belongs to."""
         attempt = run.attempts[attempt_id]
-        return self.flows[self._workloads[attempt.kind - 1], run.requests[attempt.request].index]
+        index = run.requests[attempt.request_id].sequence_number
+        return self.flows[self._workloads[attempt.workload_id], index]
 
     def _hook_start(self, start_transfer: DataPlaneEventHandler) -> DataPlaneEventHandler:
         """Wrap the handler that starts a transfer, so that bulk data is recorded and not sent."""
 
-        def start_or_record(run: Any, transfer_id: int) -> None:
+        def start_or_record(run: RunState, transfer_id: int) -> None:
             transfer = run.transfers[transfer_id]
             if transfer.kind == MessageKind.BULK:
                 self._record_connection(run, transfer)
@@ -98,31 +100,31 @@ class BulkConnectionOpener:
     def _hook_end(self, end_flow: DataPlaneEventHandler) -> DataPlaneEventHandler:
         """Wrap the handler that ends a flow, so that failures to connect are recorded."""
 
-        def record_and_end(run: Any, attempt_id: int, outcome: int) -> None:
-            if not run.attempts[attempt_id].over:
+        def record_and_end(run: RunState, attempt_id: int, outcome: int) -> None:
+            if not run.attempts[attempt_id].is_finished:
                 flow = self._find_flow(run, attempt_id)
-                flow.failure, flow.handshake_end_ps = int(outcome), run.now
+                flow.failure, flow.handshake_end_ps = int(outcome), run.now_ps
             end_flow(run, attempt_id, outcome)
 
         return record_and_end
 
-    def _record_connection(self, run: Any, transfer: Any) -> None:
+    def _record_connection(self, run: RunState, transfer: TcpTransfer) -> None:
         """Copy the endpoints and routes of a newly opened connection to its flow."""
-        flow = self._find_flow(run, transfer.attempt)
-        connection = run.connections[transfer.connection]
-        client, network = self._builder.client_and_network_by_row[connection.client]
-        if connection.ways not in self._routes_by_row:
-            reach = client.reach(network)
-            server_id = run.ways[connection.ways].server
-            backend = self._task_names.get(server_id, reach.candidates[connection.candidate])
-            ingress_node = reach.entry_nodes[connection.via] if reach.entry_nodes else None
-            self._routes_by_row[connection.ways] = ConnectionRoutes(
+        flow = self._find_flow(run, transfer.attempt_id)
+        connection = run.connections[transfer.connection_id]
+        client, network = self._builder.client_and_network_by_row[connection.client_id]
+        if connection.route_set_id not in self._routes_by_row:
+            reach = client.get_reachability(network)
+            server_id = run.route_sets[connection.route_set_id].server_id
+            backend = self._task_names.get(server_id, reach.candidates[connection.candidate_index])
+            ingress_node = reach.entry_nodes[connection.entry_index] if reach.entry_nodes else None
+            self._routes_by_row[connection.route_set_id] = ConnectionRoutes(
                 self._world.model, reach, client.source, backend, ingress_node
             )
-        flow.routes = self._routes_by_row[connection.ways]
-        flow.flow_hash, flow.handshake_end_ps = connection.hash, run.now
-        if transfer.thread >= 0:
+        flow.routes = self._routes_by_row[connection.route_set_id]
+        flow.flow_hash, flow.handshake_end_ps = connection.flow_hash, run.now_ps
+        if transfer.writer_thread_id >= 0:
             flow.sender_node, flow.sender_task = client.node, client.source
-        if connection.server >= 0:
-            flow.receiver_task = self._task_names[connection.server]
+        if connection.server_id >= 0:
+            flow.receiver_task = self._task_names[connection.server_id]
             flow.receiver_node = self._world.servers[flow.receiver_task].node
