@@ -18,7 +18,7 @@ import numpy as np
 
 from netsim.core.jit.compiled import entry_point
 from netsim.network.linux.conntrack import steps, timers
-from netsim.network.linux.conntrack.layout import tables_at
+from netsim.network.linux.conntrack.layout import conntrack_state_at
 from netsim.network.linux.conntrack.table import FlowTable
 
 FIRST_PORT, PORT_COUNT = 32768, 28232
@@ -43,7 +43,7 @@ def open_connections(
 
     Each new connection replaces the oldest one in `ring`.
     """
-    tables, failed = tables_at(table), 0
+    tables, failed = conntrack_state_at(table), 0
     for i in range(first_index, first_index + count):
         now_ps = i * gap_ps
         slot = i % len(ring)

@@ -28,7 +28,7 @@ from netsim.scenario import Scenario
 from netsim.simulation.analytic.fluid import FluidSimulation
 from netsim.simulation.runner.precompile import precompile_engine
 from netsim.simulation.runner.run import get_simulator
-from netsim.testing.star_benchmark import StarSetup
+from netsim.testing.star_benchmark import StarBenchmark
 
 CHAIN_SCENARIO_PATH = Path(__file__).parent / "chain.yaml"
 STAR_HOST_COUNT = 32
@@ -37,8 +37,8 @@ STAR_DURATION_NS = 500_000_000
 
 def time_packet_star() -> dict[str, float]:
     """Time the packet star, excluding its setup."""
-    StarSetup(4, 100_000).run()  # The first call loads the compiled code.
-    setup = StarSetup(STAR_HOST_COUNT, STAR_DURATION_NS)
+    StarBenchmark(4, 100_000).run()  # The first call loads the compiled code.
+    setup = StarBenchmark(STAR_HOST_COUNT, STAR_DURATION_NS)
     start_s = time.perf_counter()
     hops = setup.run().hops
     return {"work": hops, "events": hops, "wall_s": time.perf_counter() - start_s}

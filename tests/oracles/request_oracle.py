@@ -21,8 +21,8 @@ from itertools import count
 from typing import Any
 
 from netsim.network.linux.tcp import load_tcp_constants
-from netsim.network.model.entities import OUTSIDE, Model, SwarmNode, Task
-from netsim.network.path.dns import lookup_cost, plan_lookup
+from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model, SwarmNode, Task
+from netsim.network.path.dns import compute_dns_lookup_cost, plan_dns_lookup
 from netsim.network.path.reachability import Reachability, resolve_target
 from netsim.network.path.routes import link_specs, reply_path, request_path
 from netsim.network.path.stage import PacketPath, StageContext
@@ -152,8 +152,8 @@ class OracleSimulation:
         self.requests = {name: RequestOutcomes() for name in scenario.load}
         for name, load in scenario.load.items():
             clients = (
-                [OUTSIDE]
-                if load.from_ == OUTSIDE
+                [OUTSIDE_ENDPOINT]
+                if load.from_ == OUTSIDE_ENDPOINT
                 else [task.name for task in model.tasks_of(load.from_)]
             )
             for client in clients:
@@ -286,17 +286,17 @@ class OracleSimulation:
     def connect(self, client: RequestSender, connection: OracleConnection) -> ProcessGenerator:
         """Resolve the name, select a backend and complete the TCP handshake in softirq."""
         target, node = self.resolve(client), self.get_client_node(client)
-        lookup = plan_lookup(self.model, target, client.name, client.spec.to)
+        lookup = plan_dns_lookup(self.model, target, client.name, client.spec.to)
         if lookup is not None:
-            cost = lookup_cost(self.model, lookup)
+            cost = compute_dns_lookup_cost(self.model, lookup)
             yield from self.use_cpu(node, client.thread, cost.query_ps)
             yield from self.use_cpu(node, EevdfThread(), cost.answer_ps)
             yield cost.wake_ps
         if target.entry_nodes:
             connection.ingress_node = target.entry_nodes[
-                next(self.round_robin_counters[OUTSIDE, ""]) % len(target.entry_nodes)
+                next(self.round_robin_counters[OUTSIDE_ENDPOINT, ""]) % len(target.entry_nodes)
             ]
-        balancer = connection.ingress_node or (node.name if node else OUTSIDE)
+        balancer = connection.ingress_node or (node.name if node else OUTSIDE_ENDPOINT)
         peer = self.model.tasks[
             target.candidates[
                 next(self.round_robin_counters[balancer, client.spec.to]) % len(target.candidates)
@@ -428,7 +428,7 @@ class OracleSimulation:
         ]
 
     def get_client_node(self, client: RequestSender) -> SwarmNode | None:
-        return None if client.name == OUTSIDE else self.model.tasks[client.name].node
+        return None if client.name == OUTSIDE_ENDPOINT else self.model.tasks[client.name].node
 
     def resolve(self, client: RequestSender) -> Reachability:
         return resolve_target(self.model, client.name, client.spec.to)

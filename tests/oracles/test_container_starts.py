@@ -11,7 +11,7 @@ import pytest
 
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
-from netsim.network.model.swarm_constants import swarm_table
+from netsim.network.model.swarm_constants import load_swarm_constants
 from netsim.scenario.engine_versions import get_engine_value
 from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
 from netsim.simulation.dataplane.engine import DataPlane
@@ -41,9 +41,9 @@ def simulate_container_starts(count: int) -> tuple[float, float]:
     Both are medians of ten runs on an otherwise idle machine.
     """
     scenario = loads(SCENARIO_TEMPLATE.format(count=count))
-    model, table = build_model(scenario), replace(swarm_table(), background_threads=0.0)
+    model, table = build_model(scenario), replace(load_swarm_constants(), background_threads=0.0)
     samples = []
-    with patch("netsim.simulation.controlplane.swarm.swarm_table", lambda: table):
+    with patch("netsim.simulation.controlplane.swarm.load_swarm_constants", lambda: table):
         for number in range(10):
             record = simulate_with_control_plane(
                 DataPlane, scenario, model, 1, number, keep_requests=True

@@ -11,7 +11,7 @@ import pytest
 
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
-from netsim.network.linux.gro import count_merged_packets, load_poll_budget
+from netsim.network.linux.gro import count_merged_packets, load_napi_poll_budget
 from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
 from netsim.simulation.dataplane.setup.topology import Topology
 from tests.helpers import REPO_ROOT, load_scenario_text
@@ -81,7 +81,7 @@ def test_interleaved_flows_split_poll_budget_as_measured() -> None:
     }
     for flows in (2, 4, 8):
         assert count_merged_packets(
-            load_poll_budget(), 1, LONG_POLL_INTERVAL_PS, flows
+            load_napi_poll_budget(), 1, LONG_POLL_INTERVAL_PS, flows
         ) == pytest.approx(rows[flows], rel=0.01)
 
 
@@ -129,4 +129,4 @@ def test_saturated_core_merges_more_packets_than_idle_cores(folder: Path) -> Non
 def test_slower_nic_merges_fewer_packets(rate_gbits: int, packets: int) -> None:
     """A jumbo frame takes 0.7, 7.2 or 72 us, and interrupts are 8 us apart."""
     gap = 9038 * 8 * 1000 // rate_gbits
-    assert min(8, count_merged_packets(load_poll_budget(), gap, 8_000_000, 1)) == packets
+    assert min(8, count_merged_packets(load_napi_poll_budget(), gap, 8_000_000, 1)) == packets

@@ -10,7 +10,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from netsim.network.build import build_model
-from netsim.network.linux.shaping import count_fitting_packets
+from netsim.network.linux.shaping import count_packets_fitting_in_queue
 from netsim.network.path.stage import PacketStage, StageContext
 from netsim.results.records.run_record import RunRecord
 from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
@@ -141,7 +141,9 @@ def test_port_accepts_same_packets_from_train_as_one_by_one(speed: int, room: in
     """The train arrives at `speed` times the port's rate, so some space frees up meanwhile."""
     rate, frame, packets = 10**9, 1500, 45
     gap = frame * 8 * 1000 // speed
-    accepted = count_fitting_packets(room * frame, frame, packets, (packets - 1) * gap, rate)
+    accepted = count_packets_fitting_in_queue(
+        room * frame, frame, packets, (packets - 1) * gap, rate
+    )
     text = SCENARIO_TEMPLATE.format(count=1, nic="rate: 1Gbit", fabric=f"buffer: {60 * frame}B")
     single = PacketHarness(text, [PacketStage("switch", "m-1", StageContext.LINK, "switch/m-1")])
     for _ in range(60 - room):

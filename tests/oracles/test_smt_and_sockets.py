@@ -14,8 +14,8 @@ from netsim.network.linux.cpu_speed import (
     MILLION,
     compute_smt_slowdown_ppm,
     compute_smt_throughput,
-    load_remote_copy_factor,
-    scale_to_sockets,
+    load_cross_socket_copy_factor,
+    scale_to_cpu_socket_count,
 )
 from netsim.network.linux.host_profile import load_profile
 from netsim.results.metrics.resources import ResourceStatistics, find_bottleneck
@@ -106,8 +106,8 @@ def test_headroom_accounts_for_smt_slowdown(
 def test_more_sockets_raise_only_per_byte_copy_cost() -> None:
     stock = load_profile("stock")
     for sockets in (1, 2, 4):
-        scaled = scale_to_sockets(stock, sockets)
-        factor = 1 + (load_remote_copy_factor() - 1) * (sockets - 1) / sockets
+        scaled = scale_to_cpu_socket_count(stock, sockets)
+        factor = 1 + (load_cross_socket_copy_factor() - 1) * (sockets - 1) / sockets
         for stage in ("tcp.send", "tcp.recv"):
             assert scaled.cost(stage).per_byte_fs == round(stock.cost(stage).per_byte_fs * factor)
             assert scaled.cost(stage).fixed_ps == stock.cost(stage).fixed_ps

@@ -11,7 +11,7 @@ import numpy as np
 import pytest
 
 from netsim.network.build import build_model
-from netsim.network.linux.congestion.bbr_model import RATE_SHIFT, SKB_PACING_TIME_NS
+from netsim.network.linux.congestion.bbr_model import RATE_FIXED_POINT_BITS, SKB_PACING_TIME_NS
 from netsim.results.records.run_record import RunRecord
 from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
 from netsim.simulation.dataplane.setup.topology import Topology
@@ -130,6 +130,6 @@ def test_tsq_limit_follows_kernel_formula() -> None:
 def test_tcp_limit_output_bytes_does_not_cap_bbr() -> None:
     """The sysctl applies only to sockets that do not pace (sk_pacing_status)."""
     flow = CongestionHarness("bbr", 10)
-    flow.state.bbr.pacing_rate = (1000 << RATE_SHIFT) // SKB_PACING_TIME_NS + 1
+    flow.state.bbr.pacing_rate = (1000 << RATE_FIXED_POINT_BITS) // SKB_PACING_TIME_NS + 1
     assert flow.compute_tsq_limit_bytes(1, MSS, 10_000) == 1000 * MSS
     assert flow.compute_tsq_limit_bytes(1 << 20, MSS, 10_000) == 2 << 20

@@ -7,18 +7,18 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
-from netsim.network.drivers.gateway import gateway_network
-from netsim.network.drivers.registry import DEFAULT_BRIDGE, PREDEFINED_NETWORKS
+from netsim.network.drivers.gateway import choose_gateway_network
+from netsim.network.drivers.registry import DEFAULT_BRIDGE_NAME, PREDEFINED_NETWORKS
 from netsim.network.model.addresses import (
     AddressAssigner,
     attached_networks,
+    create_networks_with_subnets,
     ingress_network_name,
-    plan_networks,
 )
 from netsim.network.model.entities import Model, PublishedPort, SwarmNode, Task
 from netsim.network.model.mtu_checks import check_packet_sizes
 from netsim.network.model.nodes import build_nodes
-from netsim.network.model.placement import InitialPlacer
+from netsim.network.model.placement import InitialTaskPlacer
 from netsim.network.model.problems import ModelError, ModelProblems
 from netsim.network.path.reachability_checks import check_reachability
 from netsim.network.path.udp_checks import check_datagram_sizes
@@ -26,7 +26,7 @@ from netsim.scenario.schema.attachments import get_gateway_priority
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.services import ServiceSpec
 
-__all__ = ["ModelError", "build_model", "with_runtime_tasks"]
+__all__ = ["ModelError", "build_model", "copy_model_with_runtime_tasks"]
 
 # The range from which the swarm assigns published ports (manager/allocator/portallocator.go).
 FIRST_DYNAMIC_PORT, LAST_DYNAMIC_PORT = 30000, 32767
@@ -82,14 +82,14 @@ def build_model(scenario: Scenario, *, audit: bool = False) -> Model:
             0,
             nodes[spec.node],
             spec,
-            scenario.container_networks(name) or (DEFAULT_BRIDGE,),
+            scenario.container_networks(name) or (DEFAULT_BRIDGE_NAME,),
         )
         for name, spec in scenario.containers.items()
     }
     tasks = {task.name: task for replicas in services.values() for task in replicas} | containers
-    plans = plan_networks(scenario, problems)
+    plans = create_networks_with_subnets(scenario, problems)
     problems.raise_if_any()
-    ports, ingress = _publish_ports(scenario, problems), ingress_network_name(scenario)
+    ports, ingress = _assign_published_ports(scenario, problems), ingress_network_name(scenario)
     ingress_services = {port.endpoint for port in ports if port.mode == "ingress"}
     gateways: dict[tuple[str, ...], str | None] = {}
     for task in tasks.values():
@@ -99,7 +99,7 @@ def build_model(scenario: Scenario, *, audit: bool = False) -> Model:
             else task.spec.networks or task.networks
         )
         if key not in gateways or task.service is None:
-            gateways[key] = _gateway_network(key, scenario)
+            gateways[key] = _find_default_route_network(key, scenario)
         task.gateway_network = gateways[key]
     assigner = AddressAssigner(
         plans, nodes, ingress_services, ingress, is_swarm_mode=scenario.cluster_store is None
@@ -139,7 +139,7 @@ def build_model(scenario: Scenario, *, audit: bool = False) -> Model:
     return model
 
 
-def with_runtime_tasks(model: Model, runtime_tasks: Sequence[RuntimeTask]) -> Model:
+def copy_model_with_runtime_tasks(model: Model, runtime_tasks: Sequence[RuntimeTask]) -> Model:
     """Return a copy of a model that also has the tasks created during a simulation.
 
     Args:
@@ -148,7 +148,7 @@ def with_runtime_tasks(model: Model, runtime_tasks: Sequence[RuntimeTask]) -> Mo
     """
     services = {name: list(tasks) for name, tasks in model.services.items()}
     for task in runtime_tasks:
-        networks, egress = task_networks(model, task.service, task.spec)
+        networks, egress = find_new_task_networks(model, task.service, task.spec)
         addresses = {name: task.addresses[name] for name in networks}
         node = model.nodes[task.node]
         services[task.service].append(
@@ -169,7 +169,7 @@ def with_runtime_tasks(model: Model, runtime_tasks: Sequence[RuntimeTask]) -> Mo
     return replace(model, services=services, tasks=tasks)
 
 
-def task_networks(
+def find_new_task_networks(
     model: Model, service: str, spec: ServiceSpec
 ) -> tuple[tuple[str, ...], str | None]:
     """Find the networks that a new task of a service joins.
@@ -185,7 +185,7 @@ def task_networks(
         none).
     """
     uses_ingress = any(port.mode == "ingress" and port.endpoint == service for port in model.ports)
-    egress = _gateway_network(
+    egress = _find_default_route_network(
         (*spec.networks, model.ingress_network) if uses_ingress else spec.networks, model.scenario
     )
     attached = attached_networks(
@@ -199,7 +199,7 @@ def task_networks(
 def _place_tasks(
     scenario: Scenario, nodes: dict[str, SwarmNode], problems: ModelProblems
 ) -> dict[str, list[Task]]:
-    placer = InitialPlacer(nodes.values(), problems)
+    placer = InitialTaskPlacer(nodes.values(), problems)
     return {
         name: [
             Task(f"{name}.{slot}", name, slot, node, spec, spec.networks)
@@ -209,15 +209,19 @@ def _place_tasks(
     }
 
 
-def _gateway_network(networks: tuple[str, ...], scenario: Scenario) -> str | None:
+def _find_default_route_network(networks: tuple[str, ...], scenario: Scenario) -> str | None:
     """Return the network of the default route. A task without networks uses docker0."""
     if not networks:
-        return DEFAULT_BRIDGE
+        return DEFAULT_BRIDGE_NAME
     known = {**PREDEFINED_NETWORKS, **scenario.networks}
-    return gateway_network((name, known[name], get_gateway_priority(name)) for name in networks)
+    return choose_gateway_network(
+        (name, known[name], get_gateway_priority(name)) for name in networks
+    )
 
 
-def _publish_ports(scenario: Scenario, problems: ModelProblems) -> tuple[PublishedPort, ...]:
+def _assign_published_ports(
+    scenario: Scenario, problems: ModelProblems
+) -> tuple[PublishedPort, ...]:
     """Assign a number to every published port. Containers always publish in host mode."""
     taken = {p.published for s in scenario.services.values() for p in s.ports}
     free = (port for port in range(FIRST_DYNAMIC_PORT, LAST_DYNAMIC_PORT + 1) if port not in taken)

@@ -10,7 +10,7 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
 from netsim.network.model.fabric import nodes_by_rack, site_of
 from netsim.network.model.gossip_load import steady_gossip_bps
-from netsim.network.model.swarm_constants import swarm_table
+from netsim.network.model.swarm_constants import load_swarm_constants
 from netsim.results.docker_releases import list_release_assumptions
 from netsim.scenario.call_graph import compute_call_depth_limit
 from netsim.scenario.engine_versions import get_engine_value
@@ -173,7 +173,7 @@ def _list_software_assumptions(scenario: Scenario) -> Iterator[Message]:
 
 def _list_control_plane_assumptions(model: Model, engine: str) -> Iterator[Message]:
     """Yield the assumptions about faults and about how the load and the control plane interact."""
-    scenario, constants = model.scenario, swarm_table()
+    scenario, constants = model.scenario, load_swarm_constants()
     if any(fault.steal and constants.stands_still(fault.share or 0) for fault in scenario.faults):
         yield message("modeling.standstill", stolen_fraction=1 - constants.freeze_cpu_fraction)
     if scenario.load and scenario.services and engine != "flow":

@@ -20,7 +20,7 @@ from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.network.drivers import registry
 from netsim.network.drivers.base import Driver, Stages
-from netsim.network.linux.host_profile import COMPANION_STAGES, STAGE_DESCRIPTIONS
+from netsim.network.linux.host_profile import FOLLOW_UP_STAGE_RULES, STAGE_DESCRIPTIONS
 from netsim.network.model.entities import Model
 from netsim.network.path.reachability import UnreachableError, resolve_target
 from netsim.network.path.routes import reply_path, request_path
@@ -29,9 +29,9 @@ from netsim.scenario.schema.networks import NetworkSpec
 
 __all__ = ["DriverContract", "installed"]
 
-NIC_MTUS_BYTES = (1280, 1500, 9000)
+TESTED_NIC_MTUS_BYTES = (1280, 1500, 9000)
 #: Stages that the path builder adds at sockets and NICs. A driver must not return them.
-RESERVED_STAGES = {
+STAGES_FORBIDDEN_TO_DRIVERS = {
     stage
     for stage in STAGE_DESCRIPTIONS
     if stage.partition(".")[0] in ("tcp", "udp", "dns", "tls", "nic", "irq")
@@ -41,24 +41,24 @@ RESERVED_STAGES = {
     "ip.reassemble",
     "rps",
     "rps.backlog",
-    *COMPANION_STAGES,
+    *FOLLOW_UP_STAGE_RULES,
 }
 #: ESP pads to four bytes, so a packet on the wire can be larger than its headers suggest.
-MAX_PADDING_BYTES = 3
+MAX_ESP_PADDING_BYTES = 3
 
 
 @contextmanager
 def installed(driver: Driver) -> Iterator[None]:
     """Make a driver available to scenarios within a `with` block, as if it were installed."""
-    before = registry.TEMPORARY_DRIVERS.get(driver.name)
-    registry.TEMPORARY_DRIVERS[driver.name] = driver
+    before = registry.DRIVERS_REGISTERED_BY_TESTS.get(driver.name)
+    registry.DRIVERS_REGISTERED_BY_TESTS[driver.name] = driver
     registry.header_bytes_by_stage.cache_clear()
     try:
         yield
     finally:
-        registry.TEMPORARY_DRIVERS.pop(driver.name)
+        registry.DRIVERS_REGISTERED_BY_TESTS.pop(driver.name)
         if before is not None:
-            registry.TEMPORARY_DRIVERS[driver.name] = before
+            registry.DRIVERS_REGISTERED_BY_TESTS[driver.name] = before
         registry.header_bytes_by_stage.cache_clear()
 
 
@@ -166,7 +166,7 @@ class DriverContract:
         """Check that host profiles have a cost for each stage, and that none is reserved."""
         for network in self._network_specs():
             for call, stages in self._stages_by_call(network).items():
-                assert set(stages) <= set(STAGE_DESCRIPTIONS) - RESERVED_STAGES, call
+                assert set(stages) <= set(STAGE_DESCRIPTIONS) - STAGES_FORBIDDEN_TO_DRIVERS, call
         assert set(self.driver.stage_bytes) <= set(STAGE_DESCRIPTIONS)
 
     def test_receiver_removes_added_headers(self) -> None:
@@ -181,17 +181,19 @@ class DriverContract:
         for network in self._network_specs():
             stages = self.driver.transmit_stages(network)
             header_bytes = self._added_bytes(tuple(s for s in stages if not s.startswith("vlan.")))
-            for nic_mtu in NIC_MTUS_BYTES:
+            for nic_mtu in TESTED_NIC_MTUS_BYTES:
                 inner_mtu = self.driver.mtu(network, nic_mtu)
                 assert inner_mtu > 0
                 if outer_mtu := self.driver.underlay_mtu(network, nic_mtu):
-                    assert 0 <= outer_mtu - inner_mtu - header_bytes <= MAX_PADDING_BYTES
+                    assert 0 <= outer_mtu - inner_mtu - header_bytes <= MAX_ESP_PADDING_BYTES
 
     def test_configured_mtu_is_used(self) -> None:
         """Check that a network's `mtu` key sets the containers' MTU on any NIC."""
         for network in self._network_specs() if self.driver.has_addresses else ():
             configured = network.model_copy(update={"mtu": 1234})
-            assert {self.driver.mtu(configured, nic_mtu) for nic_mtu in NIC_MTUS_BYTES} == {1234}
+            assert {self.driver.mtu(configured, nic_mtu) for nic_mtu in TESTED_NIC_MTUS_BYTES} == {
+                1234
+            }
 
     def test_replies_undo_nat(self) -> None:
         """Check that a reply passes the same NAT stages as its request."""
@@ -260,8 +262,8 @@ class DriverContract:
                 if reason is not None:
                     assert reason in _unreachable_reason(model, target)
                 elif not (same_node and self.driver.needs_hairpin(network)):
-                    for path in _round_trip(model, target):
-                        _assert_complete(path)
+                    for path in _build_request_and_reply_paths(model, target):
+                        _assert_path_is_complete(path)
 
     def test_external_access_needs_default_route(self) -> None:
         """Check in a scenario that exactly the containers with a default route reach outside."""
@@ -269,7 +271,7 @@ class DriverContract:
             has_route = self.driver.provides_gateway(network) or self.driver.needs_gwbridge(network)
             assert (model.tasks["client"].gateway_network is not None) == has_route
             if has_route:
-                request, reply = _round_trip(model, "outside")
+                request, reply = _build_request_and_reply_paths(model, "outside")
                 assert request.stages[0].stage == "tcp.send"
                 assert reply.stages[-1].stage == "tcp.recv"
             else:
@@ -296,7 +298,7 @@ def _scenario_text(driver: Driver, settings: Mapping[str, Any]) -> str:
     return json.dumps({"netsim": 1, "nodes": nodes, "networks": networks, "containers": containers})
 
 
-def _round_trip(model: Model, target: str) -> tuple[PacketPath, PacketPath]:
+def _build_request_and_reply_paths(model: Model, target: str) -> tuple[PacketPath, PacketPath]:
     reachability = resolve_target(model, "client", target)
     arguments = (model, reachability, "client", reachability.candidates[0], None)
     return request_path(*arguments, is_new=True), reply_path(*arguments)
@@ -306,7 +308,7 @@ def _nat_stages(stages: Stages) -> list[str]:
     return sorted(stage for stage in stages if stage.startswith("nat."))
 
 
-def _assert_complete(path: PacketPath) -> None:
+def _assert_path_is_complete(path: PacketPath) -> None:
     """Assert that a path leads from socket to socket and removes all headers that it adds."""
     assert path.stages[0].stage == "tcp.send"
     assert path.stages[-1].stage == "tcp.recv"

@@ -5,17 +5,30 @@ from __future__ import annotations
 from netsim.core.arrays import Ints
 from netsim.core.jit.compiled import entry_point
 from netsim.network.linux.conntrack import datagrams, steps, timers
-from netsim.network.linux.conntrack.layout import CLOSED_BY_CLIENT, CLOSED_BY_SERVER, tables_at
+from netsim.network.linux.conntrack.layout import (
+    CLOSED_BY_CLIENT,
+    CLOSED_BY_SERVER,
+    conntrack_state_at,
+)
 from netsim.network.linux.conntrack.table import FlowTable
 from netsim.network.linux.conntrack.templates import expire_templates
 
-_CHOOSE, _TRACK, _MATCH_UDP, _TRACK_UDP, _ESTABLISH, _USE, _REFUSE, _RESET, _END, _EXPIRE = range(
-    10
-)
+(
+    _STEP_CHOOSE_DESTINATION,
+    _STEP_TRACK_CONNECTION,
+    _STEP_MATCH_DATAGRAM,
+    _STEP_TRACK_DATAGRAM,
+    _STEP_ESTABLISH_CONNECTION,
+    _STEP_SEND_REQUEST,
+    _STEP_REFUSE_CONNECTION,
+    _STEP_RESET_CONNECTION,
+    _STEP_END_CONNECTION,
+    _STEP_EXPIRE_ENTRIES,
+) = range(10)
 
 
 @entry_point
-def _begin(
+def _begin_connection(
     memory: Ints,
     client: int,
     server: int,
@@ -26,38 +39,45 @@ def _begin(
     now_ps: int,
 ) -> int:
     return steps.begin_connection(
-        tables_at(memory), client, server, source, balancer_id, first_port, port_count, now_ps
+        conntrack_state_at(memory),
+        client,
+        server,
+        source,
+        balancer_id,
+        first_port,
+        port_count,
+        now_ps,
     )
 
 
 @entry_point
-def _run_step(
+def _run_conntrack_step(
     memory: Ints, step: int, record_id: int, now_ps: int, option: int, nat_space: int
 ) -> int:
     """Run one step of a flow or balancer. The steps share one entry point to compile faster."""
-    tables = tables_at(memory)
-    if step == _CHOOSE:
+    tables = conntrack_state_at(memory)
+    if step == _STEP_CHOOSE_DESTINATION:
         return steps.choose_destination(tables, record_id, now_ps)
-    if step == _TRACK:
+    if step == _STEP_TRACK_CONNECTION:
         return steps.track_connection(tables, record_id, option, nat_space, now_ps)
-    if step == _MATCH_UDP:
+    if step == _STEP_MATCH_DATAGRAM:
         return datagrams.match_datagram(tables, record_id, now_ps)
-    if step == _TRACK_UDP:
+    if step == _STEP_TRACK_DATAGRAM:
         return datagrams.track_datagram(tables, record_id, option, nat_space, now_ps)
-    if step == _USE:
-        return 1 if steps.use_connection(tables, record_id, now_ps) else 0
-    if step == _ESTABLISH:
+    if step == _STEP_SEND_REQUEST:
+        return 1 if steps.send_request_on_connection(tables, record_id, now_ps) else 0
+    if step == _STEP_ESTABLISH_CONNECTION:
         timers.establish_connection(tables, record_id, now_ps)
-    elif step == _REFUSE:
+    elif step == _STEP_REFUSE_CONNECTION:
         timers.refuse_connection(tables, record_id, now_ps)
-    elif step == _RESET:
+    elif step == _STEP_RESET_CONNECTION:
         timers.reset_connection(tables, record_id, now_ps)
-    elif step == _END:
+    elif step == _STEP_END_CONNECTION:
         steps.end_connection(tables, record_id, now_ps, option)
     else:
         steps.expire_entries(tables, now_ps)
         if record_id >= 0:
-            steps.apply_due_changes(tables, record_id, now_ps)
+            steps.apply_due_destination_changes(tables, record_id, now_ps)
             expire_templates(tables, record_id, now_ps)
     return 0
 
@@ -68,7 +88,7 @@ class FlowStepper(FlowTable):
     def _step(
         self, step: int, record_id: int, now_ps: int, option: int = 0, nat_space: int = 0
     ) -> int:
-        return int(_run_step(self.memory, step, record_id, now_ps, option, nat_space))
+        return int(_run_conntrack_step(self.memory, step, record_id, now_ps, option, nat_space))
 
     def begin_connection(
         self,
@@ -81,45 +101,52 @@ class FlowStepper(FlowTable):
     ) -> int:
         """Open a connection. `ports` is the client's first ephemeral port and the port count."""
         self.reserve_records(8)
-        return int(_begin(self.memory, client, server, source, balancer_id, *ports, now_ps))
+        return int(
+            _begin_connection(self.memory, client, server, source, balancer_id, *ports, now_ps)
+        )
 
     def choose_destination(self, flow_id: int, now_ps: int) -> int:
         """Schedule a SYN and return the number of its destination, or an error code."""
         self.reserve_records(1)
-        return self._step(_CHOOSE, flow_id, now_ps)
+        return self._step(_STEP_CHOOSE_DESTINATION, flow_id, now_ps)
 
     def track_connection(self, flow_id: int, namespaces: int, nat_space: int, now_ps: int) -> int:
         """Create the conntrack entries of a SYN and return the result code."""
-        return self._step(_TRACK, flow_id, now_ps, namespaces, nat_space)
+        return self._step(_STEP_TRACK_CONNECTION, flow_id, now_ps, namespaces, nat_space)
 
     def match_datagram(self, flow_id: int, now_ps: int) -> int:
         """Look up the entries of a datagram and return the result code."""
-        return self._step(_MATCH_UDP, flow_id, now_ps)
+        return self._step(_STEP_MATCH_DATAGRAM, flow_id, now_ps)
 
     def track_datagram(self, flow_id: int, namespaces: int, nat_space: int, now_ps: int) -> int:
         """Create the entries of a datagram and return the result code."""
-        return self._step(_TRACK_UDP, flow_id, now_ps, namespaces, nat_space)
+        return self._step(_STEP_TRACK_DATAGRAM, flow_id, now_ps, namespaces, nat_space)
 
     def establish_connection(self, flow_id: int, now_ps: int) -> None:
         """Complete the handshake of a connection."""
-        self._step(_ESTABLISH, flow_id, now_ps)
+        self._step(_STEP_ESTABLISH_CONNECTION, flow_id, now_ps)
 
     def use_connection(self, flow_id: int, now_ps: int) -> bool:
         """Send a request. Return False if IPVS has lost the connection."""
-        return bool(self._step(_USE, flow_id, now_ps))
+        return bool(self._step(_STEP_SEND_REQUEST, flow_id, now_ps))
 
     def refuse_connection(self, flow_id: int, now_ps: int) -> None:
         """Reply to a SYN with an RST."""
-        self._step(_REFUSE, flow_id, now_ps)
+        self._step(_STEP_REFUSE_CONNECTION, flow_id, now_ps)
 
     def reset_connection(self, flow_id: int, now_ps: int) -> None:
         """Reply to a packet of an open connection with an RST."""
-        self._step(_RESET, flow_id, now_ps)
+        self._step(_STEP_RESET_CONNECTION, flow_id, now_ps)
 
     def end_connection(self, flow_id: int, now_ps: int, *, by_server: bool = False) -> None:
         """Close a connection. If the server closes first, the client's port is free at once."""
-        self._step(_END, flow_id, now_ps, CLOSED_BY_SERVER if by_server else CLOSED_BY_CLIENT)
+        self._step(
+            _STEP_END_CONNECTION,
+            flow_id,
+            now_ps,
+            CLOSED_BY_SERVER if by_server else CLOSED_BY_CLIENT,
+        )
 
     def expire_entries(self, now_ps: int, balancer_id: int = -1) -> None:
         """Process the timeouts that are due, and optionally a balancer's changes and templates."""
-        self._step(_EXPIRE, balancer_id, now_ps)
+        self._step(_STEP_EXPIRE_ENTRIES, balancer_id, now_ps)

@@ -25,13 +25,18 @@ from typing import Any
 
 from netsim.core.errors import NetsimError
 from netsim.network.linux.ipvs.dispatch import SCHEDULER_NAMES
-from netsim.network.linux.ipvs.layout import BY_PORT, FALLBACK
+from netsim.network.linux.ipvs.layout import SCHEDULER_FLAG_FALLBACK, SCHEDULER_FLAG_HASH_PORT
 from netsim.testing.ipvs_service import SchedulerHarness
-from netsim.testing.ipvs_tables import TimedReplay, is_same_result, is_timed, parse_trace_address
+from netsim.testing.ipvs_tables import (
+    TimedTraceReplayer,
+    is_same_result,
+    is_time_dependent_trace,
+    parse_trace_address,
+)
 
 #: The result that a trace records when IPVS finds no backend.
-REFUSED_RESULT = "ConnectionRefusedError"
-_SCHEDULER_FLAGS = {"fallback": FALLBACK, "port": BY_PORT}
+CONNECTION_REFUSED_RESULT = "ConnectionRefusedError"
+_SCHEDULER_FLAGS = {"fallback": SCHEDULER_FLAG_FALLBACK, "port": SCHEDULER_FLAG_HASH_PORT}
 Trace = Mapping[str, Any]
 
 
@@ -78,7 +83,7 @@ def _add_backend(
 
 
 @dataclass(slots=True)
-class _KernelState:
+class _PossibleKernelState:
     """One state that the kernel may be in, given the trace so far.
 
     Attributes:
@@ -91,11 +96,15 @@ class _KernelState:
     open_connections: dict[Any, int]
     unseen_closes: tuple[int, ...] = ()
 
-    def copy(self) -> _KernelState:
-        return _KernelState(self.service.copy(), dict(self.open_connections), self.unseen_closes)
+    def copy(self) -> _PossibleKernelState:
+        return _PossibleKernelState(
+            self.service.copy(), dict(self.open_connections), self.unseen_closes
+        )
 
 
-def _with_closes_seen(states: list[_KernelState]) -> list[_KernelState]:
+def _add_states_with_closes_processed(
+    states: list[_PossibleKernelState],
+) -> list[_PossibleKernelState]:
     """Extend the states by those in which IPVS has seen some of the pending closes.
 
     IPVS silently drops packets for a removed backend, including the client's FIN. TCP retransmits
@@ -124,13 +133,18 @@ def replay(trace: Trace) -> ReplayResult:
     Raises:
         TraceError: The trace has an unknown operation.
     """
-    if is_timed(trace):
-        return _replay_timed(trace)
+    if is_time_dependent_trace(trace):
+        return _replay_time_dependent_trace(trace)
     target = int(ipaddress.IPv4Address(trace["vip"].rpartition(":")[0]))
-    states, choices, matched, first_difference = [_KernelState(create_service(trace), {})], 0, 0, ""
+    states, choices, matched, first_difference = (
+        [_PossibleKernelState(create_service(trace), {})],
+        0,
+        0,
+        "",
+    )
     for step, (op, seen) in enumerate(zip(trace["ops"], trace["results"], strict=True)):
         if any(state.unseen_closes for state in states):
-            states = _with_closes_seen(states)
+            states = _add_states_with_closes_processed(states)
         if op[0] != "open":
             for state in states:
                 _apply_operation(state, trace, step, op)
@@ -138,7 +152,7 @@ def replay(trace: Trace) -> ReplayResult:
         choices += 1
         source, expected = (
             parse_trace_address(trace["src_ip"], src=op[2]),
-            None if seen == REFUSED_RESULT else seen,
+            None if seen == CONNECTION_REFUSED_RESULT else seen,
         )
         chosen = [state.service.choose(source, op[3], target) for state in states]
         if expected in chosen:
@@ -147,7 +161,7 @@ def replay(trace: Trace) -> ReplayResult:
                 state for state, choice in zip(states, chosen, strict=True) if choice == expected
             ]
         elif not first_difference:
-            actual = chosen[0] or REFUSED_RESULT
+            actual = chosen[0] or CONNECTION_REFUSED_RESULT
             first_difference = f"operation {step} {op}: the kernel chose {seen}, netsim {actual}"
         for state in states:
             # Continue with the kernel's choice. UDP always counts as inactive (ip_vs_bind_dest).
@@ -155,18 +169,25 @@ def replay(trace: Trace) -> ReplayResult:
                 state.service.bind(seen, is_active=not trace.get("udp"))
                 state.open_connections[op[1]] = seen
     final = {int(number): tuple(row) for number, row in trace["final"].items()}
-    final_counters = [state.service.counters() for state in _with_closes_seen(states)]
+    final_counters = [
+        state.service.counters() for state in _add_states_with_closes_processed(states)
+    ]
     if not first_difference and final not in final_counters:
         first_difference = f"final counters: the kernel has {final}, netsim {final_counters[0]}"
     return ReplayResult(choices, matched, first_difference)
 
 
-def _replay_timed(trace: Trace) -> ReplayResult:
-    node, choices, matched, first_difference = TimedReplay(trace, _scheduler_flags(trace)), 0, 0, ""
+def _replay_time_dependent_trace(trace: Trace) -> ReplayResult:
+    node, choices, matched, first_difference = (
+        TimedTraceReplayer(trace, _scheduler_flags(trace)),
+        0,
+        0,
+        "",
+    )
     drops_at_random = bool(trace.get("sysctls", {}).get("drop_entry"))
     steps = zip(trace["ops"], trace["results"], node.run(), strict=True)
     for step, (op, seen, tables) in enumerate(steps):
-        expected = None if seen == REFUSED_RESULT else seen
+        expected = None if seen == CONNECTION_REFUSED_RESULT else seen
         is_match = is_same_result(op, expected, tables, drops_at_random=drops_at_random)
         if op[0] == "open":
             choices += 1
@@ -185,7 +206,7 @@ def _scheduler_flags(trace: Trace) -> int:
     return sum(_SCHEDULER_FLAGS.get(flag.strip().rpartition("-")[2], 0) for flag in flags)
 
 
-def _apply_operation(state: _KernelState, trace: Trace, step: int, op: list[Any]) -> None:
+def _apply_operation(state: _PossibleKernelState, trace: Trace, step: int, op: list[Any]) -> None:
     """Apply an operation other than `open`."""
     if op[0] != "close":
         _apply_ipvsadm_command(state.service, trace, step, op)

@@ -11,19 +11,31 @@ import numpy.typing as npt
 from netsim.core.jit.compiled import entry_point, get_data_pointer
 from netsim.network.linux.ipvs import dispatch, service
 from netsim.network.linux.ipvs.layout import (
-    STARTED,
+    EVENT_SERVICE_STARTED,
     Destination,
     FirstPacket,
     dest_at,
-    packet_at,
-    service_at,
+    first_packet_at,
+    virtual_service_at,
 )
 from netsim.network.linux.ipvs.layout import VirtualService as Row
-from netsim.network.linux.ipvs.plugin_abi import count_scheduler_cells, init_virtual_service
+from netsim.network.linux.ipvs.plugin_abi import (
+    count_scheduler_state_integers,
+    init_virtual_service,
+)
 
-_START, _ADD, _CHANGE, _REMOVE, _BIND, _TURN, _UNBIND, _SCHEDULE = range(8)
+(
+    _OP_START_SERVICE,
+    _OP_ADD_BACKEND,
+    _OP_UPDATE_BACKEND,
+    _OP_REMOVE_BACKEND,
+    _OP_BIND_CONNECTION,
+    _OP_SET_CONNECTION_ACTIVE,
+    _OP_UNBIND_CONNECTION,
+    _OP_CHOOSE_BACKEND,
+) = range(8)
 #: Offsets into the memory: the packet, the service, and the scheduler's state. Backends follow.
-PACKET_OFFSET, SERVICE_OFFSET, SCHEDULER_DATA_OFFSET = (
+PACKET_RECORD_OFFSET, SERVICE_RECORD_OFFSET, SCHEDULER_DATA_OFFSET = (
     0,
     FirstPacket.WIDTH,
     FirstPacket.WIDTH + Row.WIDTH,
@@ -35,21 +47,25 @@ def _dispatch_operation(
     memory: Any, operation: Any, dest_id: Any, weight_or_active: Any, upper: Any, lower: Any
 ) -> Any:
     tables = get_data_pointer(memory)
-    if operation == _SCHEDULE:
-        return dispatch.schedule(tables, SERVICE_OFFSET, PACKET_OFFSET)
-    if operation == _START:
-        dispatch.notify_scheduler(tables, SERVICE_OFFSET, -1, STARTED)
-    elif operation == _ADD:
-        service.add_destination(tables, SERVICE_OFFSET, dest_id, weight_or_active, upper, lower)
-    elif operation == _CHANGE:
-        service.update_destination(tables, SERVICE_OFFSET, dest_id, weight_or_active, upper, lower)
-    elif operation == _REMOVE:
-        service.remove_destination(tables, SERVICE_OFFSET, dest_id)
-    elif operation == _BIND:
+    if operation == _OP_CHOOSE_BACKEND:
+        return dispatch.run_scheduler(tables, SERVICE_RECORD_OFFSET, PACKET_RECORD_OFFSET)
+    if operation == _OP_START_SERVICE:
+        dispatch.notify_scheduler(tables, SERVICE_RECORD_OFFSET, -1, EVENT_SERVICE_STARTED)
+    elif operation == _OP_ADD_BACKEND:
+        service.add_destination(
+            tables, SERVICE_RECORD_OFFSET, dest_id, weight_or_active, upper, lower
+        )
+    elif operation == _OP_UPDATE_BACKEND:
+        service.update_destination(
+            tables, SERVICE_RECORD_OFFSET, dest_id, weight_or_active, upper, lower
+        )
+    elif operation == _OP_REMOVE_BACKEND:
+        service.remove_destination(tables, SERVICE_RECORD_OFFSET, dest_id)
+    elif operation == _OP_BIND_CONNECTION:
         service.bind_connection(dest_at(tables, dest_id), weight_or_active)
-    elif operation == _TURN:
+    elif operation == _OP_SET_CONNECTION_ACTIVE:
         service.set_connection_active(dest_at(tables, dest_id), weight_or_active)
-    elif operation == _UNBIND:
+    elif operation == _OP_UNBIND_CONNECTION:
         service.unbind_connection(dest_at(tables, dest_id), weight_or_active)
     return -1
 
@@ -65,16 +81,16 @@ class SchedulerHarness:
             max_backends: The number of distinct backends that will ever be added.
             flags: The scheduler flags from `netsim.network.linux.ipvs.layout`.
         """
-        state_cells = count_scheduler_cells(scheduler, max_backends)
+        state_cells = count_scheduler_state_integers(scheduler, max_backends)
         self.memory: npt.NDArray[np.int64] = np.zeros(
             SCHEDULER_DATA_OFFSET + state_cells + max_backends * Destination.WIDTH, np.int64
         )
         self._next_offset = SCHEDULER_DATA_OFFSET + state_cells
         self._offsets: dict[int, int] = {}
         init_virtual_service(
-            self.memory, SERVICE_OFFSET, scheduler, flags, SCHEDULER_DATA_OFFSET, state_cells
+            self.memory, SERVICE_RECORD_OFFSET, scheduler, flags, SCHEDULER_DATA_OFFSET, state_cells
         )
-        self._run_operation(_START)
+        self._run_operation(_OP_START_SERVICE)
 
     def copy(self) -> SchedulerHarness:
         """Return an independent service with the same state."""
@@ -122,7 +138,9 @@ class SchedulerHarness:
             self._next_offset += Destination.WIDTH
         dest = dest_at(self.memory, self._offsets[number])
         dest.number, dest.addr, dest.port = number, address, port
-        self._run_operation(_ADD, self._offsets[number], weight, upper_threshold, lower_threshold)
+        self._run_operation(
+            _OP_ADD_BACKEND, self._offsets[number], weight, upper_threshold, lower_threshold
+        )
 
     def has_backend(self, number: int) -> bool:
         """Return whether the backend was ever added."""
@@ -133,12 +151,12 @@ class SchedulerHarness:
     ) -> None:
         """Change a backend's weight and connection thresholds."""
         self._run_operation(
-            _CHANGE, self._offsets[number], weight, upper_threshold, lower_threshold
+            _OP_UPDATE_BACKEND, self._offsets[number], weight, upper_threshold, lower_threshold
         )
 
     def remove(self, number: int) -> None:
         """Remove a backend, but keep its counters in case it is added again."""
-        self._run_operation(_REMOVE, self._offsets[number])
+        self._run_operation(_OP_REMOVE_BACKEND, self._offsets[number])
 
     def choose(
         self,
@@ -160,7 +178,7 @@ class SchedulerHarness:
         Returns:
             The number of the selected backend, or None if no backend is available.
         """
-        packet = packet_at(self.memory, PACKET_OFFSET)
+        packet = first_packet_at(self.memory, PACKET_RECORD_OFFSET)
         packet.source, packet.source_port, packet.target, packet.now_ps = (
             source,
             source_port,
@@ -168,24 +186,27 @@ class SchedulerHarness:
             now_ps,
         )
         packet.random, packet.random_2 = random
-        dest_id = self._run_operation(_SCHEDULE)
+        dest_id = self._run_operation(_OP_CHOOSE_BACKEND)
         return None if dest_id < 0 else int(dest_at(self.memory, dest_id).number)
 
     def bind(self, number: int, *, is_active: bool = True) -> None:
         """Count a new connection. Since Linux 4.8, a TCP connection is active from its SYN on."""
-        self._run_operation(_BIND, self._offsets[number], int(is_active))
+        self._run_operation(_OP_BIND_CONNECTION, self._offsets[number], int(is_active))
 
     def set_active(self, number: int, *, is_active: bool) -> None:
         """Move one of a backend's connections to the active or the inactive count."""
-        self._run_operation(_TURN, self._offsets[number], int(is_active))
+        self._run_operation(_OP_SET_CONNECTION_ACTIVE, self._offsets[number], int(is_active))
 
     def unbind(self, number: int, *, is_active: bool) -> None:
         """Remove an expired connection from a backend's counters."""
-        self._run_operation(_UNBIND, self._offsets[number], int(is_active))
+        self._run_operation(_OP_UNBIND_CONNECTION, self._offsets[number], int(is_active))
 
     def counters(self) -> dict[int, tuple[int, int, int]]:
         """Return the weight and the active and inactive connections by backend, newest first."""
-        counts, dest_id = {}, service_at(self.memory, SERVICE_OFFSET).destinations.head
+        counts, dest_id = (
+            {},
+            virtual_service_at(self.memory, SERVICE_RECORD_OFFSET).destinations.head,
+        )
         while dest_id >= 0:
             dest = dest_at(self.memory, dest_id)
             counts[dest.number] = dest.weight, dest.activeconns, dest.inactconns

@@ -20,12 +20,12 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.linux.conntrack import layout as y
 from netsim.network.linux.conntrack.table import PersistenceSettings
 from netsim.network.linux.ipvs.layout import Destination, dest_at
-from netsim.network.linux.sysctl import DROP_ALWAYS
+from netsim.network.linux.sysctl import IPVS_DROP_ENTRY_ALWAYS
 from netsim.testing.flow_stepper import FlowStepper
 
-DEFAULT_OPERATION_PS = PS_PER_S // 100
-TIMED_OPERATIONS = ("hang_up", "wait", "templates", "entries")
-UNLIMITED_ENTRIES = 1 << 30
+DEFAULT_OPERATION_DURATION_PS = PS_PER_S // 100
+TIME_DEPENDENT_OPERATIONS = ("hang_up", "wait", "templates", "entries")
+UNLIMITED_CONNTRACK_ENTRIES = 1 << 30
 #: The kernel's defaults. Docker changes some of them.
 DEFAULT_SYSCTLS = {
     "conn_reuse_mode": 1,
@@ -35,12 +35,12 @@ DEFAULT_SYSCTLS = {
 }
 
 
-def is_timed(trace: Mapping[str, Any]) -> bool:
+def is_time_dependent_trace(trace: Mapping[str, Any]) -> bool:
     """Return whether a trace uses persistence, sysctls or operations that depend on time."""
     return bool(
         trace.get("persistent")
         or trace.get("sysctls")
-        or any(op[0] in TIMED_OPERATIONS for op in trace["ops"])
+        or any(op[0] in TIME_DEPENDENT_OPERATIONS for op in trace["ops"])
     )
 
 
@@ -49,7 +49,7 @@ def parse_trace_address(pattern: str, **number: int) -> int:
     return int(ipaddress.IPv4Address(pattern.format(**number)))
 
 
-class TimedReplay:
+class TimedTraceReplayer:
     """One node with a single IPVS service and a clock, which executes the operations of a trace."""
 
     def __init__(self, trace: Mapping[str, Any], flags: int = 0, seed: int = 0) -> None:
@@ -67,7 +67,7 @@ class TimedReplay:
         self.table = table = FlowStepper(256)
         table.tables.draw_count = seed << 32
         self.namespaces = table.intern_namespace_set(
-            [table.add_namespace(table.add_node(), UNLIMITED_ENTRIES, has_ipvs=True)]
+            [table.add_namespace(table.add_node(), UNLIMITED_CONNTRACK_ENTRIES, has_ipvs=True)]
         )
         persistence = None
         if trace.get("persistent"):
@@ -90,7 +90,7 @@ class TimedReplay:
             drops_reused_syn=False,
             expire_nodest=bool(sysctls["expire_nodest_conn"]),
             persistence=persistence,
-            random_drop=sysctls["drop_entry"] == DROP_ALWAYS,
+            random_drop=sysctls["drop_entry"] == IPVS_DROP_ENTRY_ALWAYS,
         )
         self.open_connections: dict[Any, int] = {}
 
@@ -101,7 +101,9 @@ class TimedReplay:
             if times is not None:
                 self.now_ps = max(self.now_ps, round(times[step] * PS_PER_S))
             else:
-                self.now_ps += round(op[1] * PS_PER_S) if op[0] == "wait" else DEFAULT_OPERATION_PS
+                self.now_ps += (
+                    round(op[1] * PS_PER_S) if op[0] == "wait" else DEFAULT_OPERATION_DURATION_PS
+                )
             yield self._apply_operation(op)
 
     def _apply_operation(self, op: list[Any]) -> Any:
@@ -118,7 +120,11 @@ class TimedReplay:
         elif verb == "entries":
             return self.entries()
         elif verb != "wait":
-            command = {"add": y.ADD, "weight": y.SET_WEIGHT, "del": y.REMOVE}[verb]
+            command = {
+                "add": y.CHANGE_ADD_DESTINATION,
+                "weight": y.CHANGE_SET_WEIGHT,
+                "del": y.CHANGE_REMOVE_DESTINATION,
+            }[verb]
             table.schedule_change(
                 self.balancer,
                 self.indexes[op[1]],
@@ -138,7 +144,7 @@ class TimedReplay:
             (port, 1),
             self.now_ps,
         )
-        index = table.choose_destination(row, self.now_ps) if row >= 0 else y.NO_DESTINATION
+        index = table.choose_destination(row, self.now_ps) if row >= 0 else y.RESULT_NO_DESTINATION
         if index < 0:
             if row >= 0:
                 table.end_connection(row, self.now_ps)
@@ -154,7 +160,7 @@ class TimedReplay:
         memory, rows = self.table.memory, []
         template_id = y.balancer_at(memory, self.balancer).templates.head
         while template_id >= 0:
-            template = y.template_at(memory, template_id)
+            template = y.persistence_template_at(memory, template_id)
             number = dest_at(memory, template.dest_id).addr & 255
             rows.append(
                 [template.client & 255, number, (template.due_ps - self.now_ps) // PS_PER_S]

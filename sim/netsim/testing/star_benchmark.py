@@ -21,8 +21,8 @@ from netsim.simulation.dataplane.setup.packet_stream import PacketStream
 from netsim.simulation.dataplane.setup.route import PacketRoute
 from netsim.simulation.dataplane.setup.topology import Topology
 
-HEADERS_BYTES = 42  # Ethernet 14, IPv4 20, UDP 8
-LATENCY_PS = 5_000_000
+DATAGRAM_HEADER_BYTES = 42  # Ethernet 14, IPv4 20, UDP 8
+LINK_LATENCY_PS = 5_000_000
 SCENARIO_TEMPLATE = """netsim: 1
 duration: {duration_ns}ns
 warmup: 0s
@@ -32,7 +32,7 @@ nodes: {{host: {{count: {hosts}, role: manager, cores: 1, nic: {{rate: 10Gbit}}}
 
 
 @dataclass(frozen=True, slots=True)
-class StarResult:
+class StarBenchmarkResult:
     """The packet counts of a benchmark run. `hops` counts transmissions over all links."""
 
     sent: int
@@ -42,7 +42,7 @@ class StarResult:
     stations: Mapping[str, ResourceRecord]
 
 
-class StarSetup:
+class StarBenchmark:
     """A prepared star benchmark. Create it first, and then time only `run`."""
 
     def __init__(
@@ -62,14 +62,14 @@ class StarSetup:
         self.streams = []
         for i, source in enumerate(nodes):
             target = nodes[(i + 1) % hosts]
-            wire = PacketStage("wire", target.name, StageContext.DELAY, None, LATENCY_PS)
+            wire = PacketStage("wire", target.name, StageContext.DELAY, None, LINK_LATENCY_PS)
             stages = (
                 PacketStage(
                     "nic.tx",
                     source.name,
                     StageContext.LINK,
                     source.tx_resource,
-                    bytes_added=HEADERS_BYTES,
+                    bytes_added=DATAGRAM_HEADER_BYTES,
                 ),
                 wire,
                 PacketStage("switch", target.name, StageContext.LINK, target.switch_resource),
@@ -80,7 +80,7 @@ class StarSetup:
                 PacketStream(f"star.{i}", route, payload_bytes, gap_ps, self.until_ps)
             )
 
-    def run(self) -> StarResult:
+    def run(self) -> StarBenchmarkResult:
         """Simulate the benchmark, including the collection of statistics."""
         memory = DataPlaneMemory(self.world, self.streams)
         for number in range(len(self.streams)):
@@ -88,6 +88,6 @@ class StarSetup:
         memory.advance(2 * self.until_ps, lambda now: False)
         rows = memory.view_table("streams", tables.PacketStreamRow)
         sent, arrived, lost = (int(rows[name].sum()) for name in ("sent", "arrived", "lost"))
-        return StarResult(
+        return StarBenchmarkResult(
             sent, arrived, lost, memory.run.event_count, collect_resource_table(memory)
         )

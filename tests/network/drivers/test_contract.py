@@ -14,8 +14,8 @@ from netsim.network.drivers.overlay import OverlayDriver
 from netsim.network.drivers.registry import (
     BUILT_IN_DRIVERS,
     PREDEFINED_NETWORKS,
-    all_drivers,
     driver_of,
+    list_drivers_including_predefined,
 )
 from netsim.scenario.schema.networks import NetworkSpec
 from netsim.testing import DriverContract
@@ -107,7 +107,7 @@ class TestGatewayBridge(DriverContract):
 
 def test_every_built_in_driver_has_a_contract_test() -> None:
     tested = {type(case.driver) for case in DriverContract.__subclasses__()}
-    assert {type(driver) for driver in all_drivers()} <= tested
+    assert {type(driver) for driver in list_drivers_including_predefined()} <= tested
 
 
 class Careless(Driver):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from netsim.network.drivers.gateway import dns_search_order, gateway_network
+from netsim.network.drivers.gateway import choose_gateway_network, dns_search_order
 from netsim.scenario.schema.networks import NetworkSpec
 
 BRIDGE, OVERLAY = NetworkSpec(driver="bridge"), NetworkSpec(driver="overlay", attachable=True)
@@ -31,7 +31,7 @@ def test_dns_and_default_route_match_docker(
     networks: str, dns_network: str, route_network: str
 ) -> None:
     assert dns_search_order(attachments(networks), is_swarm_mode=True)[0] == dns_network
-    assert gateway_network(attachments(networks)) == route_network
+    assert choose_gateway_network(attachments(networks)) == route_network
 
 
 def test_dns_order_puts_high_priority_first_and_internal_networks_last() -> None:

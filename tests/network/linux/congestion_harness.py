@@ -10,40 +10,40 @@ from netsim.core.jit.compiled import entry_point
 from netsim.network.linux.congestion import steps
 from netsim.network.linux.congestion.dispatch import ALGORITHM_NAMES
 from netsim.network.linux.congestion.window import CongestionState as Row
-from netsim.network.linux.congestion.window import window_at
+from netsim.network.linux.congestion.window import congestion_state_at
 
 
 # Python can call compiled code only through entry points, so each step needs a wrapper.
 @entry_point
 def _init_connection(cells: Any, algorithm: int, packets: int) -> None:
-    steps.init_connection(window_at(cells), algorithm, packets, 0)
+    steps.init_connection(congestion_state_at(cells), algorithm, packets, 0)
 
 
 @entry_point
 def _set_handshake_rtt(cells: Any, rtt_ps: int) -> None:
-    steps.set_handshake_rtt(window_at(cells), rtt_ps)
+    steps.set_handshake_rtt(congestion_state_at(cells), rtt_ps)
 
 
 @entry_point
 def _on_send(cells: Any, now_ps: int) -> int:
-    return steps.on_send(window_at(cells), now_ps, 0)
+    return steps.on_send(congestion_state_at(cells), now_ps, 0)
 
 
 @entry_point
 def _compute_tsq_limit_bytes(cells: Any, skb_bytes: int, mss: int, max_bytes: int) -> int:
-    return steps.compute_tsq_limit_bytes(window_at(cells), skb_bytes, mss, max_bytes)
+    return steps.compute_tsq_limit_bytes(congestion_state_at(cells), skb_bytes, mss, max_bytes)
 
 
 @entry_point
 def _on_ack(
     cells: Any, now_ps: int, packets: int, in_flight: int, sent_ps: int, rtt_ps: int, was_lost: int
 ) -> None:
-    steps.on_ack(window_at(cells), now_ps, packets, in_flight, sent_ps, rtt_ps, was_lost)
+    steps.on_ack(congestion_state_at(cells), now_ps, packets, in_flight, sent_ps, rtt_ps, was_lost)
 
 
 @entry_point
 def _on_loss(cells: Any, packets: int, in_flight: int, sent_ps: int) -> None:
-    steps.on_loss(window_at(cells), packets, in_flight, sent_ps, 0)
+    steps.on_loss(congestion_state_at(cells), packets, in_flight, sent_ps, 0)
 
 
 @entry_point
@@ -56,23 +56,23 @@ def _compute_loss_probe_time(
     delayed_ack_ps: int,
 ) -> int:
     return steps.compute_loss_probe_time(
-        window_at(cells), last_ack_ps, packets, last_probe_ps, margin_ps, delayed_ack_ps
+        congestion_state_at(cells), last_ack_ps, packets, last_probe_ps, margin_ps, delayed_ack_ps
     )
 
 
 @entry_point
 def _on_loss_probe_ack(cells: Any, in_flight: int) -> None:
-    steps.on_loss_probe_ack(window_at(cells), in_flight)
+    steps.on_loss_probe_ack(congestion_state_at(cells), in_flight)
 
 
 @entry_point
 def _on_timeout(cells: Any) -> None:
-    steps.on_timeout(window_at(cells))
+    steps.on_timeout(congestion_state_at(cells))
 
 
 @entry_point
 def _on_idle_restart(cells: Any, now_ps: int, idle_ps: int, rto_ps: int, initial_cwnd: int) -> None:
-    steps.on_idle_restart(window_at(cells), now_ps, idle_ps, rto_ps, initial_cwnd)
+    steps.on_idle_restart(congestion_state_at(cells), now_ps, idle_ps, rto_ps, initial_cwnd)
 
 
 class CongestionHarness:
@@ -87,7 +87,7 @@ class CongestionHarness:
 
     def __init__(self, algorithm: str, initial_cwnd: int) -> None:
         self._cells = np.zeros(Row.WIDTH, np.int64)
-        self.state: Any = window_at(self._cells)
+        self.state: Any = congestion_state_at(self._cells)
         _init_connection(self._cells, ALGORITHM_NAMES.index(algorithm), initial_cwnd)
 
     @property

@@ -18,7 +18,7 @@ SECOND_PS = 10**12
 def test_scenario_schema_lists_exactly_the_implemented_algorithms() -> None:
     assert sorted(CONGESTION_CONTROLS) == sorted(dispatch.ALGORITHM_NAMES)
     assert CONGESTION_CONTROLS[0] == dispatch.ALGORITHM_NAMES[0] == "cubic"
-    assert [module.__name__.rpartition(".")[2] for module in dispatch.ALGORITHMS] == list(
+    assert [module.__name__.rpartition(".")[2] for module in dispatch.ALGORITHM_MODULES] == list(
         dispatch.ALGORITHM_NAMES
     )
 

@@ -59,12 +59,12 @@ class TcpBalancerNode:
         if backend < 0:
             return backend
         status = self.stepper.track_connection(flow_id, self.namespaces, 1, now_ps)
-        return backend if status == layout.ACCEPTED else status
+        return backend if status == layout.RESULT_ACCEPTED else status
 
     def begin_connection(
         self, client: int, now_ps: int, ports: tuple[int, int] = EPHEMERAL_PORTS
     ) -> int:
-        """Allocate a source port and return the flow's ID, or NO_PORT."""
+        """Allocate a source port and return the flow's ID, or RESULT_NO_EPHEMERAL_PORT."""
         return self.stepper.begin_connection(
             client, self.balancer, client, self.balancer, ports, now_ps
         )
@@ -78,7 +78,7 @@ class TcpBalancerNode:
 
     def count_entries(self) -> int:
         """Return the number of conntrack entries in all namespaces of the node."""
-        return int(layout.node_at(self.stepper.memory, self.node).count)
+        return int(layout.conntrack_node_at(self.stepper.memory, self.node).count)
 
     def read_counters(self, name: str) -> list[int]:
         """Return the value of an IPVS destination counter for each of the two backends."""
@@ -113,13 +113,13 @@ def test_client_has_28232_ports_and_regains_one_60_s_after_close() -> None:
     node = TcpBalancerNode()
     flow_ids = [node.open_connection(1, 0) for _ in range(EPHEMERAL_PORTS[1])]
     assert (
-        len({layout.flow_at(node.stepper.memory, flow_id).port for flow_id in flow_ids})
+        len({layout.tracked_flow_at(node.stepper.memory, flow_id).port for flow_id in flow_ids})
         == EPHEMERAL_PORTS[1]
     )
-    assert node.begin_connection(1, 0) == layout.NO_PORT
+    assert node.begin_connection(1, 0) == layout.RESULT_NO_EPHEMERAL_PORT
     assert node.begin_connection(2, 0) >= 0
     node.stepper.end_connection(flow_ids[7], 0)
-    assert node.begin_connection(1, 59 * SECOND_PS) == layout.NO_PORT
+    assert node.begin_connection(1, 59 * SECOND_PS) == layout.RESULT_NO_EPHEMERAL_PORT
     assert node.begin_connection(1, 60 * SECOND_PS) >= 0
 
 
@@ -144,7 +144,7 @@ def test_table_at_limit_drops_syn_when_all_entries_are_established() -> None:
     for client in range(8):
         node.open_connection(client, 0)
     flow_id = node.begin_connection(9, 0)
-    assert node.send_syn(flow_id, 0) == layout.TABLE_FULL
+    assert node.send_syn(flow_id, 0) == layout.RESULT_TABLE_FULL
     assert node.stepper.tables.drop == 1
 
 
@@ -161,7 +161,7 @@ def test_reused_port_keeps_its_backend_only_with_conn_reuse_mode_0() -> None:
     for reuse_mode, drops_reused_syn, expected in (
         (0, False, 0),
         (1, False, 1),
-        (1, True, layout.DELAYED),
+        (1, True, layout.RESULT_SYN_DELAYED),
     ):
         node = TcpBalancerNode(reuse_mode=reuse_mode, drops_reused_syn=drops_reused_syn)
         flow_id = node.begin_connection(1, 0, one_port)
@@ -177,7 +177,7 @@ def test_reused_port_keeps_its_backend_only_with_conn_reuse_mode_0() -> None:
 def test_weight_0_stops_new_connections_and_removal_breaks_existing_ones() -> None:
     node = TcpBalancerNode()
     first, second = node.open_connection(1, 0), node.open_connection(2, 0)
-    node.stepper.schedule_change(node.balancer, 0, layout.SET_WEIGHT, 0, 5 * SECOND_PS)
+    node.stepper.schedule_change(node.balancer, 0, layout.CHANGE_SET_WEIGHT, 0, 5 * SECOND_PS)
     assert [
         node.send_syn(node.begin_connection(client, 6 * SECOND_PS), 6 * SECOND_PS)
         for client in (3, 4, 5)
@@ -187,13 +187,17 @@ def test_weight_0_stops_new_connections_and_removal_breaks_existing_ones() -> No
         1,
     ]
     assert node.stepper.use_connection(first, 7 * SECOND_PS)
-    node.stepper.schedule_change(node.balancer, 0, layout.REMOVE, 0, 8 * SECOND_PS)
+    node.stepper.schedule_change(
+        node.balancer, 0, layout.CHANGE_REMOVE_DESTINATION, 0, 8 * SECOND_PS
+    )
     assert not node.stepper.use_connection(first, 9 * SECOND_PS)
     assert node.stepper.use_connection(second, 9 * SECOND_PS)
     waiting = node.begin_connection(6, 9 * SECOND_PS)
     assert node.send_syn(waiting, 9 * SECOND_PS) == 1
-    node.stepper.schedule_change(node.balancer, 0, layout.ADD, 1, 9 * SECOND_PS)
-    node.stepper.schedule_change(node.balancer, 1, layout.REMOVE, 0, 9 * SECOND_PS)
+    node.stepper.schedule_change(node.balancer, 0, layout.CHANGE_ADD_DESTINATION, 1, 9 * SECOND_PS)
+    node.stepper.schedule_change(
+        node.balancer, 1, layout.CHANGE_REMOVE_DESTINATION, 0, 9 * SECOND_PS
+    )
     assert node.send_syn(waiting, 10 * SECOND_PS) == 0  # The retransmitted SYN is scheduled again.
 
 
@@ -275,7 +279,7 @@ def test_scan_after_drop_evicts_closing_entries_from_nearly_full_table() -> None
     assert node.count_entries() == 300
     assert (
         node.send_syn(node.begin_connection(200, 61 * SECOND_PS), 61 * SECOND_PS)
-        == layout.TABLE_FULL
+        == layout.RESULT_TABLE_FULL
     )
     node.stepper.expire_entries(120 * SECOND_PS)
     # Each of the three tables evicts closed entries until it is below 95% of its limit. IPVS still
@@ -345,7 +349,7 @@ def test_weight_0_backend_keeps_clients_only_without_expire_quiescent_template()
             persistence=PersistenceSettings(300 * SECOND_PS, quiescent=quiescent)
         )
         assert node.send_syn(node.begin_connection(1, 0), 0) == 0
-        node.stepper.schedule_change(node.balancer, 0, layout.SET_WEIGHT, 0, SECOND_PS)
+        node.stepper.schedule_change(node.balancer, 0, layout.CHANGE_SET_WEIGHT, 0, SECOND_PS)
         assert node.send_syn(node.begin_connection(1, 2 * SECOND_PS), 2 * SECOND_PS) == expected
         assert node.send_syn(node.begin_connection(2, 2 * SECOND_PS), 2 * SECOND_PS) == 1
 
@@ -419,7 +423,7 @@ def test_reboot_leaves_entries_on_other_nodes() -> None:
     flow_ids = [node.open_connection(client, 0) for client in range(3)]
     node.stepper.clear_node(other, [], SECOND_PS)
     assert node.count_entries() == 3
-    assert layout.node_at(node.stepper.memory, other).count == 0
+    assert layout.conntrack_node_at(node.stepper.memory, other).count == 0
     assert all(node.stepper.use_connection(flow_id, SECOND_PS) for flow_id in flow_ids)
     node.stepper.clear_node(node.node, [node.balancer], 2 * SECOND_PS)
     assert node.count_entries() == 0
@@ -441,7 +445,9 @@ def test_syn_retransmitted_after_backend_removal_is_rescheduled_without_corrupti
         "scan_interval_ps",
     ]
     before = [getattr(node.stepper.tables, name) for name in constant_fields]
-    node.stepper.schedule_change(node.balancer, first, layout.REMOVE, 0, SECOND_PS)
+    node.stepper.schedule_change(
+        node.balancer, first, layout.CHANGE_REMOVE_DESTINATION, 0, SECOND_PS
+    )
     assert node.send_syn(flow_id, 2 * SECOND_PS) == 1 - first
     assert [getattr(node.stepper.tables, name) for name in constant_fields] == before
     node.stepper.establish_connection(flow_id, 2 * SECOND_PS)

@@ -50,23 +50,23 @@ class UdpBalancerNode:
     def send_datagram(self, flow_id: int, now_ps: int, *, balanced: bool = True) -> int | None:
         """Send a datagram and return the index of its backend, or None if it is dropped."""
         status = self.stepper.match_datagram(flow_id, now_ps)
-        if status == layout.NO_ENTRY:
+        if status == layout.RESULT_NO_CONNTRACK_ENTRY:
             backend = self.stepper.choose_destination(flow_id, now_ps) if balanced else 0
             if (
                 backend < 0
                 or self.stepper.track_datagram(flow_id, self.namespaces, int(balanced), now_ps)
-                != layout.ACCEPTED
+                != layout.RESULT_ACCEPTED
             ):
                 return None
             return backend
-        if status != layout.ACCEPTED:
+        if status != layout.RESULT_ACCEPTED:
             return None
         return self._get_backend(flow_id) if balanced else 0
 
     def _get_backend(self, flow_id: int) -> int:
         return int(
             dest_at(
-                self.stepper.memory, layout.flow_at(self.stepper.memory, flow_id).dest_id
+                self.stepper.memory, layout.tracked_flow_at(self.stepper.memory, flow_id).dest_id
             ).number
         )
 
@@ -75,7 +75,7 @@ class UdpBalancerNode:
 
     @property
     def entry_count(self) -> int:
-        return int(layout.node_at(self.stepper.memory, self.node).count)
+        return int(layout.conntrack_node_at(self.stepper.memory, self.node).count)
 
 
 def test_flow_stays_with_backend_of_weight_0() -> None:
@@ -83,7 +83,7 @@ def test_flow_stays_with_backend_of_weight_0() -> None:
     flow_id = node.open_socket(0)
     first = node.send_datagram(flow_id, 0)
     assert first is not None
-    node.change_backend(layout.SET_WEIGHT, first, 0, SECOND_PS)
+    node.change_backend(layout.CHANGE_SET_WEIGHT, first, 0, SECOND_PS)
     assert [node.send_datagram(flow_id, time_s * SECOND_PS) for time_s in range(2, 100)] == [
         first
     ] * 98
@@ -101,7 +101,7 @@ def test_backend_removal_drops_one_datagram_before_5_9_and_none_since() -> None:
         flow_id = node.open_socket(0)
         first = node.send_datagram(flow_id, 0)
         assert first is not None
-        node.change_backend(layout.REMOVE, first, 0, SECOND_PS)
+        node.change_backend(layout.CHANGE_REMOVE_DESTINATION, first, 0, SECOND_PS)
         backends = [node.send_datagram(flow_id, time_s * SECOND_PS) for time_s in range(2, 12)]
         assert backends[:lost] == [None] * lost, kernel_version
         assert len(set(backends[lost:])) == 1, kernel_version
@@ -113,7 +113,7 @@ def test_without_expire_nodest_conn_datagrams_are_dropped_until_300_s_timeout() 
     flow_id = node.open_socket(0)
     first = node.send_datagram(flow_id, 7 * SECOND_PS)
     assert first is not None
-    node.change_backend(layout.REMOVE, first, 0, 8 * SECOND_PS)
+    node.change_backend(layout.CHANGE_REMOVE_DESTINATION, first, 0, 8 * SECOND_PS)
     backends = {
         time_s: node.send_datagram(flow_id, time_s * SECOND_PS) for time_s in range(10, 400)
     }
@@ -128,9 +128,9 @@ def test_re_added_backend_regains_its_flows() -> None:
     flow_id = node.open_socket(0)
     first = node.send_datagram(flow_id, 0)
     assert first is not None
-    node.change_backend(layout.REMOVE, first, 0, SECOND_PS)
+    node.change_backend(layout.CHANGE_REMOVE_DESTINATION, first, 0, SECOND_PS)
     assert node.send_datagram(flow_id, 2 * SECOND_PS) is None
-    node.change_backend(layout.ADD, first, 1, 3 * SECOND_PS)
+    node.change_backend(layout.CHANGE_ADD_DESTINATION, first, 1, 3 * SECOND_PS)
     assert node.send_datagram(flow_id, 4 * SECOND_PS) == first
 
 
@@ -213,13 +213,13 @@ def test_random_histories_match_reference_model(
                 backend = rng.randrange(3)
                 if backend in weights and rng.random() < 0.5:
                     weights[backend] = 1 - weights[backend]
-                    node.change_backend(layout.SET_WEIGHT, backend, weights[backend], now_ps)
+                    node.change_backend(layout.CHANGE_SET_WEIGHT, backend, weights[backend], now_ps)
                 elif backend in weights:
                     del weights[backend]
-                    node.change_backend(layout.REMOVE, backend, 0, now_ps)
+                    node.change_backend(layout.CHANGE_REMOVE_DESTINATION, backend, 0, now_ps)
                 else:
                     weights[backend] = 1
-                    node.change_backend(layout.ADD, backend, 1, now_ps)
+                    node.change_backend(layout.CHANGE_ADD_DESTINATION, backend, 1, now_ps)
                 continue
             flow = rng.randrange(6)
             actual = node.send_datagram(flow_ids[flow], now_ps)

@@ -9,7 +9,11 @@ from hypothesis import strategies as st
 import netsim
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
-from netsim.network.linux.cpu_speed import WAIT_STAGES, load_generation_speeds, scale_to_generation
+from netsim.network.linux.cpu_speed import (
+    STAGES_WITHOUT_CPU_TIME,
+    load_cpu_generation_speeds,
+    scale_to_cpu_generation,
+)
 from netsim.network.linux.host_profile import load_profile
 from netsim.scenario import ScenarioError
 
@@ -26,13 +30,15 @@ load: {users: {from: outside, to: "web:80", rate: {poisson: 500/s}}}
 
 
 @given(
-    st.sampled_from(sorted(load_generation_speeds())), st.integers(0, 64), st.integers(0, 64_000)
+    st.sampled_from(sorted(load_cpu_generation_speeds())),
+    st.integers(0, 64),
+    st.integers(0, 64_000),
 )
 def test_slower_cpu_scales_cpu_time_but_not_waits(
     generation: str, packets: int, size_bytes: int
 ) -> None:
     stock = load_profile("stock")
-    slower = scale_to_generation(stock, generation)
+    slower = scale_to_cpu_generation(stock, generation)
     for name, cost in stock.stages.items():
         scaled = slower.stages[name]
         stock_ps = (
@@ -43,7 +49,9 @@ def test_slower_cpu_scales_cpu_time_but_not_waits(
             + scaled.per_packet_ps * packets
             + scaled.per_byte_fs * size_bytes / 1000
         )
-        factor = 1 if name in WAIT_STAGES else 1 / load_generation_speeds()[generation]
+        factor = (
+            1 if name in STAGES_WITHOUT_CPU_TIME else 1 / load_cpu_generation_speeds()[generation]
+        )
         assert scaled_ps == pytest.approx(stock_ps * factor, rel=1e-3, abs=2)
 
 
@@ -61,7 +69,7 @@ def test_raspberry_pi_needs_more_cpu_for_same_traffic() -> None:
     """The ratio is that of the core speeds: arrivals are equal, and neither CPU is saturated."""
     assert measure_network_cores("machine: board/raspberry-pi") / measure_network_cores(
         "cores: 4"
-    ) == pytest.approx(1 / load_generation_speeds()["cortex-a72"], rel=0.1)
+    ) == pytest.approx(1 / load_cpu_generation_speeds()["cortex-a72"], rel=0.1)
 
 
 def test_cpu_model_scales_stock_profile_but_not_measured_profile() -> None:

@@ -34,7 +34,7 @@ def search(monkeypatch: pytest.MonkeyPatch) -> PortSearch:
             tried.append(port)
             return -1 if port == free_port else 0
 
-        monkeypatch.setattr(nat, "find_flow_by_tuple", look_up)
+        monkeypatch.setattr(nat, "find_flow_by_nat_tuple", look_up)
         monkeypatch.setattr(nat, "draw_random", lambda tables, key: next(starts))
         return nat.choose_nat_port(None, 0, ORIGINAL_PORT, 0), tried[1:]
 

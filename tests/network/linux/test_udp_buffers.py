@@ -8,7 +8,7 @@ from netsim.network.linux.udp import (
     can_buffer_accept,
     compute_truesize_bytes,
     count_buffer_capacity,
-    must_datagram_fit,
+    requires_whole_datagram_to_fit,
 )
 
 DEFAULT_BUFFER_BYTES = 212_992  # SK_RMEM_MAX in include/net/sock.h.
@@ -22,7 +22,9 @@ def test_default_buffer_capacity_matches_real_kernel(size_bytes: int, capacity: 
     """Measured on Linux 6.18 by sending 1,000 datagrams over loopback before reading any."""
     truesize_bytes = compute_truesize_bytes(size_bytes, via_nic=False)
     assert (
-        count_buffer_capacity(DEFAULT_BUFFER_BYTES, truesize_bytes, must_datagram_fit(6.18))
+        count_buffer_capacity(
+            DEFAULT_BUFFER_BYTES, truesize_bytes, requires_whole_datagram_to_fit(6.18)
+        )
         == capacity
     )
 

@@ -9,7 +9,7 @@ import pytest
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.network.model.entities import Model
-from netsim.network.path.dns import dns_table, lookup_cost, plan_lookup
+from netsim.network.path.dns import compute_dns_lookup_cost, load_dns_constants, plan_dns_lookup
 from netsim.network.path.reachability import UnreachableError, resolve_target
 from netsim.network.path.trace import trace
 
@@ -41,7 +41,7 @@ def model() -> Model:
 def test_udp_response_holds_the_records_that_fit_in_512_bytes(name: str, records: int) -> None:
     # The header has 12 bytes, the question 6 plus the name, and each A record 16.
     assert 12 + len(name) + 6 + 16 * records <= 512 < 12 + len(name) + 6 + 16 * (records + 1)
-    assert dns_table().max_udp_records(name) == records
+    assert load_dns_constants().max_udp_records(name) == records
 
 
 @pytest.mark.parametrize(
@@ -69,18 +69,18 @@ def test_lookup_uses_the_resolver_that_knows_the_name(
     *,
     uses_embedded_dns: bool,
 ) -> None:
-    lookup = plan_lookup(model, resolve_target(model, src, target), src, target)
+    lookup = plan_dns_lookup(model, resolve_target(model, src, target), src, target)
 
     assert lookup.uses_embedded_dns == uses_embedded_dns
     assert lookup.record_count == record_count
-    assert lookup_cost(model, lookup).upstream_ps == upstream_ms * 10**9
+    assert compute_dns_lookup_cost(model, lookup).upstream_ps == upstream_ms * 10**9
 
 
 @pytest.mark.parametrize(
     ("src", "target"), [("outside", "web:8080"), ("older", "old"), ("box", "box"), ("box", "m-2")]
 )
 def test_addresses_and_legacy_links_need_no_lookup(model: Model, src: str, target: str) -> None:
-    assert plan_lookup(model, resolve_target(model, src, target), src, target) is None
+    assert plan_dns_lookup(model, resolve_target(model, src, target), src, target) is None
 
 
 def test_tasks_prefix_resolves_to_task_addresses_instead_of_the_vip(model: Model) -> None:
@@ -96,11 +96,13 @@ def test_tasks_prefix_resolves_to_task_addresses_instead_of_the_vip(model: Model
 
 
 def test_truncated_response_is_repeated_over_tcp(model: Model) -> None:
-    lookup = plan_lookup(model, resolve_target(model, "box", "rr"), "box", "rr")
+    lookup = plan_dns_lookup(model, resolve_target(model, "box", "rr"), "box", "rr")
     assert lookup is not None
     assert lookup.max_udp_records == 30
     cost = model.nodes["m-1"].profile.cost
-    complete, truncated = (lookup_cost(model, replace(lookup, record_count=n)) for n in (30, 31))
+    complete, truncated = (
+        compute_dns_lookup_cost(model, replace(lookup, record_count=n)) for n in (30, 31)
+    )
     assert (complete.query_ps, complete.tcp_ps) == (cost("dns.query").fixed_ps, 0)
     assert complete.answer_ps == cost("dns.answer").fixed_ps + 30 * cost("dns.answer").per_packet_ps
     assert complete.wake_ps == 2 * cost("core.wake").fixed_ps

@@ -15,9 +15,9 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from netsim.network.model.swarm_constants import (
     DockerdBehavior,
-    SwarmTable,
-    dockerd_behavior,
-    swarm_table,
+    SwarmConstants,
+    get_dockerd_behavior,
+    load_swarm_constants,
 )
 from netsim.results.records.run_record import RunRecord
 from netsim.simulation.controlplane.simulate import build_swarm, simulate_control_plane
@@ -77,9 +77,9 @@ class LabMachine:
     start_cpu_factor: float = 1.0
     first_run: int = 0
 
-    def build_swarm_table(self) -> SwarmTable:
+    def build_swarm_table(self) -> SwarmConstants:
         """Return the Swarm constants with this host's background load."""
-        table = swarm_table()
+        table = load_swarm_constants()
         return (
             table
             if self.background_threads is None
@@ -88,7 +88,7 @@ class LabMachine:
 
     def build_dockerd_behavior(self, release: str) -> DockerdBehavior:
         """Return the behavior of a Docker release with this host's container start cost."""
-        behavior = dockerd_behavior(release)
+        behavior = get_dockerd_behavior(release)
         return replace(
             behavior, start_work_ps=round(self.start_cpu_factor * behavior.start_work_ps)
         )
@@ -110,9 +110,10 @@ def _build_cached_swarms(
 ) -> list[SwarmCluster]:
     model, table = build_model(loads(scenario)), lab.build_swarm_table()
     with (
-        patch("netsim.simulation.controlplane.swarm.swarm_table", lambda: table),
+        patch("netsim.simulation.controlplane.swarm.load_swarm_constants", lambda: table),
         patch(
-            "netsim.simulation.controlplane.context.dockerd_behavior", lab.build_dockerd_behavior
+            "netsim.simulation.controlplane.context.get_dockerd_behavior",
+            lab.build_dockerd_behavior,
         ),
     ):
         clusters = [build_swarm(model, 1, lab.first_run + k) for k in range(count)]

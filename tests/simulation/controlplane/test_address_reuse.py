@@ -16,7 +16,7 @@ import pytest
 
 from netsim.analysis.loading import loads
 from netsim.core.time_units import PS_PER_S
-from netsim.network.build import RuntimeTask, build_model, with_runtime_tasks
+from netsim.network.build import RuntimeTask, build_model, copy_model_with_runtime_tasks
 from netsim.network.model.entities import Model
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog
 from netsim.simulation.coupling.address_reuse import apply_address_reuse
@@ -151,7 +151,7 @@ def build_reuse_case(
         DataPlaneCommand(CommandKind.TASK_LISTENING, new_task.name, 5 * PS_PER_S),
         make_backend_change(CommandKind.BACKEND_ADD, new_task.name, *added_s),
     ]
-    return with_runtime_tasks(build_model(scenario), [new_task]), changes
+    return copy_model_with_runtime_tasks(build_model(scenario), [new_task]), changes
 
 
 def summarize_commands(
@@ -224,7 +224,7 @@ def test_cached_dns_answer_reaches_new_owner_of_address() -> None:
     scenario = loads(text.replace("shop: {}", "shop: {attachable: true}"))
     _, changes = build_reuse_case("db", "m-2", (5.5, 5.2, 6), (2, 3, 4))
     old = build_model(scenario).tasks["web.1"].addresses
-    model = with_runtime_tasks(
+    model = copy_model_with_runtime_tasks(
         build_model(scenario), [RuntimeTask("db", "db.1.9", 1, "m-2", scenario.services["db"], old)]
     )
     assert summarize_commands(

@@ -13,7 +13,7 @@ import numpy as np
 import pytest
 
 from netsim.core.time_units import PS_PER_S
-from netsim.network.build import build_model, with_runtime_tasks
+from netsim.network.build import build_model, copy_model_with_runtime_tasks
 from netsim.results.metrics.failovers import compute_failover_metrics
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog, RunRecord
 from netsim.simulation.controlplane.faults.lb_health_checks import (
@@ -397,7 +397,7 @@ def test_addresses_of_stopped_tasks_are_reused_after_scaling_down_and_up(tmp_pat
     cluster.env.run(until=50 * PS_PER_S)  # Each node starts sixty containers.
     assert len(cluster.journal.runtime_tasks) == 239
     initial_model = build_model(scenario)
-    model = with_runtime_tasks(initial_model, cluster.journal.runtime_tasks)
+    model = copy_model_with_runtime_tasks(initial_model, cluster.journal.runtime_tasks)
     running = [name for name in model.tasks if name.count(".") == 2 or name == "web.1"]
     addresses = [model.tasks[name].addresses["shop"] for name in running]
     assert len(set(addresses)) == len(addresses) == 240

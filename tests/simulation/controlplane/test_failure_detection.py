@@ -10,7 +10,7 @@ import pytest
 
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.gossip_load import push_pull_interval_ps
-from netsim.network.model.swarm_constants import swarm_table
+from netsim.network.model.swarm_constants import load_swarm_constants
 from netsim.simulation.controlplane.gossip.broadcasts import compute_retransmit_limit
 from netsim.simulation.controlplane.gossip.suspicion import (
     compute_timeout_ps,
@@ -197,8 +197,8 @@ def count_false_deaths(fault: str, episode_s: float = 100, seed: int = 1, **cons
             fault_yaml = fault.replace("NODE", f"worker-{k}")
             lines.append(f"  - {{at: {at:.2f}s, {fault_yaml}, for: {episode_s}s}}\n")
             at += episode_s + 2
-    table = replace(swarm_table(), **constants)  # type: ignore[arg-type]
-    with patch("netsim.simulation.controlplane.swarm.swarm_table", lambda: table):
+    table = replace(load_swarm_constants(), **constants)  # type: ignore[arg-type]
+    with patch("netsim.simulation.controlplane.swarm.load_swarm_constants", lambda: table):
         cluster = swarm_from_yaml(
             scenario_yaml("faults:\n" + "".join(lines), workers=47, duration="120s"), seed
         )

@@ -17,9 +17,9 @@ import pytest
 from netsim.analysis.loading import loads
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
-from netsim.network.model.fabric import WAN, fabric_port_name
+from netsim.network.model.fabric import DIRECTION_WAN, fabric_port_name
 from netsim.network.model.gossip_load import steady_gossip_bps
-from netsim.network.model.swarm_constants import swarm_table
+from netsim.network.model.swarm_constants import load_swarm_constants
 from netsim.simulation.controlplane.gossip.traffic import build_idle_gossip_commands
 from netsim.simulation.controlplane.transmitters import TransmitterGroups
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
@@ -27,7 +27,7 @@ from netsim.simulation.dataplane.engine import DataPlane
 from netsim.simulation.dataplane.setup.topology import Topology
 from tests.simulation.controlplane.swarms import scenario_yaml, swarm_from_yaml
 
-CONSTANTS = swarm_table()
+CONSTANTS = load_swarm_constants()
 SHOP_YAML = (
     "networks: {shop: {}}\nservices: {web: {replicas: 6, networks: [shop], endpoint_mode: dnsrr}}\n"
 )
@@ -103,8 +103,10 @@ def test_wan_links_carry_cross_site_fraction_of_gossip() -> None:
         for group, names in enumerate(groups.resources)
         if group >= 16 and names
     }
-    assert rate_by_port[fabric_port_name("a", WAN)] == pytest.approx((1 + 2 + 3) * 5 / 7)
-    assert rate_by_port[fabric_port_name("b", WAN)] == pytest.approx((4 + 5 + 6 + 7 + 8) * 3 / 7)
+    assert rate_by_port[fabric_port_name("a", DIRECTION_WAN)] == pytest.approx((1 + 2 + 3) * 5 / 7)
+    assert rate_by_port[fabric_port_name("b", DIRECTION_WAN)] == pytest.approx(
+        (4 + 5 + 6 + 7 + 8) * 3 / 7
+    )
 
 
 def test_idle_gossip_reduces_available_link_rate() -> None:

@@ -18,7 +18,7 @@ import pytest
 import simpy
 
 from netsim.core.time_units import PS_PER_S
-from netsim.network.model.swarm_constants import swarm_table
+from netsim.network.model.swarm_constants import load_swarm_constants
 from tests.simulation.controlplane.swarms import scenario_yaml, swarm_from_yaml
 
 PLAIN_SWIM_CONSTANTS = {"suspicion_max_multiplier": 1, "awareness_max": 1}
@@ -26,8 +26,8 @@ PLAIN_SWIM_CONSTANTS = {"suspicion_max_multiplier": 1, "awareness_max": 1}
 
 def count_false_deaths(stalled_count: int, stall_s: float, runs_s: float, **constants: int) -> int:
     """Count death declarations of healthy members in 70 s, while some of 40 members stall."""
-    table = replace(swarm_table(), **constants)  # type: ignore[arg-type]
-    with patch("netsim.simulation.controlplane.swarm.swarm_table", lambda: table):
+    table = replace(load_swarm_constants(), **constants)  # type: ignore[arg-type]
+    with patch("netsim.simulation.controlplane.swarm.load_swarm_constants", lambda: table):
         cluster = swarm_from_yaml(scenario_yaml("", workers=37, duration="90s"))
     members, underlay, stalled = cluster.members, cluster.underlay, np.arange(3, 3 + stalled_count)
     false_death_count, probes = 0, members.nodes["probe"]

@@ -12,7 +12,7 @@ import numpy as np
 import pytest
 
 from netsim.core.time_units import PS_PER_S
-from netsim.network.model.swarm_constants import swarm_table
+from netsim.network.model.swarm_constants import load_swarm_constants
 from netsim.scenario.engine_versions import get_engine_value
 from tests.simulation.controlplane.swarms import sample_milestone, swarm_from_yaml
 
@@ -85,7 +85,9 @@ def test_network_share_of_start_cost_matches_measurement() -> None:
             for has_network in (True, False)
         }
         costs_s.append((1 - used[False] / used[True]) * get_engine_value("start_work_s", engine))
-    assert swarm_table().attach_work_ps / PS_PER_S == pytest.approx(np.mean(costs_s), rel=0.2)
+    assert load_swarm_constants().attach_work_ps / PS_PER_S == pytest.approx(
+        np.mean(costs_s), rel=0.2
+    )
 
 
 def test_newly_attached_node_programs_services_sequentially() -> None:

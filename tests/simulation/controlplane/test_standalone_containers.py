@@ -15,7 +15,7 @@ from unittest.mock import patch
 import pytest
 
 from netsim.core.time_units import PS_PER_S
-from netsim.network.model.swarm_constants import swarm_table
+from netsim.network.model.swarm_constants import load_swarm_constants
 from netsim.simulation.controlplane.swarm import SwarmCluster
 from tests.simulation.controlplane.loaded_swarms import failed_request_times_s, simulate_with_load
 from tests.simulation.controlplane.swarms import scenario_yaml, swarm_from_yaml
@@ -36,8 +36,8 @@ def build_cluster_with_container(
     if live_restore:
         source = source.replace("count: 2, cores: 2}", "count: 2, cores: 2, live_restore: true}")
     with patch(
-        "netsim.simulation.controlplane.swarm.swarm_table",
-        lambda: replace(swarm_table(), background_threads=0.0),
+        "netsim.simulation.controlplane.swarm.load_swarm_constants",
+        lambda: replace(load_swarm_constants(), background_threads=0.0),
     ):
         return swarm_from_yaml(source)
 

@@ -47,12 +47,12 @@ def is_part(function: Any, job: compiled.CompileJob) -> bool:
 def test_what_an_entry_calls_is_compiled_with_it() -> None:
     ends, lblc = (
         _create_compile_job(cores.kill_threads),
-        dispatch.get_scheduler_units("lblc")["schedule"].job,
+        dispatch.get_compiled_scheduler_functions("lblc")["schedule"].job,
     )
     assert is_part(cores.remove_killed_thread, ends)
     assert is_part(memory.record_drop, ends)
     assert not is_part(loop.dispatch, ends)
-    assert is_part(cache.get_or_create_entry, lblc)  # by way of a module
+    assert is_part(cache.get_or_create_cache_entry, lblc)  # by way of a module
 
 
 OUT = 'from: outside, to: "s:80", users: 1, think_time: 1ms'
@@ -75,7 +75,7 @@ OUT = 'from: outside, to: "s:80", users: 1, think_time: 1ms'
             "faults: [{at: 1ms, crash: m-1}]\nload:",
         ),
         (
-            dispatch.get_scheduler_units("wrr")["schedule"],
+            dispatch.get_compiled_scheduler_functions("wrr")["schedule"],
             wrr.schedule,
             "work:",
             "ipvs: {scheduler: wrr}, work:",
@@ -87,7 +87,8 @@ def test_what_few_scenarios_need_is_compiled_for_them_alone(
 ) -> None:
     assert is_part(function, unit.job)
     assert not any(
-        is_part(function, _create_compile_job(one)) for one in (loop.advance, table._start_service)
+        is_part(function, _create_compile_job(one))
+        for one in (loop.advance, table._start_virtual_service)
     )
     assert units.list_needed_lazy_units(loads(MINIMAL_SCENARIO)) == []
     assert unit in units.list_needed_lazy_units(loads(MINIMAL_SCENARIO.replace(before, after)))

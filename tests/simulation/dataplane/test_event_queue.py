@@ -18,7 +18,7 @@ from netsim.simulation.dataplane.events.queue import (
 )
 from netsim.simulation.dataplane.memory import DataPlaneMemory
 from netsim.simulation.dataplane.tables import view_run_state
-from netsim.testing.star_benchmark import StarSetup
+from netsim.testing.star_benchmark import StarBenchmark
 
 QUEUE, TAKE, TUNE = range(3)
 STEPS = 6000
@@ -100,7 +100,7 @@ def steps(
 @pytest.mark.parametrize("seed", range(4))
 def test_events_come_in_the_order_of_a_sorted_list(gaps: list[int], alike: int, seed: int) -> None:
     what, times, orders, expected = steps(np.random.default_rng(seed), gaps, alike)
-    memory = DataPlaneMemory(StarSetup(2, 1000).world)
+    memory = DataPlaneMemory(StarBenchmark(2, 1000).world)
     memory.run.now_ps = 0
     found = np.zeros((STEPS, 3), np.int64)
     play(memory.cells, what, times, orders, found)

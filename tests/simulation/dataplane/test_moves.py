@@ -14,7 +14,7 @@ from tempfile import TemporaryDirectory
 import numpy as np
 
 from netsim.network.build import build_model
-from netsim.network.path.network_choices import candidate_networks
+from netsim.network.path.network_choices import list_networks_reaching_target
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog, RunRecord
 from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
 from netsim.simulation.dataplane.engine import DataPlane
@@ -99,10 +99,14 @@ def test_a_name_is_unknown_when_its_last_network_is_gone() -> None:
 def test_the_ways_of_a_pair_are_all_networks_that_it_ever_uses() -> None:
     with TemporaryDirectory() as folder:
         model = build_model(load_scenario_text(MOVING, Path(folder)))
-    assert candidate_networks(model, "box", "far") == ("ov", "ow")
-    assert candidate_networks(model, "box", "near") == ("kk", "mm")
-    assert candidate_networks(model, "box", "outside") == ("mm", "kk", "docker_gwbridge")
-    assert candidate_networks(model, "outside", "box:8080") == ("mm", "kk", "docker_gwbridge")
+    assert list_networks_reaching_target(model, "box", "far") == ("ov", "ow")
+    assert list_networks_reaching_target(model, "box", "near") == ("kk", "mm")
+    assert list_networks_reaching_target(model, "box", "outside") == ("mm", "kk", "docker_gwbridge")
+    assert list_networks_reaching_target(model, "outside", "box:8080") == (
+        "mm",
+        "kk",
+        "docker_gwbridge",
+    )
 
 
 def test_a_network_that_is_joined_with_a_lower_gateway_priority_takes_no_default_route() -> None:
@@ -115,7 +119,7 @@ def test_a_network_that_is_joined_with_a_lower_gateway_priority_takes_no_default
     )
     with TemporaryDirectory() as folder:
         model = build_model(load_scenario_text(prior, Path(folder)))
-    assert candidate_networks(model, "outside", "box:8080") == ("mm", "docker_gwbridge")
+    assert list_networks_reaching_target(model, "outside", "box:8080") == ("mm", "docker_gwbridge")
 
 
 LAST = (

@@ -8,7 +8,7 @@ import pytest
 
 from netsim.analysis.loading import load, loads
 from netsim.network.build import build_model
-from netsim.network.linux.conntrack.layout import MAX_NAMESPACES, namespace_at
+from netsim.network.linux.conntrack.layout import MAX_NAMESPACES_PER_FLOW, namespace_at
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.memory import DataPlaneMemory
 from netsim.simulation.dataplane.setup.connection_routes import ConnectionRoutes
@@ -75,7 +75,7 @@ def passed(memory: DataPlaneMemory, way: int) -> list[tuple[int, int]]:
     """At which nodes a SYN gets an entry, and whether a balancer is there."""
     table = memory.topology.flow_tables.table.memory
     first = memory.run.route_sets[way].namespace_set_id
-    ids = [one for one in table[first : first + MAX_NAMESPACES].tolist() if one]
+    ids = [one for one in table[first : first + MAX_NAMESPACES_PER_FLOW].tolist() if one]
     return [(namespace_at(table, one).node_id, namespace_at(table, one).has_ipvs) for one in ids]
 
 

@@ -13,7 +13,7 @@ from netsim.analysis.advice.trial_runner import is_cheap_to_repeat
 from netsim.core.cause import Cause
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
-from netsim.network.model.entities import OUTSIDE
+from netsim.network.model.entities import OUTSIDE_ENDPOINT
 from netsim.results.metrics.failovers import compute_failover_metrics
 from netsim.results.metrics.workloads import compute_workload_metrics
 from netsim.results.records.run_record import RunRecord
@@ -71,7 +71,7 @@ def _explain_failed_requests(scenario: Scenario, event: FailoverMetrics) -> Caus
         balancer.vrrp is None
         and (balancer.nodes == "all" or node in balancer.nodes)
         and (node == "leader" or node.rpartition("-")[0] in scenario.nodes)
-        and any(load.from_ == OUTSIDE for load in scenario.load.values())
+        and any(load.from_ == OUTSIDE_ENDPOINT for load in scenario.load.values())
     )
     undetected = message(
         "impact.undetected_node",

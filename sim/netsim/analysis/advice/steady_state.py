@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 from statistics import fmean
 
 from netsim.core.time_units import PS_PER_S
-from netsim.network.model.entities import OUTSIDE
+from netsim.network.model.entities import OUTSIDE_ENDPOINT
 from netsim.results.metrics.latency import compute_mean_latency_ps
 from netsim.results.records.run_record import RunRecord
 from netsim.scenario.load_factor import scale_load
@@ -59,7 +59,7 @@ def list_request_workloads(scenario: Scenario) -> list[str]:
 def list_counted_workloads(scenario: Scenario) -> list[str]:
     """Return the workloads that make up the load in req/s: those from outside, or else all."""
     names = list_request_workloads(scenario)
-    return [name for name in names if scenario.load[name].from_ == OUTSIDE] or names
+    return [name for name in names if scenario.load[name].from_ == OUTSIDE_ENDPOINT] or names
 
 
 def get_peak_rates(scenario: Scenario) -> dict[str, float]:

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from ipaddress import IPv4Address, IPv4Network
 
 from netsim.network.drivers.ipam import usable_address_range
-from netsim.network.drivers.registry import GWBRIDGE, PREDEFINED_NETWORKS, find_driver
+from netsim.network.drivers.registry import GWBRIDGE_NAME, PREDEFINED_NETWORKS, find_driver
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.attachments import get_gateway_priority, get_static_address
 from netsim.scenario.schema.root import Scenario
@@ -16,7 +16,7 @@ from netsim.scenario.validation.collector import ProblemCollector
 
 def check_attachments(collector: ProblemCollector) -> None:
     """Report every network attachment that Docker would reject."""
-    for path, networks in _network_lists(collector.scenario):
+    for path, networks in _iter_attached_network_lists(collector.scenario):
         is_service = path[0] != "containers"
         for index, name in enumerate(networks):
             driver = find_driver(collector.scenario, name)
@@ -37,7 +37,7 @@ def check_attachments(collector: ProblemCollector) -> None:
     _check_connect_operations(collector)
 
 
-def _network_lists(scenario: Scenario) -> Iterator[tuple[PathTuple, tuple[str, ...]]]:
+def _iter_attached_network_lists(scenario: Scenario) -> Iterator[tuple[PathTuple, tuple[str, ...]]]:
     """Yield the key path and value of `networks` for each service, container and update."""
     for name, service in scenario.services.items():
         yield ("services", name, "networks"), service.networks
@@ -57,7 +57,7 @@ def _check_attachable(
     driver = find_driver(scenario, name)
     assert driver is not None
     needs_attachable = not is_service and driver.scope == "swarm" and scenario.cluster_store is None
-    if name == GWBRIDGE:
+    if name == GWBRIDGE_NAME:
         help = "remove it; Docker attaches containers that need external access"
         collector.report(path, "NETWORK_SCOPE", f'cannot attach to "{name}" directly', help)
     elif network.ingress:

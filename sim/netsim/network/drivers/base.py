@@ -45,7 +45,7 @@ def is_option_enabled(network: NetworkSpec, key: str, *, default: bool = False) 
     return str(value).lower() not in ("false", "0", "no")
 
 
-def mtu_option(network: NetworkSpec) -> int | None:
+def parse_mtu_option(network: NetworkSpec) -> int | None:
     """Return the MTU option in bytes, or None if it is missing or not a number."""
     text = str(network.options.get(MTU_OPTION, ""))
     return int(text) if text.isascii() and text.isdigit() and len(text) < 6 else None
@@ -103,7 +103,7 @@ class Driver(Protocol):
 
     def mtu(self, network: NetworkSpec, nic_mtu_bytes: int) -> int:
         """Return the MTU inside a container, in bytes, given the MTU of the node's NIC."""
-        return network.mtu or mtu_option(network) or DEFAULT_MTU_BYTES
+        return network.mtu or parse_mtu_option(network) or DEFAULT_MTU_BYTES
 
     def reports_path_mtu(self, network: NetworkSpec) -> bool:
         """Return whether TCP senders are notified when their own NIC's MTU is too small."""

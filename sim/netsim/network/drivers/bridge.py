@@ -24,7 +24,7 @@ from netsim.scenario.schema.networks import NetworkSpec
 
 #: Linux numbers bridge ports with 10 bits and reserves port 0 (net/bridge/br_private.h).
 MAX_BRIDGE_PORTS = 1023
-ICC_OPTION = "com.docker.network.bridge.enable_icc"
+INTER_CONTAINER_TRAFFIC_OPTION = "com.docker.network.bridge.enable_icc"
 MASQUERADE_OPTION = "com.docker.network.bridge.enable_ip_masquerade"
 GATEWAY_MODE_OPTION = "com.docker.network.bridge.gateway_mode_ipv4"
 GATEWAY_MODES = ("nat", "nat-unprotected", "routed", "isolated")
@@ -39,7 +39,7 @@ class BridgeDriver(Driver):
     options = frozenset(
         {
             MTU_OPTION,
-            ICC_OPTION,
+            INTER_CONTAINER_TRAFFIC_OPTION,
             MASQUERADE_OPTION,
             GATEWAY_MODE_OPTION,
             "com.docker.network.bridge.name",
@@ -48,7 +48,7 @@ class BridgeDriver(Driver):
 
     @override
     def validate(self, network: NetworkSpec) -> Iterator[DriverProblem]:
-        mode = gateway_mode(network)
+        mode = get_bridge_gateway_mode(network)
         if mode not in GATEWAY_MODES:
             yield DriverProblem(
                 ("options", GATEWAY_MODE_OPTION),
@@ -72,13 +72,15 @@ class BridgeDriver(Driver):
     def isolation_reason(self, network: NetworkSpec, *, same_node: bool) -> str | None:
         if not same_node:
             return "is a bridge, which is local to each node"
-        if network.icc and is_option_enabled(network, ICC_OPTION, default=True):
+        if network.icc and is_option_enabled(network, INTER_CONTAINER_TRAFFIC_OPTION, default=True):
             return None
         return "has icc: false, which blocks traffic between its containers"
 
     @override
     def host_isolation_reason(self, network: NetworkSpec) -> str | None:
-        return "is isolated from the node" if gateway_mode(network) == "isolated" else None
+        return (
+            "is isolated from the node" if get_bridge_gateway_mode(network) == "isolated" else None
+        )
 
     @override
     def local_stages(self, network: NetworkSpec) -> Stages:
@@ -134,7 +136,7 @@ class BridgeDriver(Driver):
 
     def _nat_stages(self, network: NetworkSpec, stage: str) -> Stages:
         """Return the given NAT stage, or no stage if the network's options disable it."""
-        has_nat = gateway_mode(network) != "routed" and (
+        has_nat = get_bridge_gateway_mode(network) != "routed" and (
             stage != "nat.snat" or is_option_enabled(network, MASQUERADE_OPTION, default=True)
         )
         return (stage,) if has_nat else ()
@@ -147,6 +149,6 @@ class DefaultBridgeDriver(BridgeDriver):
     has_dns = False
 
 
-def gateway_mode(network: NetworkSpec) -> str:
+def get_bridge_gateway_mode(network: NetworkSpec) -> str:
     """Return the bridge's IPv4 gateway mode: nat, nat-unprotected, routed or isolated."""
     return str(network.options.get(GATEWAY_MODE_OPTION, "nat"))

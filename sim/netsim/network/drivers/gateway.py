@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from netsim.network.drivers.registry import GWBRIDGE, driver_of
+from netsim.network.drivers.registry import GWBRIDGE_NAME, driver_of
 from netsim.scenario.schema.networks import NetworkSpec
 
 
-def gateway_network(attachments: Iterable[tuple[str, NetworkSpec, int]]) -> str | None:
+def choose_gateway_network(attachments: Iterable[tuple[str, NetworkSpec, int]]) -> str | None:
     """Choose the network that provides a container's default route.
 
     Docker takes the first network with a gateway, ordered by priority and then by name
@@ -26,7 +26,7 @@ def gateway_network(attachments: Iterable[tuple[str, NetworkSpec, int]]) -> str 
         if driver_of(name, network).provides_gateway(network):
             return name
     if any(driver_of(name, network).needs_gwbridge(network) for name, network, _ in ranked):
-        return GWBRIDGE
+        return GWBRIDGE_NAME
     return None
 
 

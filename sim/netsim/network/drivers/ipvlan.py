@@ -13,7 +13,7 @@ from netsim.network.drivers.base import Stages
 from netsim.network.drivers.subinterface import SubinterfaceDriver
 from netsim.scenario.schema.networks import NetworkSpec
 
-_BASE_MODES = ("l2", "l3", "l3s")
+_IPVLAN_LAYER_MODES = ("l2", "l3", "l3s")
 
 
 class IpvlanDriver(SubinterfaceDriver):
@@ -21,8 +21,8 @@ class IpvlanDriver(SubinterfaceDriver):
 
     name = "ipvlan"
     modes = (
-        *_BASE_MODES,
-        *(f"{mode}-{flag}" for mode in _BASE_MODES for flag in ("private", "vepa")),
+        *_IPVLAN_LAYER_MODES,
+        *(f"{mode}-{flag}" for mode in _IPVLAN_LAYER_MODES for flag in ("private", "vepa")),
     )
 
     @override

@@ -20,19 +20,19 @@ from netsim.network.drivers.base import (
     Stages,
     conntrack_stage,
     is_option_enabled,
-    mtu_option,
+    parse_mtu_option,
 )
 from netsim.scenario.problems import format_yaml_value
 from netsim.scenario.schema.networks import NetworkSpec
 
 #: VXLAN overhead: inner Ethernet 14, VXLAN 8, UDP 8, IPv4 20. Geneve without options is the same.
-ENCAP_BYTES = 50
+TUNNEL_OVERHEAD_BYTES = 50
 #: ESP overhead before padding: SPI 4, sequence 4, IV 8, pad length 1, next header 1, ICV 8.
-ESP_BYTES = 26
+IPSEC_ESP_OVERHEAD_BYTES = 26
 ESP_ALIGNMENT_BYTES = 4
 ENCAPSULATION_OPTION = "encapsulation"
-ENCAPSULATIONS = ("vxlan", "geneve")
-DSR_OPTION = "dsr"
+TUNNEL_PROTOCOLS = ("vxlan", "geneve")
+DIRECT_SERVER_RETURN_OPTION = "dsr"
 
 
 class OverlayDriver(Driver):
@@ -44,33 +44,35 @@ class OverlayDriver(Driver):
     has_subnet_per_node = False
     has_load_balancer = True
     scenario_keys = frozenset({"encrypted", "attachable", "ingress"})
-    options = frozenset({MTU_OPTION, ENCAPSULATION_OPTION, DSR_OPTION, "encrypted"})
+    options = frozenset(
+        {MTU_OPTION, ENCAPSULATION_OPTION, DIRECT_SERVER_RETURN_OPTION, "encrypted"}
+    )
     stage_bytes = {
-        "vxlan.encap": ENCAP_BYTES,
-        "vxlan.decap": -ENCAP_BYTES,
-        "geneve.encap": ENCAP_BYTES,
-        "geneve.decap": -ENCAP_BYTES,
-        "esp.encrypt": ESP_BYTES,
-        "esp.decrypt": -ESP_BYTES,
+        "vxlan.encap": TUNNEL_OVERHEAD_BYTES,
+        "vxlan.decap": -TUNNEL_OVERHEAD_BYTES,
+        "geneve.encap": TUNNEL_OVERHEAD_BYTES,
+        "geneve.decap": -TUNNEL_OVERHEAD_BYTES,
+        "esp.encrypt": IPSEC_ESP_OVERHEAD_BYTES,
+        "esp.decrypt": -IPSEC_ESP_OVERHEAD_BYTES,
     }
 
     @override
     def validate(self, network: NetworkSpec) -> Iterator[DriverProblem]:
-        kind = encapsulation(network)
-        if kind not in ENCAPSULATIONS:
+        kind = get_tunnel_protocol(network)
+        if kind not in TUNNEL_PROTOCOLS:
             yield DriverProblem(
                 ("options", ENCAPSULATION_OPTION),
                 "BAD_VALUE",
                 f'unknown encapsulation "{format_yaml_value(kind)}"',
-                f"use {' or '.join(ENCAPSULATIONS)}",
+                f"use {' or '.join(TUNNEL_PROTOCOLS)}",
             )
         for key in ("internal", "attachable"):
             if network.ingress and getattr(network, key):
                 problem = f"an ingress network cannot be {key}"
                 yield DriverProblem((key,), "BAD_VALUE", problem, f'remove "{key}"')
-        if network.ingress and is_option_enabled(network, DSR_OPTION):
+        if network.ingress and is_option_enabled(network, DIRECT_SERVER_RETURN_OPTION):
             yield DriverProblem(
-                ("options", DSR_OPTION),
+                ("options", DIRECT_SERVER_RETURN_OPTION),
                 "BAD_VALUE",
                 "an ingress network cannot use direct server return (dsr), because replies must "
                 "pass through the entry node",
@@ -90,10 +92,10 @@ class OverlayDriver(Driver):
         """
         if network.mtu is not None:
             return network.mtu
-        inner = (mtu_option(network) or DEFAULT_MTU_BYTES) - ENCAP_BYTES
+        inner = (parse_mtu_option(network) or DEFAULT_MTU_BYTES) - TUNNEL_OVERHEAD_BYTES
         if not is_encrypted(network):
             return inner
-        inner -= ESP_BYTES
+        inner -= IPSEC_ESP_OVERHEAD_BYTES
         return inner - inner % ESP_ALIGNMENT_BYTES
 
     @override
@@ -105,7 +107,7 @@ class OverlayDriver(Driver):
     def reported_mtu(self, network: NetworkSpec, nic_mtu_bytes: int) -> int:
         # This ignores the ESP overhead, because VXLAN looks up its route before the packet is
         # marked for encryption (programMangle in drivers/overlay/encryption.go).
-        return nic_mtu_bytes - ENCAP_BYTES
+        return nic_mtu_bytes - TUNNEL_OVERHEAD_BYTES
 
     @override
     def can_fragment(self, network: NetworkSpec) -> bool:
@@ -117,11 +119,14 @@ class OverlayDriver(Driver):
     def underlay_mtu(self, network: NetworkSpec, nic_mtu_bytes: int) -> int:
         inner = self.mtu(network, nic_mtu_bytes)
         if not is_encrypted(network):
-            return inner + ENCAP_BYTES
+            return inner + TUNNEL_OVERHEAD_BYTES
         # ESP pads the inner frame, the VXLAN and UDP headers and its own 2-byte trailer, but not
         # the 20-byte outer IP header.
-        padded = -(-(inner + ENCAP_BYTES - 20 + 2) // ESP_ALIGNMENT_BYTES) * ESP_ALIGNMENT_BYTES
-        return padded + ESP_BYTES - 2 + 20
+        padded = (
+            -(-(inner + TUNNEL_OVERHEAD_BYTES - 20 + 2) // ESP_ALIGNMENT_BYTES)
+            * ESP_ALIGNMENT_BYTES
+        )
+        return padded + IPSEC_ESP_OVERHEAD_BYTES - 2 + 20
 
     @override
     def hides_flows(self, network: NetworkSpec) -> bool:
@@ -140,12 +145,12 @@ class OverlayDriver(Driver):
     @override
     def transmit_stages(self, network: NetworkSpec) -> Stages:
         esp = ("gso.segment", "esp.encrypt") if is_encrypted(network) else ()
-        return ("veth", "bridge", f"{encapsulation(network)}.encap", *esp)
+        return ("veth", "bridge", f"{get_tunnel_protocol(network)}.encap", *esp)
 
     @override
     def receive_stages(self, network: NetworkSpec) -> Stages:
         esp = ("esp.decrypt",) if is_encrypted(network) else ()
-        return (*esp, f"{encapsulation(network)}.decap", "bridge", "veth")
+        return (*esp, f"{get_tunnel_protocol(network)}.decap", "bridge", "veth")
 
     @override
     def vip_stages(self, network: NetworkSpec, *, is_new: bool) -> Stages:
@@ -155,7 +160,7 @@ class OverlayDriver(Driver):
     def vip_reply_stages(self, network: NetworkSpec) -> Stages:
         return (
             ()
-            if is_option_enabled(network, DSR_OPTION)
+            if is_option_enabled(network, DIRECT_SERVER_RETURN_OPTION)
             else (*self.ipvs_reply_stages(network), *self.local_stages(network))
         )
 
@@ -164,7 +169,7 @@ class OverlayDriver(Driver):
         ipvs = "ipvs.new" if is_new else "ipvs.hit"
         return (
             (conntrack_stage(is_new=is_new), ipvs)
-            if is_option_enabled(network, DSR_OPTION)
+            if is_option_enabled(network, DIRECT_SERVER_RETURN_OPTION)
             else (conntrack_stage(is_new=is_new), ipvs, "nat.snat")
         )
 
@@ -178,6 +183,6 @@ def is_encrypted(network: NetworkSpec) -> bool:
     return network.encrypted or is_option_enabled(network, "encrypted")
 
 
-def encapsulation(network: NetworkSpec) -> str:
+def get_tunnel_protocol(network: NetworkSpec) -> str:
     """Return the overlay's tunnel protocol: "vxlan" (the default) or "geneve"."""
     return str(network.options.get(ENCAPSULATION_OPTION, "vxlan"))

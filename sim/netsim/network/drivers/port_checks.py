@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from netsim.network.drivers.gateway import gateway_network
-from netsim.network.drivers.registry import DEFAULT_BRIDGE, PREDEFINED_NETWORKS, find_driver
+from netsim.network.drivers.gateway import choose_gateway_network
+from netsim.network.drivers.registry import DEFAULT_BRIDGE_NAME, PREDEFINED_NETWORKS, find_driver
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.attachments import get_gateway_priority
 from netsim.scenario.schema.networks import PublishedPortSpec
@@ -48,8 +48,9 @@ def _check_host_mode_port(
     if any(find_driver(scenario, name) is None for name in networks):
         return  # Unknown names are reported elsewhere.
     specs = PREDEFINED_NETWORKS | scenario.networks
-    gateway = gateway_network(
-        (name, specs[name], get_gateway_priority(name)) for name in networks or (DEFAULT_BRIDGE,)
+    gateway = choose_gateway_network(
+        (name, specs[name], get_gateway_priority(name))
+        for name in networks or (DEFAULT_BRIDGE_NAME,)
     )
     driver = find_driver(scenario, gateway) if gateway is not None else None
     if driver is None or not (driver.publishes_ports or driver.is_on_underlay):

@@ -28,10 +28,10 @@ from netsim.network.drivers.overlay import OverlayDriver
 from netsim.scenario.schema.networks import NetworkSpec
 from netsim.scenario.schema.root import Scenario
 
-ENTRY_POINT_GROUP = "netsim.drivers"
-DEFAULT_BRIDGE = "bridge"
-GWBRIDGE = "docker_gwbridge"
-INGRESS = "ingress"
+DRIVER_ENTRY_POINT_GROUP = "netsim.drivers"
+DEFAULT_BRIDGE_NAME = "bridge"
+GWBRIDGE_NAME = "docker_gwbridge"
+INGRESS_NETWORK_NAME = "ingress"
 
 #: By the value of a network's `driver` key.
 BUILT_IN_DRIVERS: dict[str, Driver] = {
@@ -47,24 +47,24 @@ BUILT_IN_DRIVERS: dict[str, Driver] = {
 }
 #: By network name.
 _PREDEFINED_NETWORK_DRIVERS: dict[str, Driver] = {
-    DEFAULT_BRIDGE: DefaultBridgeDriver(),
-    GWBRIDGE: GatewayBridgeDriver(),
+    DEFAULT_BRIDGE_NAME: DefaultBridgeDriver(),
+    GWBRIDGE_NAME: GatewayBridgeDriver(),
     "host": BUILT_IN_DRIVERS["host"],
     "none": BUILT_IN_DRIVERS["none"],
 }
 _INGRESS_DRIVER = IngressDriver()
 #: The networks that Docker creates itself, in the order in which they get their subnets.
 PREDEFINED_NETWORKS: dict[str, NetworkSpec] = {
-    INGRESS: NetworkSpec(driver="overlay", ingress=True),
-    DEFAULT_BRIDGE: NetworkSpec(driver="bridge", subnet="172.17.0.0/16"),
-    GWBRIDGE: gwbridge.GWBRIDGE_NETWORK,
+    INGRESS_NETWORK_NAME: NetworkSpec(driver="overlay", ingress=True),
+    DEFAULT_BRIDGE_NAME: NetworkSpec(driver="bridge", subnet="172.17.0.0/16"),
+    GWBRIDGE_NAME: gwbridge.GWBRIDGE_NETWORK,
     "host": NetworkSpec(driver="host"),
     "none": NetworkSpec(driver="none"),
 }
 
 
 #: Drivers that `netsim.testing` registers for the duration of a test.
-TEMPORARY_DRIVERS: dict[str, Driver] = {}
+DRIVERS_REGISTERED_BY_TESTS: dict[str, Driver] = {}
 
 
 class DriverError(NetsimError, RuntimeError):
@@ -74,7 +74,7 @@ class DriverError(NetsimError, RuntimeError):
 @cache
 def _load_plugin_drivers() -> dict[str, Driver]:
     by_name: dict[str, Driver] = {}
-    for point in entry_points(group=ENTRY_POINT_GROUP):
+    for point in entry_points(group=DRIVER_ENTRY_POINT_GROUP):
         try:
             loaded = point.load()
             driver = loaded() if isinstance(loaded, type) else loaded
@@ -94,7 +94,7 @@ def _load_plugin_drivers() -> dict[str, Driver]:
 
 def available_drivers() -> dict[str, Driver]:
     """Return the drivers that a network can use, by name. Plug-ins cannot replace built-in ones."""
-    return _load_plugin_drivers() | TEMPORARY_DRIVERS | BUILT_IN_DRIVERS
+    return _load_plugin_drivers() | DRIVERS_REGISTERED_BY_TESTS | BUILT_IN_DRIVERS
 
 
 def driver_of(name: str, network: NetworkSpec) -> Driver:
@@ -118,12 +118,12 @@ def find_driver(scenario: Scenario, name: str) -> Driver | None:
     return driver_of(name, network)
 
 
-def all_drivers() -> list[Driver]:
+def list_drivers_including_predefined() -> list[Driver]:
     """Return the available drivers and the special drivers of Docker's predefined networks."""
     return [
         *available_drivers().values(),
-        _PREDEFINED_NETWORK_DRIVERS[DEFAULT_BRIDGE],
-        _PREDEFINED_NETWORK_DRIVERS[GWBRIDGE],
+        _PREDEFINED_NETWORK_DRIVERS[DEFAULT_BRIDGE_NAME],
+        _PREDEFINED_NETWORK_DRIVERS[GWBRIDGE_NAME],
         _INGRESS_DRIVER,
     ]
 
@@ -131,4 +131,8 @@ def all_drivers() -> list[Driver]:
 @cache
 def header_bytes_by_stage() -> dict[str, int]:
     """Return the bytes that each driver stage adds to a packet (negative: removes)."""
-    return {stage: count for driver in all_drivers() for stage, count in driver.stage_bytes.items()}
+    return {
+        stage: count
+        for driver in list_drivers_including_predefined()
+        for stage, count in driver.stage_bytes.items()
+    }

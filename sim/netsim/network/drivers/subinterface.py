@@ -12,13 +12,13 @@ from collections.abc import Iterator
 
 from typing_extensions import override
 
-from netsim.network.drivers.base import MTU_OPTION, Driver, DriverProblem, Stages, mtu_option
+from netsim.network.drivers.base import MTU_OPTION, Driver, DriverProblem, Stages, parse_mtu_option
 from netsim.scenario.problems import format_yaml_value
 from netsim.scenario.schema.networks import NetworkSpec
 
 VLAN_TAG_BYTES = 4
 MAX_VLAN_ID = 4094
-_PARENT_PATTERN = re.compile(r"([A-Za-z][A-Za-z0-9_-]*)(?:\.([1-9][0-9]{0,3}))?")
+_PARENT_INTERFACE_PATTERN = re.compile(r"([A-Za-z][A-Za-z0-9_-]*)(?:\.([1-9][0-9]{0,3}))?")
 
 
 class SubinterfaceDriver(Driver):
@@ -34,7 +34,7 @@ class SubinterfaceDriver(Driver):
 
     @override
     def validate(self, network: NetworkSpec) -> Iterator[DriverProblem]:
-        match = _PARENT_PATTERN.fullmatch(network.parent or "")
+        match = _PARENT_INTERFACE_PATTERN.fullmatch(network.parent or "")
         if network.parent is None and not network.internal:
             yield DriverProblem(
                 ("parent",),
@@ -53,19 +53,19 @@ class SubinterfaceDriver(Driver):
 
     @override
     def provides_gateway(self, network: NetworkSpec) -> bool:
-        return not is_isolated(network)
+        return not uses_dummy_parent(network)
 
     @override
     def mtu(self, network: NetworkSpec, nic_mtu_bytes: int) -> int:
-        return network.mtu or mtu_option(network) or nic_mtu_bytes
+        return network.mtu or parse_mtu_option(network) or nic_mtu_bytes
 
     @override
     def underlay_mtu(self, network: NetworkSpec, nic_mtu_bytes: int) -> int:
-        return 0 if is_isolated(network) else self.mtu(network, nic_mtu_bytes)
+        return 0 if uses_dummy_parent(network) else self.mtu(network, nic_mtu_bytes)
 
     @override
     def isolation_reason(self, network: NetworkSpec, *, same_node: bool) -> str | None:
-        if not same_node and is_isolated(network):
+        if not same_node and uses_dummy_parent(network):
             return "is internal, so it is isolated on each node"
         return None
 
@@ -83,7 +83,7 @@ class SubinterfaceDriver(Driver):
 
     @override
     def vlan(self, network: NetworkSpec) -> int | None:
-        match = _PARENT_PATTERN.fullmatch(network.parent or "")
+        match = _PARENT_INTERFACE_PATTERN.fullmatch(network.parent or "")
         return int(match[2]) if match and match[2] and not network.internal else None
 
     def device_stages(self, network: NetworkSpec) -> Stages:
@@ -111,12 +111,12 @@ class SubinterfaceDriver(Driver):
         return self.transmit_stages(network)
 
 
-def is_isolated(network: NetworkSpec) -> bool:
+def uses_dummy_parent(network: NetworkSpec) -> bool:
     """Return whether a network uses a dummy interface, because it is internal or has no parent."""
     return network.internal or network.parent is None
 
 
 def parent_nic_name(network: NetworkSpec) -> str | None:
     """Return the NIC of a network's parent interface ("eth0" for "eth0.50"), if it is valid."""
-    match = _PARENT_PATTERN.fullmatch(network.parent or "")
+    match = _PARENT_INTERFACE_PATTERN.fullmatch(network.parent or "")
     return match[1] if match else None

@@ -6,13 +6,13 @@ from ipaddress import IPv4Network
 from typing import Any
 
 from netsim.network.drivers.attach_checks import check_attachments
-from netsim.network.drivers.base import MTU_OPTION, Driver, mtu_option
-from netsim.network.drivers.bridge import ICC_OPTION, MASQUERADE_OPTION
-from netsim.network.drivers.overlay import DSR_OPTION
+from netsim.network.drivers.base import MTU_OPTION, Driver, parse_mtu_option
+from netsim.network.drivers.bridge import INTER_CONTAINER_TRAFFIC_OPTION, MASQUERADE_OPTION
+from netsim.network.drivers.overlay import DIRECT_SERVER_RETURN_OPTION
 from netsim.network.drivers.port_checks import check_published_ports
 from netsim.network.drivers.registry import (
-    DEFAULT_BRIDGE,
-    GWBRIDGE,
+    DEFAULT_BRIDGE_NAME,
+    GWBRIDGE_NAME,
     PREDEFINED_NETWORKS,
     available_drivers,
     driver_of,
@@ -26,11 +26,16 @@ from netsim.scenario.schema.networks import NetworkSpec
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.validation.collector import ProblemCollector
 
-BOOLEAN_OPTIONS = {ICC_OPTION, MASQUERADE_OPTION, DSR_OPTION, "encrypted"}
+BOOLEAN_OPTIONS = {
+    INTER_CONTAINER_TRAFFIC_OPTION,
+    MASQUERADE_OPTION,
+    DIRECT_SERVER_RETURN_OPTION,
+    "encrypted",
+}
 #: Boolean options that Docker treats as true if they have no value.
-VALUELESS_OPTIONS = {DSR_OPTION, "encrypted"}
+VALUELESS_OPTIONS = {DIRECT_SERVER_RETURN_OPTION, "encrypted"}
 #: Docker's driver options that are network keys in a scenario, each with an example.
-OPTION_REPLACEMENTS = {
+SCENARIO_KEY_BY_DOCKER_OPTION = {
     "parent": "parent: eth0",
     "macvlan_mode": "mode: bridge",
     "ipvlan_mode": "mode: l2",
@@ -67,7 +72,7 @@ class DriverFacts:
         check_schedulers(self.collector)
 
 
-def _lowest_engine_value(scenario: Scenario, key: str) -> Any:
+def _lowest_docker_engine_setting(scenario: Scenario, key: str) -> Any:
     """Return the lowest value of a version-dependent setting among the nodes' Docker Engines."""
     return min(get_engine_value(key, scenario.release(group)) for group in scenario.nodes)
 
@@ -119,7 +124,7 @@ def _check_options(
         path = ("networks", name, "options", key)
         if key not in driver.options:
             problem = f'the {network.driver} driver has no option "{format_yaml_value(key)}"'
-            collector.report(path, "UNKNOWN_OPTION", problem, _suggest_option(key, driver))
+            collector.report(path, "UNKNOWN_OPTION", problem, _help_for_unknown_option(key, driver))
         if key == MTU_OPTION and network.mtu is not None:
             collector.report(
                 path,
@@ -128,7 +133,7 @@ def _check_options(
                 'remove one: "mtu" is the MTU inside containers, and on an overlay the option is '
                 "the MTU between nodes",
             )
-        if key == MTU_OPTION and not 576 <= (mtu_option(network) or 0) <= 65_535:
+        if key == MTU_OPTION and not 576 <= (parse_mtu_option(network) or 0) <= 65_535:
             collector.report_mismatch(path, "BAD_VALUE", "an MTU from 576 to 65535 bytes", value)
         is_boolean = str(value).lower() in ("true", "false", "1", "0")
         if key in BOOLEAN_OPTIONS and not (
@@ -137,10 +142,10 @@ def _check_options(
             collector.report_mismatch(path, "BAD_VALUE", "true or false", value)
 
 
-def _suggest_option(key: str, driver: Driver) -> str | None:
+def _help_for_unknown_option(key: str, driver: Driver) -> str | None:
     """Return a help line for an option that a driver does not have."""
-    if key in OPTION_REPLACEMENTS and driver.has_parent:
-        return f"set it directly on the network, for example {OPTION_REPLACEMENTS[key]}"
+    if key in SCENARIO_KEY_BY_DOCKER_OPTION and driver.has_parent:
+        return f"set it directly on the network, for example {SCENARIO_KEY_BY_DOCKER_OPTION[key]}"
     if others := [other.name for other in available_drivers().values() if key in other.options]:
         return f"remove it, or use the {' or '.join(others)} driver"
     return suggest(key, sorted(driver.options), "options")
@@ -151,10 +156,14 @@ def _check_subnet(
 ) -> None:
     """Check a subnet's size, and that a node-local one avoids docker0 and docker_gwbridge."""
     path, scenario = ("networks", name, "subnet"), collector.scenario
-    if subnet.prefixlen > _lowest_engine_value(scenario, "smallest_subnet"):
+    if subnet.prefixlen > _lowest_docker_engine_setting(scenario, "smallest_subnet"):
         help = "use a /30 or larger; a /31 needs Docker Engine 23.0 or later (swarm.engine)"
         collector.report(path, "BAD_SUBNET", f"subnet {subnet} is too small", help)
-    for other in (DEFAULT_BRIDGE, GWBRIDGE) if scenario.cluster_store is None else [DEFAULT_BRIDGE]:
+    for other in (
+        (DEFAULT_BRIDGE_NAME, GWBRIDGE_NAME)
+        if scenario.cluster_store is None
+        else [DEFAULT_BRIDGE_NAME]
+    ):
         reserved = PREDEFINED_NETWORKS[other].subnet
         if driver.scope == "node" and subnet.overlaps(IPv4Network(reserved)):
             problem = f'subnet {subnet} overlaps {reserved}, which Docker uses for "{other}"'
@@ -194,7 +203,8 @@ def _check_parent_interfaces(collector: ProblemCollector) -> None:
             or "passthru" in (network.mode, other.mode)
             or network.driver == "ipvlan"
             or (
-                network.driver == "macvlan" and not _lowest_engine_value(scenario, "macvlan_shares")
+                network.driver == "macvlan"
+                and not _lowest_docker_engine_setting(scenario, "macvlan_shares")
             )
         ):
             collector.report(

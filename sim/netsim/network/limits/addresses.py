@@ -7,15 +7,15 @@ from collections.abc import Iterator
 from netsim.core.messages import Message, message
 from netsim.network.drivers.ipam import usable_address_count
 from netsim.network.limits.base import Limit, limit_rule, make_limit, network_key_path
-from netsim.network.model.entities import Model, NetworkPlan, Task
+from netsim.network.model.entities import DeployedNetwork, Model, Task
 from netsim.network.model.fabric import resolve_fault_target
-from netsim.network.model.swarm_constants import swarm_table
+from netsim.network.model.swarm_constants import load_swarm_constants
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.services import ServiceSpec
 
 
 @limit_rule
-def check_addresses(model: Model) -> Iterator[Limit]:
+def check_subnet_address_usage(model: Model) -> Iterator[Limit]:
     """Count the addresses of each subnet. For a bridge, report the node that needs the most."""
     for plan in model.networks.values():
         if sum(plan.requested_counts.values()) <= len(plan.requested_counts):
@@ -52,7 +52,8 @@ def check_addresses_during_updates(model: Model) -> Iterator[Limit]:
         extra = {
             name: spec.update_config.parallelism or len(model.services[name])
             for name, spec in model.scenario.services.items()
-            if spec.update_config.order == "start-first" and _is_attached(model, plan, name)
+            if spec.update_config.order == "start-first"
+            and _is_service_on_network(model, plan, name)
         }
         if extra and plan.subnet and not plan.driver.has_subnet_per_node:
             used = plan.requested_counts.get("", 0) + sum(extra.values())
@@ -92,7 +93,7 @@ def check_addresses_after_scaling(model: Model) -> Iterator[Limit]:
         services = [
             name
             for name in model.scenario.services
-            if _is_attached(model, plan, name)
+            if _is_service_on_network(model, plan, name)
             and (name in autoscaled or any(step.get(name) for step in steps))
         ]
         scheduled = max(sum(step.get(name, 0) for name in services) for step in steps)
@@ -143,7 +144,7 @@ def check_addresses_after_faults(model: Model) -> Iterator[Limit]:
     tasks = [
         task
         for task in model.tasks.values()
-        if task.node.name in fault_by_node and is_rescheduled(task)
+        if task.node.name in fault_by_node and is_rescheduled_on_node_failure(task)
     ]
     for plan in model.networks.values():
         extra = sum(plan.name in task.addresses for task in tasks)
@@ -169,7 +170,7 @@ def check_addresses_after_faults(model: Model) -> Iterator[Limit]:
             )
 
 
-def suggest_subnet(model: Model, plan: NetworkPlan, address_count: int) -> Message | None:
+def suggest_subnet(model: Model, plan: DeployedNetwork, address_count: int) -> Message | None:
     """Suggest a prefix length that fits the addresses, or return None if they already fit."""
     if address_count <= usable_address_count(plan.subnet):
         return None
@@ -179,7 +180,7 @@ def suggest_subnet(model: Model, plan: NetworkPlan, address_count: int) -> Messa
     return message("limit.fix_address_pool", prefix_length=prefix_length)
 
 
-def is_rescheduled(task: Task) -> bool:
+def is_rescheduled_on_node_failure(task: Task) -> bool:
     """Return whether the managers replace the task on another node when its node goes down."""
     return isinstance(task.spec, ServiceSpec) and not task.spec.is_global and not task.spec.is_job
 
@@ -192,7 +193,7 @@ def _find_failed_nodes(model: Model) -> tuple[dict[str, int], bool]:
     """
     fault_by_node: dict[str, int] = {}
     is_permanent = True
-    grace_ps = swarm_table().grace_multiplier * model.scenario.swarm.dispatcher_heartbeat
+    grace_ps = load_swarm_constants().grace_multiplier * model.scenario.swarm.dispatcher_heartbeat
     for index, fault in enumerate(model.scenario.faults):
         target = fault.down_target
         if target is None or (fault.for_ is not None and fault.for_ <= grace_ps):
@@ -232,7 +233,7 @@ def _scaling_key_path(model: Model, service: str) -> PathTuple:
     )
 
 
-def _is_attached(model: Model, plan: NetworkPlan, service: str) -> bool:
+def _is_service_on_network(model: Model, plan: DeployedNetwork, service: str) -> bool:
     """Return whether a service joins a network, by name or by publishing an ingress port."""
     return plan.name in model.scenario.services[service].networks or (
         plan.name == model.ingress_network

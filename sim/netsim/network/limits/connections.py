@@ -20,7 +20,7 @@ from netsim.network.linux.sysctl import (
     load_conntrack_timeouts_ps,
     load_default_settings,
 )
-from netsim.network.model.entities import OUTSIDE, Model
+from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model
 from netsim.network.path.reachability import UnreachableError, resolve_target
 from netsim.scenario.call_graph import RequestFanOut, resolve_endpoint
 from netsim.scenario.problems import PathTuple
@@ -34,7 +34,7 @@ SNAT_PORT_COUNT = 65_536 - 1_024
 MIN_REPORTED_CONNECTIONS = 1_000
 #: Random arrivals can fall short of their mean rate, so a table is only certain to fill up if the
 #: expected usage exceeds its size by this factor.
-EXHAUSTION_MARGIN = 1.1
+TABLE_EXHAUSTION_FACTOR = 1.1
 
 
 class ConnectionDemand(NamedTuple):
@@ -57,7 +57,7 @@ class ConnectionDemand(NamedTuple):
     key_path: PathTuple
 
 
-def connection_demands(model: Model) -> list[ConnectionDemand]:
+def estimate_connection_demands(model: Model) -> list[ConnectionDemand]:
     """Estimate the connections of every workload and of the calls that its requests cause."""
     scenario = model.scenario
     call_rates: dict[tuple[str, PathTuple], tuple[CallSpec, float]] = {}
@@ -66,7 +66,11 @@ def connection_demands(model: Model) -> list[ConnectionDemand]:
         if load.bulk is not None:
             continue
         rate, source, key_path = peak_request_rate(load), load.from_, ("load", name)
-        clients = scenario.outside.clients if source == OUTSIDE else len(_task_names(model, source))
+        clients = (
+            scenario.outside.clients
+            if source == OUTSIDE_ENDPOINT
+            else len(_task_names(model, source))
+        )
         if load.datagram is not None:  # A UDP socket is one flow for as long as it sends.
             new_per_s, keep_alive, clients = 0.0, load.flows, min(clients, load.flows)
         else:
@@ -111,15 +115,15 @@ def _task_names(model: Model, endpoint: str) -> list[str]:
     return [endpoint] if tasks is None else [task.name for task in tasks]
 
 
-def active_entry_nodes(model: Model) -> list[str]:
+def active_ingress_nodes(model: Model) -> list[str]:
     """Return the nodes that receive external connections. Each gets an equal fraction."""
     nodes = [name for name in model.entry_nodes() if name in model.nodes]
     return nodes[:1] if model.outside.load_balancer.effective_algorithm == "first" else nodes
 
 
-def routing_mesh_service(model: Model, source: str, destination: str) -> str | None:
+def find_service_behind_routing_mesh(model: Model, source: str, destination: str) -> str | None:
     """Return the service that a connection reaches through the routing mesh, if it uses it."""
-    if source != OUTSIDE:
+    if source != OUTSIDE_ENDPOINT:
         return None
     endpoint = resolve_endpoint(model.scenario, destination)
     port_text = destination.partition(":")[2].partition(NODE_SEPARATOR)[0]
@@ -130,7 +134,7 @@ def routing_mesh_service(model: Model, source: str, destination: str) -> str | N
     return endpoint if is_published and endpoint in model.services else None
 
 
-def find_exhausted_table(model: Model) -> Limit | None:
+def find_exhausted_connection_table(model: Model) -> Limit | None:
     """Find a connection table that runs out during the simulated time.
 
     Requests then fail although no queue is overloaded.
@@ -152,7 +156,10 @@ def find_exhausted_table(model: Model) -> Limit | None:
         # A run that is shorter than the timeout reaches only part of the steady-state usage.
         fraction = min(1.0, simulated_ps / timeouts[timeout_name])
         for limit in rule(model):
-            if limit.max is not None and limit.used * fraction > EXHAUSTION_MARGIN * limit.max:
+            if (
+                limit.max is not None
+                and limit.used * fraction > TABLE_EXHAUSTION_FACTOR * limit.max
+            ):
                 return limit
     idle_limits = check_ipvs_idle_timeout(model) if simulated_ps > timeouts["idle"] else ()
     return next((limit for limit in idle_limits if limit.status == "risk"), None)
@@ -161,12 +168,12 @@ def find_exhausted_table(model: Model) -> Limit | None:
 @limit_rule
 def check_conntrack(model: Model) -> Iterator[Limit]:
     """Compare the connections tracked in an entry node's ingress sandbox with nf_conntrack_max."""
-    nodes = active_entry_nodes(model)
+    nodes = active_ingress_nodes(model)
     hold_s = load_conntrack_timeouts_ps()["time_wait"] / PS_PER_S
     entries = {
         demand.key_path: demand.new_per_s * hold_s + demand.keep_alive_count
-        for demand in connection_demands(model)
-        if routing_mesh_service(model, demand.source, demand.destination)
+        for demand in estimate_connection_demands(model)
+        if find_service_behind_routing_mesh(model, demand.source, demand.destination)
     }
     if not entries or not nodes:
         return
@@ -194,10 +201,10 @@ def check_conntrack(model: Model) -> Iterator[Limit]:
 @limit_rule
 def check_snat_ports(model: Model) -> Iterator[Limit]:
     """Count the SNAT source ports that an entry node needs for its connections to one task."""
-    nodes = active_entry_nodes(model)
+    nodes = active_ingress_nodes(model)
     hold_s = load_conntrack_timeouts_ps()["time_wait"] / PS_PER_S
-    for demand in connection_demands(model):
-        service = routing_mesh_service(model, demand.source, demand.destination)
+    for demand in estimate_connection_demands(model):
+        service = find_service_behind_routing_mesh(model, demand.source, demand.destination)
         if service is None or not nodes or not model.services[service] or demand.new_per_s == 0:
             continue
         used = round(demand.new_per_s * hold_s / len(nodes) / len(model.services[service]))
@@ -223,7 +230,7 @@ def check_snat_ports(model: Model) -> Iterator[Limit]:
 def check_client_ports(model: Model) -> Iterator[Limit]:
     """Count a client's ephemeral ports to one destination, open or in TIME_WAIT."""
     hold_s = load_conntrack_timeouts_ps()["client_time_wait"] / PS_PER_S
-    for demand in connection_demands(model):
+    for demand in estimate_connection_demands(model):
         keep_alive = demand.keep_alive_count / demand.client_count
         if demand.new_per_s == 0 and keep_alive < MIN_REPORTED_CONNECTIONS:
             continue
@@ -257,7 +264,7 @@ def check_masquerade_ports(model: Model) -> Iterator[Limit]:
     hold_s = load_conntrack_timeouts_ps()["time_wait"] / PS_PER_S
     ports: dict[tuple[str, str], float] = defaultdict(float)
     key_paths: dict[tuple[str, str], PathTuple] = {}
-    for demand in connection_demands(model):
+    for demand in estimate_connection_demands(model):
         per_task = (demand.keep_alive_count + demand.new_per_s * hold_s) / demand.client_count
         for task in model.tasks_of(demand.source):
             if is_masqueraded(model, task.name, demand.destination):
@@ -265,7 +272,7 @@ def check_masquerade_ports(model: Model) -> Iterator[Limit]:
                 key_paths.setdefault((task.node.name, demand.destination), demand.key_path)
     for (node, destination), count in ports.items():
         # "outside" stands for many addresses, and each has its own port range.
-        if destination != OUTSIDE and count >= MIN_REPORTED_CONNECTIONS:
+        if destination != OUTSIDE_ENDPOINT and count >= MIN_REPORTED_CONNECTIONS:
             yield make_limit(
                 "masqueraded-ports",
                 f"{node} -> {destination}",
@@ -315,15 +322,18 @@ def check_ipvs_idle_timeout(model: Model) -> Iterator[Limit]:
 
 
 @limit_rule
-def check_round_robin_coverage(model: Model) -> Iterator[Limit]:
+def check_tasks_without_connections(model: Model) -> Iterator[Limit]:
     """Find services that have tasks which no keep-alive connection reaches.
 
     Each entry node has its own round-robin pointer, and all start at the same backend. With few
     connections per node, they all go to the first tasks in the list.
     """
-    node_count = len(active_entry_nodes(model))
+    node_count = len(active_ingress_nodes(model))
     for name, load in model.scenario.load.items():
-        service, connection = routing_mesh_service(model, load.from_, load.to), load.connection
+        service, connection = (
+            find_service_behind_routing_mesh(model, load.from_, load.to),
+            load.connection,
+        )
         if service is None or load.bulk is not None or connection.kind == "new" or node_count < 2:
             continue
         tasks, reached = len(model.services[service]), -(-connection.pool // node_count)
@@ -352,6 +362,6 @@ def _uses_ipvs(model: Model, load: WorkloadSpec) -> bool:
     spec = model.scenario.services.get(load.to.partition(":")[0])
     if spec is None:
         return False
-    if load.from_ == OUTSIDE:
-        return routing_mesh_service(model, OUTSIDE, load.to) is not None
+    if load.from_ == OUTSIDE_ENDPOINT:
+        return find_service_behind_routing_mesh(model, OUTSIDE_ENDPOINT, load.to) is not None
     return spec.endpoint_mode == "vip"

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from netsim.core.messages import Message, message
 from netsim.network.drivers.bridge import MAX_BRIDGE_PORTS
 from netsim.network.drivers.macvlan import is_passthru
-from netsim.network.drivers.registry import GWBRIDGE
+from netsim.network.drivers.registry import GWBRIDGE_NAME
 from netsim.network.limits.base import (
     NEAR_LIMIT_FRACTION,
     Limit,
@@ -23,7 +23,7 @@ from netsim.network.model.mtu_checks import (
     fragmented_packets,
     largest_fitting_mtu,
     largest_packets,
-    pmtu_black_hole_bytes,
+    pmtu_black_hole_threshold_bytes,
 )
 
 #: The gc_thresh3 that the overlay driver sets (drivers/overlay/ostweaks_linux.go).
@@ -37,7 +37,7 @@ def _count_endpoints(model: Model) -> dict[str, Counter[str]]:
     counts = {name: Counter(model.endpoint_counts.get(name)) for name in model.networks}
     for name, plan in model.networks.items():
         counts[name].update(plan.load_balancer_ips.keys())
-    counts[GWBRIDGE].update(model.networks[model.ingress_network].load_balancer_ips.keys())
+    counts[GWBRIDGE_NAME].update(model.networks[model.ingress_network].load_balancer_ips.keys())
     return {name: by_node for name, by_node in counts.items() if by_node}
 
 
@@ -197,7 +197,7 @@ def check_fragmentation(model: Model) -> Iterator[Limit]:
 
 
 def _suggest_mtu(packet: LargestPacket) -> Message:
-    has_bug = pmtu_black_hole_bytes(packet.plan, packet.node) is not None
+    has_bug = pmtu_black_hole_threshold_bytes(packet.plan, packet.node) is not None
     return message(
         "limit.fix_mtu",
         network=packet.plan.name,

@@ -8,13 +8,13 @@ from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.limits.base import Limit, limit_rule, make_limit
 from netsim.network.limits.connections import (
-    connection_demands,
+    estimate_connection_demands,
+    find_service_behind_routing_mesh,
     is_masqueraded,
-    routing_mesh_service,
 )
 from netsim.network.linux.sysctl import rejects_late_packets
-from netsim.network.model.entities import OUTSIDE, Model
-from netsim.network.path.dns import dns_table, plan_lookup
+from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model
+from netsim.network.path.dns import load_dns_constants, plan_dns_lookup
 from netsim.network.path.reachability import resolve_target
 from netsim.scenario.call_graph import format_target
 
@@ -28,13 +28,16 @@ def check_dns_lookups(model: Model) -> Iterator[Limit]:
 
     The limit is maxConcurrent in moby's daemon/libnetwork/resolver.go.
     """
-    maximum, rtt_s = dns_table().max_forwarded_queries, model.outside.rtt / PS_PER_S
-    for demand in connection_demands(model):
+    maximum, rtt_s = load_dns_constants().max_forwarded_queries, model.outside.rtt / PS_PER_S
+    for demand in estimate_connection_demands(model):
         tasks = model.tasks_of(demand.source)
-        if demand.destination != OUTSIDE or not tasks or demand.new_per_s == 0:
+        if demand.destination != OUTSIDE_ENDPOINT or not tasks or demand.new_per_s == 0:
             continue
-        lookup = plan_lookup(
-            model, resolve_target(model, tasks[0].name, OUTSIDE), tasks[0].name, OUTSIDE
+        lookup = plan_dns_lookup(
+            model,
+            resolve_target(model, tasks[0].name, OUTSIDE_ENDPOINT),
+            tasks[0].name,
+            OUTSIDE_ENDPOINT,
         )
         if lookup is not None and lookup.uses_embedded_dns:
             used = round(demand.new_per_s * rtt_s / demand.client_count)
@@ -52,14 +55,14 @@ def check_dns_lookups(model: Model) -> Iterator[Limit]:
 
 
 @limit_rule
-def check_udp_before_service(model: Model) -> Iterator[Limit]:
+def check_udp_sent_before_tasks_start(model: Model) -> Iterator[Limit]:
     """Find UDP workloads that start before their service has a task.
 
     The first datagram creates a conntrack entry without NAT, and later datagrams keep that entry
     alive (moby#35135).
     """
     for name, load in model.scenario.load.items():
-        service = routing_mesh_service(model, load.from_, load.to)
+        service = find_service_behind_routing_mesh(model, load.from_, load.to)
         if load.datagram is not None and service is not None and not model.services[service]:
             port = format_target(load.to).partition(":")[2] or model.ports_of(service)[0].published
             yield make_limit(
@@ -74,12 +77,12 @@ def check_udp_before_service(model: Model) -> Iterator[Limit]:
 
 
 @limit_rule
-def check_late_packets(model: Model) -> Iterator[Limit]:
+def check_nat_resets_on_late_packets(model: Model) -> Iterator[Limit]:
     """Find large downloads through NAT, which older kernels reset if a packet arrives late."""
     for name, load in model.scenario.load.items():
-        tasks = model.tasks_of(load.from_) if load.to == OUTSIDE else []
+        tasks = model.tasks_of(load.from_) if load.to == OUTSIDE_ENDPOINT else []
         is_large = max(load.response_size, load.bulk or 0) >= LARGE_RESPONSE_BYTES
-        if tasks and is_large and is_masqueraded(model, tasks[0].name, OUTSIDE):
+        if tasks and is_large and is_masqueraded(model, tasks[0].name, OUTSIDE_ENDPOINT):
             node = tasks[0].node
             kernel = node.profile.kernel["version"]
             yield make_limit(

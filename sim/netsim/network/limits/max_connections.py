@@ -13,7 +13,7 @@ from netsim.scenario.software_presets import find_preset_for_image, load_preset
 
 #: Pool size assumed for a call that does not set one. This is the default of HikariCP and
 #: node-postgres. SQLAlchemy keeps 5 connections and opens 10 more under load.
-ASSUMED_POOL_SIZE = 10
+ASSUMED_CONNECTION_POOL_SIZE = 10
 
 
 def _max_connections(spec: ServiceSpec | ContainerSpec) -> int | None:
@@ -51,7 +51,7 @@ def check_max_connections(model: Model) -> Iterator[Limit]:
                 count = len(model.tasks_of(name))
                 is_assumed |= len(pools) < len(calls)
                 calling_tasks += count
-                connections += count * max(pools, default=ASSUMED_POOL_SIZE)
+                connections += count * max(pools, default=ASSUMED_CONNECTION_POOL_SIZE)
         if calling_tasks:
             used = round(connections / tasks)
             yield make_limit(
@@ -66,7 +66,7 @@ def check_max_connections(model: Model) -> Iterator[Limit]:
                     used=used,
                     max=maximum,
                     calling_tasks=calling_tasks,
-                    assumed_pool=ASSUMED_POOL_SIZE if is_assumed else None,
+                    assumed_pool=ASSUMED_CONNECTION_POOL_SIZE if is_assumed else None,
                 ),
                 message(
                     "limit.fix_unknown_pool",

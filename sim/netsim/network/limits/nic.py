@@ -10,11 +10,11 @@ from netsim.core.messages import message
 from netsim.network.drivers.registry import BUILT_IN_DRIVERS
 from netsim.network.limits.base import Limit, limit_rule, make_limit
 from netsim.network.limits.connections import (
-    active_entry_nodes,
+    active_ingress_nodes,
+    find_service_behind_routing_mesh,
     peak_request_rate,
-    routing_mesh_service,
 )
-from netsim.network.model.entities import OUTSIDE, Model
+from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model
 from netsim.network.path.builder import ETHERNET_OVERHEAD_BYTES, TCP_IP_HEADER_BYTES
 from netsim.scenario.call_graph import RequestFanOut, resolve_endpoint
 
@@ -29,7 +29,7 @@ OVERLAY_HEADER_BYTES = (
 OVERLAY_PAYLOAD_BYTES = 1500 + ETHERNET_OVERHEAD_BYTES - OVERLAY_HEADER_BYTES
 
 #: The fraction of an endpoint's traffic that each node handles, by node name.
-NodeFractions = dict[str, float]
+TrafficFractionByNode = dict[str, float]
 
 
 @dataclass(slots=True)
@@ -46,26 +46,26 @@ class NicTraffic:
         self.packets_per_s += messages_per_s * packets
 
 
-def _request_streams(
+def _iter_request_traffic(
     model: Model,
-) -> Iterator[tuple[NodeFractions, NodeFractions, float, tuple[int, int]]]:
+) -> Iterator[tuple[TrafficFractionByNode, TrafficFractionByNode, float, tuple[int, int]]]:
     """Yield the clients, servers, req/s and (request, response) bytes of each workload and call."""
-    scenario, entry_nodes = model.scenario, active_entry_nodes(model)
+    scenario, entry_nodes = model.scenario, active_ingress_nodes(model)
     ingress = {node: 1 / len(entry_nodes) for node in entry_nodes}
     for load in scenario.load.values():
         rate = peak_request_rate(load)
         if load.bulk is not None or not rate:
             continue
-        clients = _node_fractions(model, load.from_)
-        if routing_mesh_service(model, load.from_, load.to):
+        clients = _traffic_fraction_by_node(model, load.from_)
+        if find_service_behind_routing_mesh(model, load.from_, load.to):
             yield clients, ingress, rate, load.sizes
             clients = ingress
-        servers = _node_fractions(model, resolve_endpoint(scenario, load.to, load.from_))
+        servers = _traffic_fraction_by_node(model, resolve_endpoint(scenario, load.to, load.from_))
         yield clients, servers, rate, load.sizes
         for made in RequestFanOut(scenario, load.to, load.from_, load.route).list_calls():
             yield (
-                _node_fractions(model, made.caller),
-                _node_fractions(model, resolve_endpoint(scenario, made.call.to)),
+                _traffic_fraction_by_node(model, made.caller),
+                _traffic_fraction_by_node(model, resolve_endpoint(scenario, made.call.to)),
                 rate * made.expected_count,
                 (made.call.request_size, made.call.response_size),
             )
@@ -74,7 +74,7 @@ def _request_streams(
 def _estimate_traffic(model: Model) -> dict[tuple[str, str], NicTraffic]:
     """Return the traffic by node name and direction ("tx" or "rx")."""
     traffic: dict[tuple[str, str], NicTraffic] = defaultdict(NicTraffic)
-    for clients, servers, rate, (request_bytes, response_bytes) in _request_streams(model):
+    for clients, servers, rate, (request_bytes, response_bytes) in _iter_request_traffic(model):
         for nodes, peers, tx_bytes, rx_bytes in (
             (clients, servers, request_bytes, response_bytes),
             (servers, clients, response_bytes, request_bytes),
@@ -87,18 +87,18 @@ def _estimate_traffic(model: Model) -> dict[tuple[str, str], NicTraffic]:
     return traffic
 
 
-def _node_fractions(model: Model, endpoint: str) -> NodeFractions:
-    if endpoint == OUTSIDE or endpoint in model.nodes:
+def _traffic_fraction_by_node(model: Model, endpoint: str) -> TrafficFractionByNode:
+    if endpoint == OUTSIDE_ENDPOINT or endpoint in model.nodes:
         return {endpoint: 1.0}
     tasks = model.tasks_of(endpoint)
-    fractions: NodeFractions = defaultdict(float)
+    fractions: TrafficFractionByNode = defaultdict(float)
     for task in tasks:
         fractions[task.node.name] += 1 / len(tasks)
     return fractions
 
 
 @limit_rule
-def check_nic_caps(model: Model) -> Iterator[Limit]:
+def check_nic_rate_limits(model: Model) -> Iterator[Limit]:
     """Compare each node group's busiest NIC direction with its packet cap and baseline (Mbit/s)."""
     nics = {name: group.nic for name, group in model.scenario.nodes.items()}
     if all(nic.burst is None and nic.pps is None for nic in nics.values()):
@@ -108,7 +108,7 @@ def check_nic_caps(model: Model) -> Iterator[Limit]:
         members = [
             (traffic, node)
             for (node, _), traffic in traffic_by_nic.items()
-            if node != OUTSIDE and model.nodes[node].group == group
+            if node != OUTSIDE_ENDPOINT and model.nodes[node].group == group
         ]
         if members and nic.pps is not None:
             used, node = max((traffic.packets_per_s, node) for traffic, node in members)

@@ -8,13 +8,13 @@ from typing import NamedTuple
 
 from netsim.core.messages import message
 from netsim.network.drivers.ipam import usable_address_count
-from netsim.network.limits.addresses import is_rescheduled, suggest_subnet
+from netsim.network.limits.addresses import is_rescheduled_on_node_failure, suggest_subnet
 from netsim.network.limits.base import Limit, limit_rule, make_limit, network_key_path
 from netsim.network.model.entities import Model, SwarmNode, Task, count_endpoints
 from netsim.network.model.ranking import NodeRanking
 
 #: To bound the run time, only this many classes of equivalent nodes are checked.
-MAX_NODE_CLASSES = 50
+MAX_EQUIVALENT_NODE_GROUPS = 50
 
 
 class StrandedTasks(NamedTuple):
@@ -72,7 +72,7 @@ def check_addresses_after_node_loss(model: Model) -> Iterator[Limit]:
     """Find networks that have too few free addresses to replace the tasks of one node."""
     if any(fault.down_target for fault in model.scenario.faults):
         return  # `check_addresses_after_faults` covers the nodes that the faults name.
-    counts = count_endpoints(_rescheduled_tasks(model))
+    counts = count_endpoints(_iter_reschedulable_tasks(model))
     for plan in model.networks.values():
         if plan.name not in counts or not plan.subnet or plan.driver.scope != "swarm":
             continue
@@ -97,18 +97,18 @@ def check_addresses_after_node_loss(model: Model) -> Iterator[Limit]:
             )
 
 
-def _rescheduled_tasks(model: Model) -> Iterator[Task]:
+def _iter_reschedulable_tasks(model: Model) -> Iterator[Task]:
     """Yield the tasks that are replaced if their node fails, given that this needs a quorum."""
     managers = sum(node.role == "manager" for node in model.nodes.values())
     for tasks in model.services.values():
-        if tasks and is_rescheduled(tasks[0]):
+        if tasks and is_rescheduled_on_node_failure(tasks[0]):
             yield from (task for task in tasks if managers > 2 or task.node.role != "manager")
 
 
 def _group_equivalent_nodes(model: Model) -> list[list[SwarmNode]]:
     """Group nodes that differ only in name. The groups with the most tasks per node come first."""
     tasks: dict[str, Counter[str]] = defaultdict(Counter)
-    for task in _rescheduled_tasks(model):
+    for task in _iter_reschedulable_tasks(model):
         tasks[task.node.name][task.endpoint] += 1
     pinned_hostnames = {
         token
@@ -131,11 +131,13 @@ def _find_stranded_tasks(model: Model) -> Iterator[tuple[list[SwarmNode], Strand
     placement = {
         name: Counter(task.node.name for task in tasks) for name, tasks in model.services.items()
     }
-    for nodes in _group_equivalent_nodes(model)[:MAX_NODE_CLASSES]:
-        yield from ((nodes, tasks) for tasks in _reschedule(model, placement, nodes[0]))
+    for nodes in _group_equivalent_nodes(model)[:MAX_EQUIVALENT_NODE_GROUPS]:
+        yield from (
+            (nodes, tasks) for tasks in _reschedule_failed_node_tasks(model, placement, nodes[0])
+        )
 
 
-def _reschedule(
+def _reschedule_failed_node_tasks(
     model: Model, placement: Mapping[str, Counter[str]], failed: SwarmNode
 ) -> Iterator[StrandedTasks]:
     """Move a failed node's tasks to the other nodes and yield those that do not fit.

@@ -13,7 +13,7 @@ from netsim.scenario.problems import PathTuple
 
 MAX_PORT_NUMBER = 65_535
 #: What dockerd listens for in swarm mode, by port and protocol. The VXLAN port is configurable.
-SWARM_PORTS = {(2377, "tcp"): "control", (7946, "tcp"): "gossip", (7946, "udp"): "gossip"}
+SWARM_RESERVED_PORTS = {(2377, "tcp"): "control", (7946, "tcp"): "gossip", (7946, "udp"): "gossip"}
 
 
 @limit_rule
@@ -57,7 +57,7 @@ def check_port_conflicts(model: Model) -> Iterator[Limit]:
 def check_reserved_ports(model: Model) -> Iterator[Limit]:
     """Find published ports that the swarm itself listens on."""
     vxlan_port = (model.scenario.swarm.data_path_port, "udp")
-    reserved = SWARM_PORTS | {vxlan_port: "VXLAN"} if model.scenario.services else {}
+    reserved = SWARM_RESERVED_PORTS | {vxlan_port: "VXLAN"} if model.scenario.services else {}
     for port in model.ports:
         if traffic := reserved.get((port.published, port.protocol)):
             yield make_limit(

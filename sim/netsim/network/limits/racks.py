@@ -39,7 +39,7 @@ def check_oversubscription(model: Model) -> Iterator[Limit]:
 
 
 @limit_rule
-def check_managers_per_domain(model: Model) -> Iterator[Limit]:
+def check_managers_per_failure_domain(model: Model) -> Iterator[Limit]:
     """Compare the managers per hypervisor, rack and site with the number the quorum can lose."""
     managers = [node for node in model.nodes.values() if node.role == "manager"]
     tolerated = (len(managers) - 1) // 2
@@ -47,7 +47,7 @@ def check_managers_per_domain(model: Model) -> Iterator[Limit]:
         return  # `check_manager_quorum` reports this once for the swarm.
     domains = [("hypervisor", node.machine) for node in managers if node.is_guest] + [
         (kind, domain_of(model, node))
-        for kind, domain_of in _fabric_domains(model)
+        for kind, domain_of in _iter_fabric_failure_domains(model)
         for node in managers
     ]
     for (kind, domain), count in Counter(domains).items():
@@ -71,9 +71,9 @@ def check_managers_per_domain(model: Model) -> Iterator[Limit]:
 
 
 @limit_rule
-def check_replicas_per_domain(model: Model) -> Iterator[Limit]:
+def check_replicas_per_failure_domain(model: Model) -> Iterator[Limit]:
     """Check that each service has at least one replica outside its most used rack and site."""
-    for kind, domain_of in _fabric_domains(model):
+    for kind, domain_of in _iter_fabric_failure_domains(model):
         if len({domain_of(model, node) for node in model.nodes.values()}) < 2:
             continue
         for service, tasks in model.services.items():
@@ -99,7 +99,9 @@ def check_replicas_per_domain(model: Model) -> Iterator[Limit]:
                 )
 
 
-def _fabric_domains(model: Model) -> Iterator[tuple[str, Callable[[Model, SwarmNode], str]]]:
+def _iter_fabric_failure_domains(
+    model: Model,
+) -> Iterator[tuple[str, Callable[[Model, SwarmNode], str]]]:
     """Yield each kind of failure domain in the fabric, with a function that locates a node."""
     if model.fabric.leaf_spine is not None:
         yield "rack", rack_of

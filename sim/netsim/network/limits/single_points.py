@@ -26,7 +26,7 @@ def check_manager_quorum(model: Model) -> Iterator[Limit]:
 
 
 @limit_rule
-def check_cluster_store(model: Model) -> Iterator[Limit]:
+def check_key_value_store_redundancy(model: Model) -> Iterator[Limit]:
     """Report a key-value store without redundancy, and store failures that are not simulated."""
     store, node_count = model.scenario.cluster_store, len(model.scenario.list_store_nodes())
     if node_count in (1, 2):
@@ -72,7 +72,7 @@ def check_single_node_services(model: Model) -> Iterator[Limit]:
 
 
 @limit_rule
-def check_single_entry_node(model: Model) -> Iterator[Limit]:
+def check_single_ingress_node(model: Model) -> Iterator[Limit]:
     """Report a multi-node swarm that receives all external traffic through one node."""
     entry_nodes = model.entry_nodes()
     if len(entry_nodes) == 1 and len(model.nodes) > 1 and model.ports:

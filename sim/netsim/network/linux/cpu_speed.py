@@ -14,13 +14,13 @@ from netsim.network.linux.host_profile import HostProfile, StageCost
 
 MILLION = 10**6
 #: The period of a CPU limit (Documentation/scheduler/sched-bwc.rst).
-QUOTA_PERIOD_PS = 100 * 10**9
+CPU_QUOTA_PERIOD_PS = 100 * 10**9
 #: The amount of quota that a core takes at a time (sched_cfs_bandwidth_slice_us).
-QUOTA_SLICE_PS = 5 * 10**9
+CPU_QUOTA_SLICE_PS = 5 * 10**9
 #: Stages that copy data between the application and the kernel.
-COPY_STAGES = ("tcp.send", "tcp.recv", "udp.send", "udp.recv")
+DATA_COPY_STAGES = ("tcp.send", "tcp.recv", "udp.send", "udp.recv")
 #: Stages that use no CPU: they wait for an interrupt or for a core to wake up.
-WAIT_STAGES = ("irq.moderation", "core.wake")
+STAGES_WITHOUT_CPU_TIME = ("irq.moderation", "core.wake")
 
 
 def compute_smt_slowdown_ppm(busy: int, threads: int, speed: int) -> int:
@@ -77,24 +77,24 @@ def _compute_utilization(load: float, threads: int, speed: float) -> float:
 
 
 @cache
-def load_generation_speeds() -> dict[str, float]:
+def load_cpu_generation_speeds() -> dict[str, float]:
     """Return the speed of each CPU generation, relative to the built-in profiles."""
     return extract_values(load_data_table("generations.yaml"))
 
 
-def scale_to_generation(profile: HostProfile, generation: str) -> HostProfile:
+def scale_to_cpu_generation(profile: HostProfile, generation: str) -> HostProfile:
     """Return a host profile with its CPU times scaled to another CPU generation."""
-    speed = load_generation_speeds()[generation]
+    speed = load_cpu_generation_speeds()[generation]
     if speed == 1:
         return profile
     stages = {
-        name: cost if name in WAIT_STAGES else _slower(cost, speed)
+        name: cost if name in STAGES_WITHOUT_CPU_TIME else _scale_cost_to_speed(cost, speed)
         for name, cost in profile.stages.items()
     }
     return replace(profile, stages=stages, speed=speed)
 
 
-def _slower(cost: StageCost, speed: float) -> StageCost:
+def _scale_cost_to_speed(cost: StageCost, speed: float) -> StageCost:
     return replace(
         cost,
         fixed_ps=round(cost.fixed_ps / speed),
@@ -107,20 +107,20 @@ def _slower(cost: StageCost, speed: float) -> StageCost:
 
 
 @cache
-def load_remote_copy_factor() -> float:
+def load_cross_socket_copy_factor() -> float:
     """Return the factor by which a copy is slower on a socket other than the NIC's."""
     return float(load_data_table("processors.yaml")["remote_copy"]["value"])
 
 
-def scale_to_sockets(profile: HostProfile, sockets: int) -> HostProfile:
+def scale_to_cpu_socket_count(profile: HostProfile, sockets: int) -> HostProfile:
     """Return a host profile with the average copy cost of a multi-socket machine."""
     if sockets == 1:
         return profile
-    factor = 1 + (load_remote_copy_factor() - 1) * (sockets - 1) / sockets
+    factor = 1 + (load_cross_socket_copy_factor() - 1) * (sockets - 1) / sockets
     copies = {
         name: replace(
             profile.stages[name], per_byte_fs=round(profile.stages[name].per_byte_fs * factor)
         )
-        for name in COPY_STAGES
+        for name in DATA_COPY_STAGES
     }
     return replace(profile, stages={**profile.stages, **copies})

@@ -12,18 +12,18 @@ from functools import cache
 from netsim.core.data_files import extract_values, load_data_table
 
 #: Hash slots for counting the flows that are interleaved at a transmitter.
-INTERLEAVE_SLOTS = 64
+INTERLEAVED_FLOW_HASH_SLOTS = 64
 
 
 @cache
-def load_poll_budget() -> int:
+def load_napi_poll_budget() -> int:
     """Return the maximum number of packets in one NAPI poll."""
     return int(extract_values(load_data_table("gro.yaml"))["poll_packets"])
 
 
-def get_interleave_slot(flow_hash: int) -> int:
+def hash_flow_to_interleave_slot(flow_hash: int) -> int:
     """Return a flow's interleaving slot, using hash bits that RSS and RPS do not use."""
-    return (flow_hash >> 24) % INTERLEAVE_SLOTS
+    return (flow_hash >> 24) % INTERLEAVED_FLOW_HASH_SLOTS
 
 
 def count_merged_packets(poll_budget: int, gap_ps: int, window_ps: int, flows: int) -> int:

@@ -33,26 +33,28 @@ from netsim.scenario.yaml_tree import YamlNode, parse_yaml, read_text
 
 PS_PER_UNIT = {"ps": 1, "ns": 1000, "us": 10**6, "ms": 10**9, "s": 10**12}
 FS_PER_PS = 1000
-DEFAULT_QUANTUM_PS = 3 * PS_PER_UNIT["ms"]
+DEFAULT_CPU_TIME_SLICE_PS = 3 * PS_PER_UNIT["ms"]
 
 BUILT_IN_PROFILES = ("stock", "tuned", "lab")
-BASE_PROFILES = (*BUILT_IN_PROFILES, "zero")
+INHERITABLE_PROFILE_NAMES = (*BUILT_IN_PROFILES, "zero")
 #: Profiles that describe the reference CPU of `data/generations.yaml` and scale with `cpu_model`.
-CPU_SCALED_PROFILES = ("stock", "tuned")
+PROFILES_SCALED_BY_CPU_MODEL = ("stock", "tuned")
 CONFIDENCE_LEVELS = ("high", "medium", "low")
 
-_STAGE_TABLE = load_data_table("stages.yaml")
+_PACKET_STAGE_DEFINITIONS = load_data_table("stages.yaml")
 #: The stages that a profile gives costs for.
 STAGE_DESCRIPTIONS: dict[str, str] = {
-    name: row["description"] for name, row in _STAGE_TABLE.items()
+    name: row["description"] for name, row in _PACKET_STAGE_DEFINITIONS.items()
 }
 #: Stages that a profile without `base` may omit. They then have the cost of the stock profile.
-OPTIONAL_STAGES = tuple(name for name, row in _STAGE_TABLE.items() if row.get("optional"))
+OPTIONAL_STAGES = tuple(
+    name for name, row in _PACKET_STAGE_DEFINITIONS.items() if row.get("optional")
+)
 #: Stages that are inserted after other stages on any network. Each value holds the names of those
 #: stages, and whether this applies only to virtual machines that share a NIC.
-COMPANION_STAGES: dict[str, tuple[list[str], bool]] = {
+FOLLOW_UP_STAGE_RULES: dict[str, tuple[list[str], bool]] = {
     name: (row["after"], row.get("guests", False))
-    for name, row in _STAGE_TABLE.items()
+    for name, row in _PACKET_STAGE_DEFINITIONS.items()
     if "after" in row
 }
 
@@ -131,7 +133,7 @@ def load_profile(name: str, base_dir: str | os.PathLike[str] = ".") -> HostProfi
         ScenarioError: The profile does not exist or is invalid. The exception lists the problems.
     """
     if name in BUILT_IN_PROFILES:
-        return _load_built_in(name)
+        return _load_built_in_profile(name)
     path = os.path.join(os.fspath(base_dir), name)
     if not name.endswith((".yaml", ".yml")) and "/" not in name and not os.path.exists(path):
         help = suggest(name, BUILT_IN_PROFILES, "profiles")
@@ -141,18 +143,18 @@ def load_profile(name: str, base_dir: str | os.PathLike[str] = ".") -> HostProfi
 
 
 @cache
-def _load_built_in(name: str) -> HostProfile:
+def _load_built_in_profile(name: str) -> HostProfile:
     text = resources.files("netsim").joinpath("data", "profiles", f"{name}.yaml").read_text("utf-8")
     return _parse_profile(text, f"{name}.yaml")
 
 
-def zero_profile() -> HostProfile:
+def make_zero_cost_profile() -> HostProfile:
     """Return a profile without CPU costs, which leaves only links, queues and application work."""
     nothing = StageCost(source="by definition", confidence="high")
     return HostProfile(
         "zero",
         "No CPU cost for packet processing",
-        DEFAULT_QUANTUM_PS,
+        DEFAULT_CPU_TIME_SLICE_PS,
         dict.fromkeys(STAGE_DESCRIPTIONS, nothing),
     )
 
@@ -206,16 +208,18 @@ class _ProfileParser:
 
     def parse_profile(self) -> HostProfile:
         data = self.tree.to_python()
-        base = zero_profile()
+        base = make_zero_cost_profile()
         keys = ("name", "description", "base", "quantum", "kernel", "stages")
         if not self.check_mapping(data, (), keys):
             return base
         base_name = data.get("base")
         if base_name in BUILT_IN_PROFILES:
-            base = _load_built_in(str(base_name))
+            base = _load_built_in_profile(str(base_name))
         elif base_name not in (None, "zero"):
             problem = f'unknown base profile "{format_yaml_value(base_name)}"'
-            self.report(("base",), "BAD_VALUE", problem, suggest(base_name, BASE_PROFILES))
+            self.report(
+                ("base",), "BAD_VALUE", problem, suggest(base_name, INHERITABLE_PROFILE_NAMES)
+            )
         stages = dict(base.stages)
         given = data.get("stages", {})
         if self.check_mapping(given, ("stages",), STAGE_DESCRIPTIONS):
@@ -224,7 +228,7 @@ class _ProfileParser:
                     stages[name] = self.parse_stage(name, value)
             missing = [name for name in stages if name not in given and "base" not in data]
             stages |= {
-                name: _load_built_in("stock").stages[name]
+                name: _load_built_in_profile("stock").stages[name]
                 for name in missing
                 if name in OPTIONAL_STAGES
             }
@@ -267,7 +271,7 @@ class _ProfileParser:
     def parse_quantum_ps(self, value: object) -> int:
         path = ("quantum",)
         if not self.check_mapping(value, path, ("value", "unit", "source", "confidence")):
-            return DEFAULT_QUANTUM_PS
+            return DEFAULT_CPU_TIME_SLICE_PS
         unit_ps = self.parse_unit_ps(path, value)
         if "value" not in value:
             self.report(path, "MISSING", 'the key "value" is required', "add it, such as value: 3")

@@ -3,15 +3,20 @@
 from __future__ import annotations
 
 from netsim.core.jit.records import NO_ROW
-from netsim.network.linux.conntrack.keys import draw_random, find_flow_by_tuple
-from netsim.network.linux.conntrack.layout import CLOSE, TIME_WAIT, ConntrackState, flow_at
+from netsim.network.linux.conntrack.keys import draw_random, find_flow_by_nat_tuple
+from netsim.network.linux.conntrack.layout import (
+    STATE_CLOSE,
+    STATE_TIME_WAIT,
+    ConntrackState,
+    tracked_flow_at,
+)
 from netsim.network.linux.conntrack.timers import forget_flow
 
 #: The number of ports tried in the first round, and the round size at which the search ends.
-MAX_ATTEMPTS, MIN_ATTEMPTS = 128, 16
+MAX_PORT_SEARCH_ATTEMPTS, MIN_PORT_SEARCH_ATTEMPTS = 128, 16
 #: Newer kernels evict closing connections in a round's last attempts (NF_NAT_HARDER_THRESH).
-EVICTION_ATTEMPTS = 32
-LAST_PORT = 65_535
+FINAL_ATTEMPTS_WITH_EVICTION = 32
+HIGHEST_PORT_NUMBER = 65_535
 
 
 def try_evict_closing_flow(tables: ConntrackState, flow_id: int, port: int) -> bool:
@@ -21,8 +26,8 @@ def try_evict_closing_flow(tables: ConntrackState, flow_id: int, port: int) -> b
     numbers of different sources are unrelated (net/core/secure_seq.c), so this happens half of the
     time.
     """
-    random_bits, state = draw_random(tables, port), flow_at(tables, flow_id).state
-    if (state != TIME_WAIT and state != CLOSE) or random_bits & 2:
+    random_bits, state = draw_random(tables, port), tracked_flow_at(tables, flow_id).state
+    if (state != STATE_TIME_WAIT and state != STATE_CLOSE) or random_bits & 2:
         return False
     tables.nat_evictions += 1
     forget_flow(tables, flow_id)
@@ -33,7 +38,7 @@ def get_nat_port_range(port: int) -> tuple[int, int]:
     """Return the lowest and highest port to which a source port can be translated."""
     if port < 512:
         return 1, 511
-    return (600, 1023) if port < 1024 else (1024, LAST_PORT)
+    return (600, 1023) if port < 1024 else (1024, HIGHEST_PORT_NUMBER)
 
 
 def choose_nat_port(tables: ConntrackState, space: int, port: int, can_evict: int) -> int:
@@ -51,22 +56,22 @@ def choose_nat_port(tables: ConntrackState, space: int, port: int, can_evict: in
     Returns:
         The port, or 0 if the search failed and the packet is dropped.
     """
-    if find_flow_by_tuple(tables, space, port) == NO_ROW:
+    if find_flow_by_nat_tuple(tables, space, port) == NO_ROW:
         return port
     low, high = get_nat_port_range(port)
     size = high - low + 1
-    attempts = min(size, MAX_ATTEMPTS)
+    attempts = min(size, MAX_PORT_SEARCH_ATTEMPTS)
     while True:
         start = draw_random(tables, port) >> 8
         for i in range(attempts):
             candidate = low + (start + i) % size
-            flow_id = find_flow_by_tuple(tables, space, candidate)
+            flow_id = find_flow_by_nat_tuple(tables, space, candidate)
             if flow_id == NO_ROW or (
                 can_evict
-                and attempts - i <= EVICTION_ATTEMPTS
+                and attempts - i <= FINAL_ATTEMPTS_WITH_EVICTION
                 and try_evict_closing_flow(tables, flow_id, candidate)
             ):
                 return candidate
-        if attempts >= size or attempts < MIN_ATTEMPTS:
+        if attempts >= size or attempts < MIN_PORT_SEARCH_ATTEMPTS:
             return 0
         attempts //= 2

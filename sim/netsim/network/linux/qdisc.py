@@ -27,7 +27,7 @@ def count_flow_queues(qdisc: str) -> int:
     return _load_constants()[f"{qdisc}_queues"] if qdisc in FAIR_QDISCS else 0
 
 
-def get_nic_ring_skbs() -> int:
+def get_nic_ring_backlog_skbs() -> int:
     """Return the number of skbs that are already in the NIC's ring when there is a backlog."""
     return _load_constants()["nic_ring_skbs"]
 

@@ -34,7 +34,9 @@ def compute_skb_bytes(offset_bytes: int, write_bytes: int, max_bytes: int, mss: 
 
 
 @entry_point
-def is_split_write_tail(offset_bytes: int, write_bytes: int, max_bytes: int, mss: int) -> bool:
+def starts_split_end_of_write(
+    offset_bytes: int, write_bytes: int, max_bytes: int, mss: int
+) -> bool:
     """Return whether the skb at an offset is the first of two that end a write."""
     remaining_bytes = write_bytes - offset_bytes % write_bytes if write_bytes > 0 else max_bytes
     return mss < remaining_bytes < max_bytes and remaining_bytes % mss > 0

@@ -14,10 +14,10 @@ from __future__ import annotations
 MILLION = 10**6
 PS_PER_US = 10**6
 THOUSAND = 1000
-MAX_DRAIN_TIME_NS = 10**7  # 10 ms, so that the product with any rate fits in 64 bits.
+MAX_QUEUE_DRAIN_TIME_NS = 10**7  # 10 ms, so that the product with any rate fits in 64 bits.
 
 
-def refill_credit(
+def refill_burst_credit(
     credit: int, since_ps: int, now_ps: int, baseline_bytes_per_s: int, max_credit: int
 ) -> tuple[int, int]:
     """Refill a token bucket for the whole microseconds between two times.
@@ -40,7 +40,7 @@ def refill_credit(
     ), since_ps + elapsed_us * PS_PER_US
 
 
-def spend_credit(
+def spend_burst_credit(
     credit: int, since_ps: int, wire_bytes: int, baseline_bytes_per_s: int
 ) -> tuple[int, int, int]:
     """Take the credit for an skb from a refilled bucket, waiting for it if necessary.
@@ -57,11 +57,11 @@ def spend_credit(
     )
 
 
-def count_fitting_packets(
+def count_packets_fitting_in_queue(
     free_bytes: int, packet_bytes: int, packets: int, spread_ps: int, rate_bps: int
 ) -> int:
     """Return how many packets of a train fit in a queue that drains while they arrive."""
-    drained_bytes = rate_bps // 8 * min(spread_ps // THOUSAND, MAX_DRAIN_TIME_NS) // 10**9
+    drained_bytes = rate_bps // 8 * min(spread_ps // THOUSAND, MAX_QUEUE_DRAIN_TIME_NS) // 10**9
     return max(0, min(packets, (free_bytes + drained_bytes) // packet_bytes))
 
 

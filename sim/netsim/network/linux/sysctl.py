@@ -26,7 +26,7 @@ SETTING_RANGES: dict[str, tuple[float, float]] = {
     "rmem_default": (0, 1 << 31),
 }
 #: The drop_entry mode that always drops. Modes 1 and 2 need memory pressure, which is not modeled.
-DROP_ALWAYS = 3
+IPVS_DROP_ENTRY_ALWAYS = 3
 
 
 #: The format of a kernel version in a profile.
@@ -95,7 +95,7 @@ def load_conntrack_entry_bytes() -> int:
     return int(extract_values(load_data_table("conntrack.yaml"))["entry_bytes"])
 
 
-def drops_reused_syn(version: float) -> bool:
+def drops_syn_on_port_reuse(version: float) -> bool:
     """Return whether conn_reuse_mode 1 drops a SYN that matches an old IPVS entry.
 
     The client then waits 1 s. Since Linux 5.9 (f0a5e4d7a594), the new connection is scheduled at

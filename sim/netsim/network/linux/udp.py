@@ -28,7 +28,7 @@ def compute_truesize_bytes(datagram_bytes: int, *, via_nic: bool) -> int:
     return constants["skb_bytes"] + bucket
 
 
-def must_datagram_fit(version: float) -> bool:
+def requires_whole_datagram_to_fit(version: float) -> bool:
     """Return whether a kernel accepts a datagram only if all of it fits in the buffer."""
     return parse_kernel_version(version) >= (6, 18)
 

@@ -20,38 +20,47 @@ from netsim.network.drivers.ipam import (
     usable_address_range,
 )
 from netsim.network.drivers.registry import PREDEFINED_NETWORKS
-from netsim.network.model.entities import GWBRIDGE, INGRESS, NetworkPlan, SwarmNode, Task
+from netsim.network.model.entities import (
+    GWBRIDGE_NAME,
+    INGRESS_NETWORK_NAME,
+    DeployedNetwork,
+    SwarmNode,
+    Task,
+)
 from netsim.network.model.problems import ModelProblems
 from netsim.scenario.schema.attachments import get_static_address
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.services import ServiceSpec
 
 #: Docker's local pools after those of docker0 and docker_gwbridge.
-LOCAL_SUBNETS = (
+DEFAULT_LOCAL_SUBNETS = (
     *(IPv4Network(f"172.{i}.0.0/16") for i in range(19, 32)),
     *IPv4Network("192.168.0.0/16").subnets(new_prefix=20),
 )
 
 
-def plan_networks(scenario: Scenario, problems: ModelProblems) -> dict[str, NetworkPlan]:
+def create_networks_with_subnets(
+    scenario: Scenario, problems: ModelProblems
+) -> dict[str, DeployedNetwork]:
     """Create all networks, by name, with a subnet and a gateway but no other addresses yet."""
     ingress = ingress_network_name(scenario)
     known = {**PREDEFINED_NETWORKS, **scenario.networks}
     plans = {
-        name: NetworkPlan(name, network, str(network.subnet) if network.subnet else "")
+        name: DeployedNetwork(name, network, str(network.subnet) if network.subnet else "")
         for name, network in known.items()
-        if name != INGRESS or ingress == INGRESS
+        if name != INGRESS_NETWORK_NAME or ingress == INGRESS_NETWORK_NAME
     }
     taken = [IPv4Network(plan.subnet) for plan in plans.values() if plan.subnet]
     swarm = scenario.swarm
     pools = {
         "swarm": _unused_subnets(
-            _split_pools(swarm.default_addr_pool, swarm.default_addr_pool_mask_length), taken
+            _split_pools_into_subnets(swarm.default_addr_pool, swarm.default_addr_pool_mask_length),
+            taken,
         ),
-        "node": _unused_subnets(iter(LOCAL_SUBNETS), taken),
+        "node": _unused_subnets(iter(DEFAULT_LOCAL_SUBNETS), taken),
     }
     # Without swarm mode there is no ingress network, so it must not take the first subnet.
-    last = INGRESS if scenario.cluster_store is not None else ""
+    last = INGRESS_NETWORK_NAME if scenario.cluster_store is not None else ""
     for name, plan in sorted(plans.items(), key=lambda item: item[0] == last):
         if not plan.driver.has_addresses:
             continue
@@ -77,10 +86,13 @@ def plan_networks(scenario: Scenario, problems: ModelProblems) -> dict[str, Netw
 
 def ingress_network_name(scenario: Scenario) -> str:
     """Return the name of the scenario's own ingress network, or else of Docker's default one."""
-    return next((name for name, network in scenario.networks.items() if network.ingress), INGRESS)
+    return next(
+        (name for name, network in scenario.networks.items() if network.ingress),
+        INGRESS_NETWORK_NAME,
+    )
 
 
-def _split_pools(pools: Iterable[str], prefix_length: int) -> Iterator[IPv4Network]:
+def _split_pools_into_subnets(pools: Iterable[str], prefix_length: int) -> Iterator[IPv4Network]:
     for pool in collapse_addresses(IPv4Network(pool) for pool in pools):
         if pool.prefixlen <= prefix_length:
             yield from pool.subnets(new_prefix=prefix_length)
@@ -92,16 +104,16 @@ def _unused_subnets(
     return (subnet for subnet in subnets if not any(subnet.overlaps(other) for other in taken))
 
 
-def create_address_pool(plan: NetworkPlan, static_addresses: Iterable[str] = ()) -> AddressPool:
+def create_address_pool(plan: DeployedNetwork, static_addresses: Iterable[str] = ()) -> AddressPool:
     """Create a pool for a network's subnet, with the gateway and static addresses reserved."""
     taken = {address_to_int(plan.gateway), *map(address_to_int, static_addresses)}
     return AddressPool(plan.subnet, taken, serial=plan.driver.scope == "swarm")
 
 
 class _SubnetAllocator:
-    """Allocates the addresses of one subnet and counts the requests in its `NetworkPlan`."""
+    """Allocates the addresses of one subnet and counts the requests in its `DeployedNetwork`."""
 
-    def __init__(self, plan: NetworkPlan, members: Iterable[Task], node: str = "") -> None:
+    def __init__(self, plan: DeployedNetwork, members: Iterable[Task], node: str = "") -> None:
         self.plan = plan
         self.node = node
         self.static_addresses = {
@@ -133,7 +145,7 @@ class AddressAssigner:
         full_subnets: The node whose subnet is full ("" for a shared one), by network name.
     """
 
-    plans: dict[str, NetworkPlan]
+    plans: dict[str, DeployedNetwork]
     nodes: dict[str, SwarmNode]
     ingress_services: set[str]
     ingress_network: str
@@ -170,17 +182,17 @@ class AddressAssigner:
                 else "set swarm.default_addr_pool_mask_length: 20",
             )
 
-    def _assign_per_node(self, plan: NetworkPlan, members: list[Task]) -> None:
+    def _assign_per_node(self, plan: DeployedNetwork, members: list[Task]) -> None:
         by_node: dict[str, list[Task]] = {}
         for task in members:
             by_node.setdefault(task.node.name, []).append(task)
         for node, tasks in by_node.items():
             allocator = _SubnetAllocator(plan, tasks, node)
-            if plan.name == GWBRIDGE:
+            if plan.name == GWBRIDGE_NAME:
                 allocator.allocate(1)  # The ingress sandbox has the address after the gateway's.
             self._assign_to_tasks(allocator, tasks)
 
-    def _assign_shared_subnet(self, plan: NetworkPlan, members: list[Task]) -> None:
+    def _assign_shared_subnet(self, plan: DeployedNetwork, members: list[Task]) -> None:
         allocator = _SubnetAllocator(plan, members)
         unserved: set[str] = set()
         requests = list(self._vips_and_load_balancers(plan, members))
@@ -200,7 +212,7 @@ class AddressAssigner:
         self._assign_to_tasks(allocator, [task for task in members if task.name not in blocked])
 
     def _vips_and_load_balancers(
-        self, plan: NetworkPlan, members: list[Task]
+        self, plan: DeployedNetwork, members: list[Task]
     ) -> Iterator[tuple[dict[str, str], str]]:
         """Yield each service and node that needs an address, after the table that will hold it."""
         if not plan.driver.has_load_balancer or not self.is_swarm_mode:

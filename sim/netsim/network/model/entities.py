@@ -10,7 +10,12 @@ from typing import Any, TypeVar
 
 from netsim.network.drivers.base import Driver
 from netsim.network.drivers.ipam import AddressPool
-from netsim.network.drivers.registry import DEFAULT_BRIDGE, GWBRIDGE, INGRESS, driver_of
+from netsim.network.drivers.registry import (
+    DEFAULT_BRIDGE_NAME,
+    GWBRIDGE_NAME,
+    INGRESS_NETWORK_NAME,
+    driver_of,
+)
 from netsim.network.linux.host_profile import HostProfile
 from netsim.scenario.schema.networks import NetworkSpec
 from netsim.scenario.schema.nodes import FabricSpec, NicSpec, OutsideSpec
@@ -18,18 +23,18 @@ from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.services import ContainerSpec, ServiceSpec
 
 __all__ = [
-    "DEFAULT_BRIDGE",
-    "GWBRIDGE",
-    "INGRESS",
-    "OUTSIDE",
+    "DEFAULT_BRIDGE_NAME",
+    "GWBRIDGE_NAME",
+    "INGRESS_NETWORK_NAME",
+    "OUTSIDE_ENDPOINT",
+    "DeployedNetwork",
     "Model",
-    "NetworkPlan",
-    "SwarmNode",
     "PublishedPort",
+    "SwarmNode",
     "Task",
 ]
 
-OUTSIDE = "outside"
+OUTSIDE_ENDPOINT = "outside"
 CachedValue = TypeVar("CachedValue")
 
 
@@ -177,7 +182,7 @@ def count_endpoints(tasks: Iterable[Task]) -> dict[str, Counter[str]]:
 
 
 @dataclass(slots=True)
-class NetworkPlan:
+class DeployedNetwork:
     """A network and the addresses that are assigned on it.
 
     Attributes:
@@ -254,9 +259,9 @@ class Model:
     tasks: dict[str, Task]
     services: dict[str, list[Task]]
     containers: dict[str, Task]
-    networks: dict[str, NetworkPlan]
+    networks: dict[str, DeployedNetwork]
     ports: tuple[PublishedPort, ...]
-    ingress_network: str = INGRESS
+    ingress_network: str = INGRESS_NETWORK_NAME
     tasks_without_address: tuple[str, ...] = ()
     cache: dict[str, Any] = field(default_factory=dict, init=False, repr=False, compare=False)
 

@@ -17,12 +17,12 @@ from netsim.network.model.problems import ModelProblems
 from netsim.scenario.problems import format_yaml_value
 from netsim.scenario.schema.root import Scenario
 
-UP, DOWN, WAN = "up", "down", "wan"
-BACKPLANE = "switch/fabric"
+DIRECTION_UPLINK, DIRECTION_DOWNLINK, DIRECTION_WAN = "up", "down", "wan"
+BACKPLANE_RESOURCE_NAME = "switch/fabric"
 
 
 def fabric_port_name(rack_or_site: str, direction: str) -> str:
-    """Return the resource name of an `UP`, `DOWN` or `WAN` port, without the spine number."""
+    """Return the resource name of an `DIRECTION_UPLINK`, `DIRECTION_DOWNLINK` or `DIRECTION_WAN` port, without the spine number."""
     return f"switch/{rack_or_site}.{direction}"
 
 
@@ -68,10 +68,10 @@ def fabric_ports(model: Model) -> Iterator[tuple[str, int, int]]:
     """Yield the name, rate (bit/s) and buffer (bytes) of each inter-switch port and backplane."""
     leaf_spine, wan = model.fabric.leaf_spine, model.fabric.wan
     if model.fabric.rate is not None:
-        yield BACKPLANE, model.fabric.rate, model.fabric.buffer
+        yield BACKPLANE_RESOURCE_NAME, model.fabric.rate, model.fabric.buffer
     if leaf_spine is not None:
         for rack in nodes_by_rack(model):
-            for direction in (UP, DOWN):
+            for direction in (DIRECTION_UPLINK, DIRECTION_DOWNLINK):
                 for spine in range(1, leaf_spine.spines + 1):
                     yield (
                         f"{fabric_port_name(rack, direction)}{spine}",
@@ -80,10 +80,10 @@ def fabric_ports(model: Model) -> Iterator[tuple[str, int, int]]:
                     )
     if wan is not None:
         for site in dict.fromkeys(site_of(model, node) for node in model.nodes.values()):
-            yield fabric_port_name(site, WAN), wan.rate, wan.buffer
+            yield fabric_port_name(site, DIRECTION_WAN), wan.rate, wan.buffer
 
 
-def shared_buffers(model: Model) -> dict[str, tuple[int, int, list[str]]]:
+def find_shared_switch_buffers(model: Model) -> dict[str, tuple[int, int, list[str]]]:
     """Describe the switches whose ports share one packet buffer.
 
     Leaf switches have the fabric's buffer size, and spines have that of the leaf-spine links. WAN
@@ -111,10 +111,11 @@ def shared_buffers(model: Model) -> dict[str, tuple[int, int, list[str]]]:
     if leaf_spine is not None:
         for rack, (_, _, names) in buffers.items():
             names += [
-                f"{fabric_port_name(rack, UP)}{spine}" for spine in range(1, leaf_spine.spines + 1)
+                f"{fabric_port_name(rack, DIRECTION_UPLINK)}{spine}"
+                for spine in range(1, leaf_spine.spines + 1)
             ]
         for spine in range(1, leaf_spine.spines + 1):
-            down = [f"{fabric_port_name(rack, DOWN)}{spine}" for rack in ports]
+            down = [f"{fabric_port_name(rack, DIRECTION_DOWNLINK)}{spine}" for rack in ports]
             buffers[f"spine{spine}"] = (leaf_spine.buffer, alpha, down)
     return buffers
 
@@ -137,7 +138,7 @@ def parallel_link_groups(model: Model) -> Iterator[tuple[str, int, bool]]:
                 yield resource, node.link_count, node.nic.bond.mode == "balance"
     if model.fabric.leaf_spine is not None and model.fabric.leaf_spine.spines > 1:
         for rack in nodes_by_rack(model):
-            for direction in (UP, DOWN):
+            for direction in (DIRECTION_UPLINK, DIRECTION_DOWNLINK):
                 yield fabric_port_name(rack, direction), model.fabric.leaf_spine.spines, True
 
 

@@ -10,7 +10,7 @@ import numpy.typing as npt
 
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
-from netsim.network.model.swarm_constants import SwarmTable
+from netsim.network.model.swarm_constants import SwarmConstants
 
 BITS_PER_BYTE = 8
 
@@ -26,7 +26,7 @@ class NetworkDbSizes:
         nodes: The indexes of the participating nodes, by network.
     """
 
-    def __init__(self, model: Model, table: SwarmTable) -> None:
+    def __init__(self, model: Model, table: SwarmConstants) -> None:
         """Count the entries for the initial placement of the tasks."""
         self.bits: dict[str, float] = {}
         self.nodes: dict[str, set[int]] = {}
@@ -56,7 +56,7 @@ def push_pull_interval_ps(base_interval_ps: int, member_count: int) -> int:
     return base_interval_ps * scale
 
 
-def steady_gossip_bps(model: Model, table: SwarmTable) -> npt.NDArray[np.float64]:
+def steady_gossip_bps(model: Model, table: SwarmConstants) -> npt.NDArray[np.float64]:
     """Compute the gossip traffic of each node while nothing changes.
 
     In each interval, a node starts one probe, one push-pull exchange and one bulk sync per network,

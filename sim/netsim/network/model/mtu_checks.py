@@ -16,7 +16,7 @@ from netsim.network.linux.sysctl import (
     has_pmtu_checksum_bug,
     has_tunnel_pmtu_discovery,
 )
-from netsim.network.model.entities import Model, NetworkPlan, SwarmNode
+from netsim.network.model.entities import DeployedNetwork, Model, SwarmNode
 from netsim.network.model.problems import ModelProblems
 
 
@@ -29,7 +29,7 @@ class LargestPacket(NamedTuple):
         size_bytes: The size on the wire, including tunnel headers.
     """
 
-    plan: NetworkPlan
+    plan: DeployedNetwork
     node: SwarmNode
     size_bytes: int
 
@@ -39,7 +39,7 @@ class LargestPacket(NamedTuple):
         return self.size_bytes > self.node.effective_mtu_bytes
 
 
-def pmtu_black_hole_bytes(plan: NetworkPlan, node: SwarmNode) -> int | None:
+def pmtu_black_hole_threshold_bytes(plan: DeployedNetwork, node: SwarmNode) -> int | None:
     """Return the inner packet size above which a node's tunnel silently drops TCP packets.
 
     This happens on kernels that send the tunnel's ICMP errors with a bad checksum, so that TCP
@@ -55,7 +55,7 @@ def pmtu_black_hole_bytes(plan: NetworkPlan, node: SwarmNode) -> int | None:
 
 def fragmented_packets(model: Model) -> Iterator[LargestPacket]:
     """Yield the worst case of each network whose full-size packets the sender has to fragment."""
-    for plan, nodes in _sending_nodes(model):
+    for plan, nodes in _iter_distinct_sending_nodes(model):
         driver, network, packets = plan.driver, plan.spec, []
         if not driver.can_fragment(network):
             continue
@@ -72,7 +72,7 @@ def fragmented_packets(model: Model) -> Iterator[LargestPacket]:
             yield max(packets, key=lambda packet: packet.size_bytes - packet.node.nic.mtu)
 
 
-def _sending_nodes(model: Model) -> Iterator[tuple[NetworkPlan, list[SwarmNode]]]:
+def _iter_distinct_sending_nodes(model: Model) -> Iterator[tuple[DeployedNetwork, list[SwarmNode]]]:
     """Yield each network that uses the NICs, with one of its nodes for each distinct NIC setup."""
     for name, plan in model.networks.items():
         nodes = list(map(model.nodes.__getitem__, model.endpoint_counts.get(name, ())))
@@ -90,13 +90,13 @@ def largest_packets(model: Model) -> Iterator[LargestPacket]:
 
     Path MTU discovery and fragmentation limit a packet to the MTU of its sender's NIC.
     """
-    for plan, nodes in _sending_nodes(model):
+    for plan, nodes in _iter_distinct_sending_nodes(model):
         sizes = [(plan.driver.underlay_mtu(plan.spec, node.nic.mtu), node) for node in nodes]
         if sizes and (
             plan.driver.reports_path_mtu(plan.spec) or plan.driver.can_fragment(plan.spec)
         ):
             max_bytes = max(
-                size if pmtu_black_hole_bytes(plan, node) else min(size, node.nic.mtu)
+                size if pmtu_black_hole_threshold_bytes(plan, node) else min(size, node.nic.mtu)
                 for size, node in sizes
             )
             sizes = [(max_bytes, node) for _, node in sizes]
@@ -114,7 +114,7 @@ def check_packet_sizes(model: Model, problems: ModelProblems) -> None:
             name, node = packet.plan.name, packet.node
             device = node.name if node.effective_mtu_bytes == node.nic.mtu else "the fabric"
             help = f"set networks.{name}.mtu: {largest_fitting_mtu(packet)}"
-            if pmtu_black_hole_bytes(packet.plan, node) is not None:
+            if pmtu_black_hole_threshold_bytes(packet.plan, node) is not None:
                 fixed = ", ".join(
                     f"{major}.{minor}.{patch}"
                     for (major, minor), patch in PMTU_CHECKSUM_FIXED_IN.items()

@@ -5,8 +5,12 @@ from __future__ import annotations
 import os
 from dataclasses import replace
 
-from netsim.network.linux.cpu_speed import scale_to_generation, scale_to_sockets
-from netsim.network.linux.host_profile import CPU_SCALED_PROFILES, HostProfile, load_profile
+from netsim.network.linux.cpu_speed import scale_to_cpu_generation, scale_to_cpu_socket_count
+from netsim.network.linux.host_profile import (
+    PROFILES_SCALED_BY_CPU_MODEL,
+    HostProfile,
+    load_profile,
+)
 from netsim.network.linux.sysctl import KernelVersion, change_kernel_version
 from netsim.network.model.entities import SwarmNode
 from netsim.network.model.fabric import check_fabric_labels
@@ -15,7 +19,7 @@ from netsim.scenario.problems import ScenarioError, format_yaml_value
 from netsim.scenario.schema.nodes import NicSpec
 from netsim.scenario.schema.root import Scenario
 
-TUNNEL_TSO = "udp-tunnel-tso"
+TUNNEL_TSO_OFFLOAD = "udp-tunnel-tso"
 
 
 def build_nodes(scenario: Scenario, problems: ModelProblems) -> dict[str, SwarmNode]:
@@ -33,8 +37,8 @@ def build_nodes(scenario: Scenario, problems: ModelProblems) -> dict[str, SwarmN
         profile = profiles[spec.profile]
         if profile is None:
             continue
-        if spec.cpu_model is not None and spec.profile in CPU_SCALED_PROFILES:
-            profile = scale_to_generation(profile, spec.cpu_model)
+        if spec.cpu_model is not None and spec.profile in PROFILES_SCALED_BY_CPU_MODEL:
+            profile = scale_to_cpu_generation(profile, spec.cpu_model)
         if spec.kernel is not None:
             profile = replace(
                 profile, kernel=change_kernel_version(profile.kernel, KernelVersion(spec.kernel))
@@ -52,7 +56,7 @@ def build_nodes(scenario: Scenario, problems: ModelProblems) -> dict[str, SwarmN
                 group_index=i,
                 role=spec.role,
                 cores=spec.cores,
-                profile=scale_to_sockets(profile, spec.sockets),
+                profile=scale_to_cpu_socket_count(profile, spec.sockets),
                 nic=_as_virtual_nic(spec.nic) if name in hypervisor_by_node else spec.nic,
                 rx_queues=spec.rx_queues(),
                 labels=labels,
@@ -83,7 +87,7 @@ def _as_virtual_nic(nic: NicSpec) -> NicSpec:
     if "offloads" in nic.model_fields_set:
         return nic
     return nic.model_copy(
-        update={"offloads": tuple(name for name in nic.offloads if name != TUNNEL_TSO)}
+        update={"offloads": tuple(name for name in nic.offloads if name != TUNNEL_TSO_OFFLOAD)}
     )
 
 

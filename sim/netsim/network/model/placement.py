@@ -11,7 +11,7 @@ from netsim.network.model.ranking import NodeRanking
 from netsim.scenario.schema.services import ServiceSpec
 
 
-class InitialPlacer(NodeRanking):
+class InitialTaskPlacer(NodeRanking):
     """A scheduler that places services one at a time and reports tasks that fit nowhere."""
 
     def __init__(self, nodes: Iterable[SwarmNode], problems: ModelProblems) -> None:

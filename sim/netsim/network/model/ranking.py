@@ -24,7 +24,7 @@ from netsim.scenario.schema.services import ServiceSpec
 NANO_CPUS_PER_CPU = 10**9
 
 
-class FilterReason(StrEnum):
+class NodeRejectionReason(StrEnum):
     """The reason why a node cannot take a task.
 
     The texts and their order are those of swarmkit's manager/scheduler/pipeline.go.
@@ -39,12 +39,12 @@ class FilterReason(StrEnum):
     def format_for(self, node_count: int) -> str:
         """Return SwarmKit's explanation for a number of nodes that fail this filter."""
         nodes = f"{node_count} node{'' if node_count == 1 else 's'}"
-        if self is FilterReason.READY:
+        if self is NodeRejectionReason.READY:
             return f"{nodes} {self}"
-        return str(self) if self is FilterReason.REPLICAS else f"{self} on {nodes}"
+        return str(self) if self is NodeRejectionReason.REPLICAS else f"{self} on {nodes}"
 
 
-FILTER_ORDER = {reason: k for k, reason in enumerate(FilterReason)}
+NODE_FILTER_ORDER = {reason: k for k, reason in enumerate(NodeRejectionReason)}
 
 
 class TaskRequirements(NamedTuple):
@@ -89,17 +89,17 @@ class NodeRanking:
 
     def filter_reason(
         self, node: SwarmNode, service: ServiceSpec, tasks_by_node: Mapping[str, int]
-    ) -> FilterReason | None:
+    ) -> NodeRejectionReason | None:
         """Return why an eligible node cannot take one more task, or None if it can."""
         if self.missing_resource(node, service):
-            return FilterReason.RESOURCES
+            return NodeRejectionReason.RESOURCES
         if any(
             self.host_ports[(node.name, *port)] for port in self._requirements(service).host_ports
         ):
-            return FilterReason.PORT
+            return NodeRejectionReason.PORT
         max_replicas = service.placement.max_replicas_per_node
         return (
-            FilterReason.REPLICAS
+            NodeRejectionReason.REPLICAS
             if max_replicas and tasks_by_node[node.name] >= max_replicas
             else None
         )
@@ -143,22 +143,23 @@ class NodeRanking:
         Returns:
             SwarmKit's error text, which counts the nodes by the first filter that they fail.
         """
-        reasons: Counter[FilterReason] = Counter()
+        reasons: Counter[NodeRejectionReason] = Counter()
         for node in self.nodes if nodes is None else nodes:
             reason = (
-                FilterReason.READY
+                NodeRejectionReason.READY
                 if not ready(node)
                 else self.filter_reason(node, service, tasks_by_node)
             )
-            if reason not in (FilterReason.READY, FilterReason.RESOURCES) and not meets_constraints(
-                node, service
-            ):
-                reason = FilterReason.CONSTRAINTS
+            if reason not in (
+                NodeRejectionReason.READY,
+                NodeRejectionReason.RESOURCES,
+            ) and not meets_constraints(node, service):
+                reason = NodeRejectionReason.CONSTRAINTS
             if reason is not None:
                 reasons[reason] += 1
         details = "; ".join(
             reason.format_for(reasons[reason])
-            for reason in sorted(reasons, key=lambda r: (-reasons[r], FILTER_ORDER[r]))
+            for reason in sorted(reasons, key=lambda r: (-reasons[r], NODE_FILTER_ORDER[r]))
         )
         return f"no suitable node ({details})" if details else "no suitable node"
 

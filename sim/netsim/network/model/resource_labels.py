@@ -5,9 +5,16 @@ from __future__ import annotations
 import re
 
 from netsim.core.messages import Message, message
-from netsim.network.model.fabric import BACKPLANE, DOWN, UP, WAN
+from netsim.network.model.fabric import (
+    BACKPLANE_RESOURCE_NAME,
+    DIRECTION_DOWNLINK,
+    DIRECTION_UPLINK,
+    DIRECTION_WAN,
+)
 
-_SWITCH_LINK_PATTERN = re.compile(rf"switch/(?P<domain>.+)\.(?P<direction>{UP}|{DOWN}|{WAN})\d*")
+_SWITCH_LINK_PATTERN = re.compile(
+    rf"switch/(?P<domain>.+)\.(?P<direction>{DIRECTION_UPLINK}|{DIRECTION_DOWNLINK}|{DIRECTION_WAN})\d*"
+)
 
 
 def resource_label(name: str) -> Message:
@@ -21,7 +28,7 @@ def resource_label(name: str) -> Message:
         A name of unknown form is its own label.
     """
     owner, _, device = name.partition("/")
-    if name == BACKPLANE:
+    if name == BACKPLANE_RESOURCE_NAME:
         return message("resource.backplane")
     if link := _SWITCH_LINK_PATTERN.fullmatch(name):
         return message("resource.switch_link", domain=link["domain"], direction=link["direction"])

@@ -11,7 +11,7 @@ from netsim.scenario.engine_versions import get_engine_value
 
 
 @dataclass(frozen=True, slots=True)
-class SwarmTable:
+class SwarmConstants:
     """Constants of SwarmKit, memberlist and dockerd. `data/swarm.yaml` documents each field."""
 
     heartbeat_epsilon_ps: int
@@ -139,7 +139,7 @@ class DockerdBehavior:
 
 
 @cache
-def dockerd_behavior(engine_version: str) -> DockerdBehavior:
+def get_dockerd_behavior(engine_version: str) -> DockerdBehavior:
     """Return the behavior of a Docker Engine version, such as "27.3"."""
     work = [
         round(get_engine_value(f"{name}_work_s", engine_version) * PS_PER_S)
@@ -150,8 +150,8 @@ def dockerd_behavior(engine_version: str) -> DockerdBehavior:
 
 
 @cache
-def swarm_table() -> SwarmTable:
+def load_swarm_constants() -> SwarmConstants:
     """Load the control plane's constants from `data/swarm.yaml`."""
     constants = extract_values(load_data_table("swarm.yaml"))
 
-    return SwarmTable(**constants)
+    return SwarmConstants(**constants)

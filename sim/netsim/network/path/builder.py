@@ -7,10 +7,24 @@ from enum import Enum
 from itertools import takewhile
 
 from netsim.network.drivers.registry import header_bytes_by_stage
-from netsim.network.linux.host_profile import COMPANION_STAGES, StageCost
-from netsim.network.model.entities import OUTSIDE, Model, NetworkPlan, SwarmNode, nic_tx_resource
-from netsim.network.model.fabric import BACKPLANE, DOWN, UP, WAN, fabric_port_name, rack_of, site_of
-from netsim.network.model.mtu_checks import pmtu_black_hole_bytes
+from netsim.network.linux.host_profile import FOLLOW_UP_STAGE_RULES, StageCost
+from netsim.network.model.entities import (
+    OUTSIDE_ENDPOINT,
+    DeployedNetwork,
+    Model,
+    SwarmNode,
+    nic_tx_resource,
+)
+from netsim.network.model.fabric import (
+    BACKPLANE_RESOURCE_NAME,
+    DIRECTION_DOWNLINK,
+    DIRECTION_UPLINK,
+    DIRECTION_WAN,
+    fabric_port_name,
+    rack_of,
+    site_of,
+)
+from netsim.network.model.mtu_checks import pmtu_black_hole_threshold_bytes
 from netsim.network.path.stage import PacketPath, PacketStage, StageContext
 
 #: IPv4 header 20, TCP header 20, timestamps 12 (RFC 7323), per wire packet.
@@ -25,19 +39,19 @@ IP_HEADER_BYTES = 20  # IPv4 header without options (RFC 791)
 SEGMENTS_PER_ACK = 2
 #: The offloads that a NIC needs to segment, and to merge, TCP packets.
 TSO_OFFLOADS, GRO_OFFLOADS = {"tso", "tx-checksum"}, {"gro", "rx-checksum"}
-WAKE_STAGE = "core.wake"  # A pure delay that uses no CPU time.
+CPU_WAKEUP_STAGE = "core.wake"  # A pure delay that uses no CPU time.
 ENCAP_STAGES = ("vxlan.encap", "geneve.encap")
 #: Tunnel devices apply GRO to the inner packets regardless of the NIC's offloads (gro_cells_receive
 #: in vxlan_rcv and geneve_rx).
 DECAP_STAGES = ("vxlan.decap", "geneve.decap")
 #: The receive stages of a packet for the node's own network namespace.
 HOST_RECEIVE_STAGES = ("nic.rx", "ip.recv")
-ACK_STAGE = "tcp.ack"
-SOCKET_STAGE = "tcp.socket"
-SEND_HEADER_BYTES = {"tcp.send": TCP_IP_HEADER_BYTES, "udp.send": UDP_IP_HEADER_BYTES}
+TCP_ACK_STAGE = "tcp.ack"
+SOCKET_CREATION_STAGE = "tcp.socket"
+HEADER_BYTES_BY_SEND_STAGE = {"tcp.send": TCP_IP_HEADER_BYTES, "udp.send": UDP_IP_HEADER_BYTES}
 
 
-class GuestDelivery(Enum):
+class VmToVmSegmentation(Enum):
     """The form in which a virtual switch passes a GSO skb between two guests of a hypervisor."""
 
     UNSEGMENTED = "unsegmented"
@@ -51,7 +65,7 @@ class PathBuilder:
         self,
         model: Model,
         mtu_bytes: int = 0,
-        plan: NetworkPlan | None = None,
+        plan: DeployedNetwork | None = None,
         *,
         udp: bool = False,
         is_new: bool = False,
@@ -80,7 +94,7 @@ class PathBuilder:
         self.fragment_mtu_bytes = 0
         self.uses_lro = False
         self.is_segmented = False  # Whether each wire packet is currently a separate skb.
-        self.guest_delivery: GuestDelivery | None = None
+        self.guest_delivery: VmToVmSegmentation | None = None
         self.packets_per_rx_batch = 0
         self.tsq_limit_bytes = 0
 
@@ -102,8 +116,10 @@ class PathBuilder:
             is_destination: Whether an application on this node reads the packet.
         """
         last_receive_stage = "nic.rx" if node.hypervisor_nic is None else "vhost"
-        for name in _with_companion_stages(node, names):
-            if name == WAKE_STAGE:  # A plug-in driver can pass packets to a user-space process.
+        for name in _insert_follow_up_stages(node, names):
+            if (
+                name == CPU_WAKEUP_STAGE
+            ):  # A plug-in driver can pass packets to a user-space process.
                 self.add_profile_delay(node, name)
                 continue
             if name == "nic.xmit":
@@ -112,7 +128,7 @@ class PathBuilder:
                 self._segment_without_tso(node, context)
             if name == "nic.rx":
                 is_for_host = names == HOST_RECEIVE_STAGES and "lro" in node.nic.offloads
-                self.uses_lro = is_for_host and not is_forwarding(self.model, node)
+                self.uses_lro = is_for_host and not is_node_forwarding_packets(self.model, node)
             cost = self._adjust_for_virtual_switch(
                 self._stage_cost(node, name, is_destination=is_destination), node, name
             )
@@ -126,7 +142,7 @@ class PathBuilder:
                     cost.fixed_ps,
                     cost.per_packet_ps,
                     cost.per_byte_fs,
-                    added_bytes(name),
+                    header_bytes_added_by_stage(name),
                     selects_backend=name == "ipvs.new" or (self.udp and name == "ipvs.hit"),
                     max_payload_bytes=self._take_receive_limit(node) if name == "nic.rx" else None,
                     per_core_ppt=cost.per_core_ppt if is_softirq else 0,
@@ -196,7 +212,7 @@ class PathBuilder:
             self._current_header_bytes() + ETHERNET_OVERHEAD_BYTES,
             self.mss_bytes,
         )
-        black_hole_bytes = None if self.udp else pmtu_black_hole_bytes(plan, node)
+        black_hole_bytes = None if self.udp else pmtu_black_hole_threshold_bytes(plan, node)
         if black_hole_bytes is not None:
             payload_bytes = self.black_hole_bytes = min(
                 payload_bytes, black_hole_bytes - self.header_bytes
@@ -266,12 +282,12 @@ class PathBuilder:
         packets.
         """
         if (
-            self.guest_delivery is GuestDelivery.UNSEGMENTED
+            self.guest_delivery is VmToVmSegmentation.UNSEGMENTED
             and name == "nic.rx"
             and set(node.nic.offloads) >= GRO_OFFLOADS
         ):
             return replace(cost, fixed_ps=cost.fixed_ps + cost.per_packet_ps, per_packet_ps=0)
-        if self.guest_delivery is GuestDelivery.SEGMENTED and name == "vhost":
+        if self.guest_delivery is VmToVmSegmentation.SEGMENTED and name == "vhost":
             return replace(cost, fixed_ps=0, per_packet_ps=cost.fixed_ps + cost.per_packet_ps)
         return cost
 
@@ -328,8 +344,8 @@ class PathBuilder:
     def send(self, node: SwarmNode, *names: str) -> PathBuilder:
         """Add the send system call, and the given stages, which run in the sender's thread."""
         socket = (
-            (SOCKET_STAGE,)
-            if self.creates_socket and node.profile.cost(SOCKET_STAGE).has_cost
+            (SOCKET_CREATION_STAGE,)
+            if self.creates_socket and node.profile.cost(SOCKET_CREATION_STAGE).has_cost
             else ()
         )
         return self.add_cpu_stages(
@@ -347,7 +363,7 @@ class PathBuilder:
         TCP acknowledges every second segment, or a merged skb immediately, on the CPU that received
         it (RFC 9293, 3.8.6.3; __tcp_ack_snd_check in net/ipv4/tcp_input.c).
         """
-        cost = node.profile.cost(ACK_STAGE)
+        cost = node.profile.cost(TCP_ACK_STAGE)
         if self.udp or not cost.has_cost:
             return self
         passed = [node.profile.cost("nic.xmit" if name == "nic.rx" else name) for name in names]
@@ -357,7 +373,7 @@ class PathBuilder:
             fixed, packet = 0, packet + fixed // SEGMENTS_PER_ACK
         self.stages.append(
             PacketStage(
-                ACK_STAGE,
+                TCP_ACK_STAGE,
                 node.name,
                 StageContext.SOFTIRQ,
                 node.cpu_resource,
@@ -370,7 +386,7 @@ class PathBuilder:
 
     def deliver(self, node: SwarmNode) -> PathBuilder:
         """Add the wakeup of the receiving thread and its read system call."""
-        self.add_profile_delay(node, WAKE_STAGE)
+        self.add_profile_delay(node, CPU_WAKEUP_STAGE)
         return self.add_cpu_stages(
             node, StageContext.THREAD, "udp.recv" if self.udp else "tcp.recv", is_destination=True
         )
@@ -453,7 +469,9 @@ class PathBuilder:
             and source.machine == target.machine
         ):
             self.guest_delivery = (
-                GuestDelivery.SEGMENTED if self.is_segmented else GuestDelivery.UNSEGMENTED
+                VmToVmSegmentation.SEGMENTED
+                if self.is_segmented
+                else VmToVmSegmentation.UNSEGMENTED
             )
             return self  # The hypervisor's virtual switch connects them.
         self.guest_delivery = None
@@ -462,24 +480,28 @@ class PathBuilder:
                 source.machine, "nic.tx", nic_tx_resource(source.machine, source.hypervisor_nic)
             )
         if fabric.rate is not None:
-            self.add_link(BACKPLANE.rpartition("/")[2], "switch", BACKPLANE)
+            self.add_link(
+                BACKPLANE_RESOURCE_NAME.rpartition("/")[2], "switch", BACKPLANE_RESOURCE_NAME
+            )
         source_rack, target_rack = (
             None if node is None else rack_of(model, node) for node in (source, target)
         )
         crosses_spine = fabric.leaf_spine is not None and source_rack != target_rack
         if crosses_spine and source_rack is not None:
             self._add_fabric_port(
-                source_rack, UP, fabric.leaf_spine.spines if fabric.leaf_spine else 1
+                source_rack, DIRECTION_UPLINK, fabric.leaf_spine.spines if fabric.leaf_spine else 1
             )
         if fabric.wan is not None and source is not None and target is not None:
             site = site_of(model, source)
             if site != site_of(model, target):
-                self._add_fabric_port(site, WAN, 1).add_delay(
+                self._add_fabric_port(site, DIRECTION_WAN, 1).add_delay(
                     site, "wire", fabric.wan.get_one_way_latency_ps(site, site_of(model, target))
                 )
         if crosses_spine and target_rack is not None:
             self._add_fabric_port(
-                target_rack, DOWN, fabric.leaf_spine.spines if fabric.leaf_spine else 1
+                target_rack,
+                DIRECTION_DOWNLINK,
+                fabric.leaf_spine.spines if fabric.leaf_spine else 1,
             )
         if target is not None and target.hypervisor_nic is not None:
             self.add_link(target.machine, "switch", f"switch/{target.machine}")
@@ -487,7 +509,7 @@ class PathBuilder:
         return self
 
     def _add_fabric_port(self, rack_or_site: str, direction: str, link_count: int) -> PathBuilder:
-        suffix = "1" if direction != WAN and link_count == 1 else ""
+        suffix = "1" if direction != DIRECTION_WAN and link_count == 1 else ""
         self.add_link(
             f"{rack_or_site}.{direction}",
             "switch",
@@ -499,8 +521,8 @@ class PathBuilder:
     def from_outside(self, node: SwarmNode) -> PathBuilder:
         """Add the path from an external host to a node: half the RTT, then the fabric."""
         self.add_delay(
-            OUTSIDE,
-            OUTSIDE,
+            OUTSIDE_ENDPOINT,
+            OUTSIDE_ENDPOINT,
             self.model.outside.rtt // 2,
             self.header_bytes + ETHERNET_OVERHEAD_BYTES,
         )
@@ -509,13 +531,13 @@ class PathBuilder:
     def to_outside(self, node: SwarmNode) -> PathBuilder:
         """Add the path from a node's NIC to an external host."""
         self.leave_node(node).cross_fabric(node, None).add_link(
-            OUTSIDE, "switch", f"switch/{OUTSIDE}"
+            OUTSIDE_ENDPOINT, "switch", f"switch/{OUTSIDE_ENDPOINT}"
         )
-        self.add_delay(OUTSIDE, "wire", self.model.fabric.latency)
-        return self.add_delay(OUTSIDE, OUTSIDE, self.model.outside.rtt // 2)
+        self.add_delay(OUTSIDE_ENDPOINT, "wire", self.model.fabric.latency)
+        return self.add_delay(OUTSIDE_ENDPOINT, OUTSIDE_ENDPOINT, self.model.outside.rtt // 2)
 
 
-def is_forwarding(model: Model, node: SwarmNode) -> bool:
+def is_node_forwarding_packets(model: Model, node: SwarmNode) -> bool:
     """Return whether a node forwards packets, for the routing mesh or for its containers.
 
     Forwarding turns off LRO (dev_disable_lro in net/core/dev.c).
@@ -527,11 +549,11 @@ def is_forwarding(model: Model, node: SwarmNode) -> bool:
     )
 
 
-def _with_companion_stages(node: SwarmNode, names: tuple[str, ...]) -> list[str]:
+def _insert_follow_up_stages(node: SwarmNode, names: tuple[str, ...]) -> list[str]:
     """Return the stages, each followed by the companion stages that apply on this node."""
     companions = {
         stage: after
-        for stage, (after, guests) in COMPANION_STAGES.items()
+        for stage, (after, guests) in FOLLOW_UP_STAGE_RULES.items()
         if (node.hypervisor_nic is not None if guests else node.profile.cost(stage).has_cost)
     }
     return [
@@ -541,10 +563,10 @@ def _with_companion_stages(node: SwarmNode, names: tuple[str, ...]) -> list[str]
     ]
 
 
-def added_bytes(stage: str) -> int:
+def header_bytes_added_by_stage(stage: str) -> int:
     """Return the header bytes that a stage adds to each wire packet (negative: removes)."""
-    if stage in SEND_HEADER_BYTES:
-        return SEND_HEADER_BYTES[stage]
+    if stage in HEADER_BYTES_BY_SEND_STAGE:
+        return HEADER_BYTES_BY_SEND_STAGE[stage]
     if stage == "nic.rx":
         return -ETHERNET_OVERHEAD_BYTES
     return header_bytes_by_stage().get(stage, 0)

@@ -13,18 +13,18 @@ from functools import cache
 from typing import NamedTuple
 
 from netsim.core.data_files import extract_values, load_data_table
-from netsim.network.model.entities import OUTSIDE, Model, Task
+from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model, Task
 from netsim.network.path.reachability import Reachability
 from netsim.scenario.engine_versions import get_engine_value
 from netsim.scenario.schema.work import NODE_SEPARATOR
 
 #: A record limit that no name reaches.
-UNLIMITED_RECORDS = 1 << 62
+UNLIMITED_RECORD_COUNT = 1 << 62
 #: The values of `Reachability.kind` for which the client already has an address.
-KINDS_WITHOUT_LOOKUP = ("loopback", "host", "node", "own", "proxy")
+REACHABILITY_KINDS_WITHOUT_DNS = ("loopback", "host", "node", "own", "proxy")
 
 
-class DnsTable(NamedTuple):
+class DnsConstants(NamedTuple):
     """Timeouts and message sizes of DNS. `data/dns.yaml` documents each field."""
 
     ttl_ps: int
@@ -51,9 +51,9 @@ def is_resolved_by_name(reachability: Reachability) -> bool:
 
 
 @cache
-def dns_table() -> DnsTable:
+def load_dns_constants() -> DnsConstants:
     """Load the DNS constants from `data/dns.yaml`."""
-    return DnsTable(**extract_values(load_data_table("dns.yaml")))
+    return DnsConstants(**extract_values(load_data_table("dns.yaml")))
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,7 +77,7 @@ class DnsLookup:
     unknown_name_ps: int = 0
 
 
-class LookupCost(NamedTuple):
+class DnsLookupCost(NamedTuple):
     """The time that one DNS lookup takes.
 
     Attributes:
@@ -98,7 +98,7 @@ class LookupCost(NamedTuple):
     race_ppb: int = 0
 
 
-def plan_lookup(
+def plan_dns_lookup(
     model: Model, reachability: Reachability, src: str, target: str
 ) -> DnsLookup | None:
     """Work out how a client resolves its target.
@@ -114,23 +114,23 @@ def plan_lookup(
     """
     name = target.partition(":")[0]
     if (
-        src == OUTSIDE
+        src == OUTSIDE_ENDPOINT
         or name in model.nodes
         or NODE_SEPARATOR in target
-        or reachability.kind in KINDS_WITHOUT_LOOKUP
+        or reachability.kind in REACHABILITY_KINDS_WITHOUT_DNS
     ):
         return None
-    if reachability.kind in ("nat", "routed") and name != OUTSIDE:
+    if reachability.kind in ("nat", "routed") and name != OUTSIDE_ENDPOINT:
         return None  # A host-network process is called by its node's address.
-    upstream_ps = model.outside.rtt if name == OUTSIDE else 0
+    upstream_ps = model.outside.rtt if name == OUTSIDE_ENDPOINT else 0
     if src not in model.tasks:
         return (
             DnsLookup(src, uses_embedded_dns=False, upstream_ps=upstream_ps)
             if upstream_ps
             else None
         )
-    source, max_records = model.tasks[src], dns_table().max_udp_records(name)
-    if name == OUTSIDE:
+    source, max_records = model.tasks[src], load_dns_constants().max_udp_records(name)
+    if name == OUTSIDE_ENDPOINT:
         has_dns = any(model.networks[network].driver.has_dns for network in source.networks)
         return DnsLookup(source.node.name, has_dns, upstream_ps, max_records)
     if not model.networks[reachability.network].driver.has_dns:
@@ -157,15 +157,17 @@ def _unknown_name_delay_ps(model: Model, source: Task) -> int:
     silent = (
         get_engine_value("unknown_name", model.scenario.release(source.node.group)) == "silence"
     )
-    return dns_table().tries * dns_table().retry_ps if silent else 0
+    return load_dns_constants().tries * load_dns_constants().retry_ps if silent else 0
 
 
-def lookup_cost(model: Model, lookup: DnsLookup, records: int | None = None) -> LookupCost:
+def compute_dns_lookup_cost(
+    model: Model, lookup: DnsLookup, records: int | None = None
+) -> DnsLookupCost:
     """Compute the time of a lookup.
 
     Args:
         model: The swarm.
-        lookup: The lookup, from `plan_lookup`.
+        lookup: The lookup, from `plan_dns_lookup`.
         records: The number of records in the response. Defaults to the initial number.
     """
     records = lookup.record_count if records is None else records
@@ -174,7 +176,7 @@ def lookup_cost(model: Model, lookup: DnsLookup, records: int | None = None) -> 
     queries = 2 if lookup.uses_embedded_dns and records > lookup.max_udp_records else 1
     # With the embedded server, both dockerd and the client have to wake up.
     wakes = (2 if lookup.uses_embedded_dns else 1) * queries
-    return LookupCost(
+    return DnsLookupCost(
         query.fixed_ps * queries,
         tcp.fixed_ps * (queries - 1),
         (answer.fixed_ps + answer.per_packet_ps * records) * queries

@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Iterable
 from enum import Enum
 
-from netsim.network.drivers.gateway import gateway_network
-from netsim.network.model.entities import OUTSIDE, Model
+from netsim.network.drivers.gateway import choose_gateway_network
+from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model
 from netsim.network.path.reachability import (
     UnreachableError,
     can_publish_ports,
@@ -22,7 +22,7 @@ from netsim.network.path.reachability import (
 from netsim.scenario.schema.attachments import get_gateway_priority
 
 
-class NetworkSelector(Enum):
+class NetworkSelectionMethod(Enum):
     """The mechanism that decides through which network a source reaches a target."""
 
     FIXED = 0  # The network never changes.
@@ -31,28 +31,32 @@ class NetworkSelector(Enum):
     PUBLISHED_PORT = 3  # The network of the target's default route.
 
 
-def network_selector(model: Model, src: str, target: str) -> NetworkSelector:
+def get_network_selection_method(model: Model, src: str, target: str) -> NetworkSelectionMethod:
     """Return the mechanism that selects the network from a task, node or "outside" to a target."""
     name = target.partition(":")[0]
-    if src == OUTSIDE:
+    if src == OUTSIDE_ENDPOINT:
         return (
-            NetworkSelector.PUBLISHED_PORT
+            NetworkSelectionMethod.PUBLISHED_PORT
             if name in model.containers and model.ports_of(name)
-            else NetworkSelector.FIXED
+            else NetworkSelectionMethod.FIXED
         )
     if src not in model.tasks or name == src:
-        return NetworkSelector.FIXED
+        return NetworkSelectionMethod.FIXED
     endpoint = strip_tasks_prefix(model, name)
     if (
-        name == OUTSIDE
+        name == OUTSIDE_ENDPOINT
         or name in model.nodes
         or is_on_host_network(model, model.tasks[src], endpoint)
     ):
-        return NetworkSelector.DEFAULT_ROUTE if src in model.containers else NetworkSelector.FIXED
-    return NetworkSelector.DNS_NAME
+        return (
+            NetworkSelectionMethod.DEFAULT_ROUTE
+            if src in model.containers
+            else NetworkSelectionMethod.FIXED
+        )
+    return NetworkSelectionMethod.DNS_NAME
 
 
-def candidate_networks(model: Model, src: str, target: str) -> tuple[str, ...]:
+def list_networks_reaching_target(model: Model, src: str, target: str) -> tuple[str, ...]:
     """List every network through which a source reaches a target at some time during the run.
 
     Args:
@@ -72,19 +76,20 @@ def candidate_networks(model: Model, src: str, target: str) -> tuple[str, ...]:
         for operation in model.scenario.operations
     ):
         return (first,)
-    selector = network_selector(model, src, target)
-    if selector == NetworkSelector.DNS_NAME:
+    selector = get_network_selection_method(model, src, target)
+    if selector == NetworkSelectionMethod.DNS_NAME:
         networks: Iterable[str] = shared_networks(
             model, model.tasks[src], strip_tasks_prefix(model, target.partition(":")[0])
         )
-    elif selector == NetworkSelector.DEFAULT_ROUTE:
-        networks = _default_routes(model, src)
+    elif selector == NetworkSelectionMethod.DEFAULT_ROUTE:
+        networks = _default_route_networks_over_time(model, src)
     elif (
-        selector == NetworkSelector.PUBLISHED_PORT and model.networks[first].driver.publishes_ports
+        selector == NetworkSelectionMethod.PUBLISHED_PORT
+        and model.networks[first].driver.publishes_ports
     ):
         networks = (
             n
-            for n in _default_routes(model, target.partition(":")[0])
+            for n in _default_route_networks_over_time(model, target.partition(":")[0])
             if can_publish_ports(model, n)
         )
     else:
@@ -93,11 +98,13 @@ def candidate_networks(model: Model, src: str, target: str) -> tuple[str, ...]:
     return tuple(dict.fromkeys((first, *usable)))
 
 
-def default_route(model: Model, container: str, networks: Iterable[str]) -> str | None:
+def find_default_route_network(model: Model, container: str, networks: Iterable[str]) -> str | None:
     """Return the network of a container's default route while it is on the given networks."""
     # The task's own entries are used because they hold the gateway priority.
     known = (network for network in model.tasks[container].networks if network in set(networks))
-    return gateway_network((n, model.networks[n].spec, get_gateway_priority(n)) for n in known)
+    return choose_gateway_network(
+        (n, model.networks[n].spec, get_gateway_priority(n)) for n in known
+    )
 
 
 def initial_networks(model: Model, container: str) -> set[str]:
@@ -106,10 +113,10 @@ def initial_networks(model: Model, container: str) -> set[str]:
     return set(task.spec.networks or task.networks[:1] if task.service is None else task.networks)
 
 
-def _default_routes(model: Model, container: str) -> list[str]:
+def _default_route_networks_over_time(model: Model, container: str) -> list[str]:
     """Return the networks that hold a container's default route during the run, in time order."""
     attached = initial_networks(model, container)
-    routes = [default_route(model, container, attached)]
+    routes = [find_default_route_network(model, container, attached)]
     for operation in sorted(model.scenario.operations, key=lambda operation: operation.at):
         attached |= {
             network for name, network in (operation.connect or {}).items() if name == container
@@ -117,7 +124,7 @@ def _default_routes(model: Model, container: str) -> list[str]:
         attached -= {
             network for name, network in (operation.disconnect or {}).items() if name == container
         }
-        routes.append(default_route(model, container, attached))
+        routes.append(find_default_route_network(model, container, attached))
     return [network for network in dict.fromkeys(routes) if network is not None]
 
 

@@ -7,9 +7,9 @@ from dataclasses import dataclass, replace
 from netsim.core.errors import NetsimError
 from netsim.network.drivers.gateway import dns_search_order
 from netsim.network.model.entities import (
-    OUTSIDE,
+    OUTSIDE_ENDPOINT,
+    DeployedNetwork,
     Model,
-    NetworkPlan,
     PublishedPort,
     Task,
     cached_per_model,
@@ -20,7 +20,7 @@ from netsim.scenario.schema.attachments import get_gateway_priority
 from netsim.scenario.schema.work import LOCALHOST, NODE_SEPARATOR, TASKS_PREFIX
 
 #: The network of processes that run directly on a node.
-HOST = "host"
+HOST_NETWORK_NAME = "host"
 
 
 class UnreachableError(NetsimError, ValueError):
@@ -54,9 +54,9 @@ class Reachability:
     balancer: str | None
     candidates: tuple[str, ...]
     entry_nodes: tuple[str, ...] = ()
-    network: str = HOST
+    network: str = HOST_NETWORK_NAME
     requested_network: str = ""
-    egress_network: str = HOST
+    egress_network: str = HOST_NETWORK_NAME
 
 
 def strip_tasks_prefix(model: Model, name: str) -> str:
@@ -80,7 +80,7 @@ def resolve_target(
     Raises:
         UnreachableError: There is no path, or a name is unknown.
     """
-    reachability = _resolve(model, src, target, requested_network)
+    reachability = _resolve_reachability(model, src, target, requested_network)
     return (
         reachability
         if requested_network is None
@@ -88,35 +88,37 @@ def resolve_target(
     )
 
 
-def _resolve(model: Model, src: str, target: str, requested_network: str | None) -> Reachability:
+def _resolve_reachability(
+    model: Model, src: str, target: str, requested_network: str | None
+) -> Reachability:
     name, _, port = target.partition(":")
     port, _, node = port.partition(NODE_SEPARATOR)
     if port and name in model.nodes:
         endpoint = find_port_owner(model.scenario, target)
         if endpoint is None:
             raise UnreachableError(f"port {port} is not published on {name}")
-        return _to_node_port(model, src, endpoint, port, name, requested_network)
+        return _resolve_node_port(model, src, endpoint, port, name, requested_network)
     if node:
-        return _to_node_port(model, src, name, port, node, requested_network)
-    if src == OUTSIDE:
-        return _from_outside(model, name, port, requested_network)
+        return _resolve_node_port(model, src, name, port, node, requested_network)
+    if src == OUTSIDE_ENDPOINT:
+        return _resolve_from_outside(model, name, port, requested_network)
     if src in model.nodes:
-        return _from_node(model, src, name, port)
+        return _resolve_from_node(model, src, name, port)
     if src not in model.tasks:
         raise _unknown_name_error(model, src)
     source = model.tasks[src]
-    if name == OUTSIDE or name in model.nodes:
-        return _to_underlay(model, source, name, requested_network)
+    if name == OUTSIDE_ENDPOINT or name in model.nodes:
+        return _resolve_container_to_underlay(model, source, name, requested_network)
     endpoint = strip_tasks_prefix(model, name)
     _require_known_name(model, endpoint)
     if name == src:
         return Reachability("loopback", None, (src,))
-    return _through_shared_network(
+    return _resolve_through_shared_network(
         model, source, endpoint, requested_network, use_vip=endpoint == name
     )
 
 
-def _to_node_port(
+def _resolve_node_port(
     model: Model, src: str, name: str, port: str, node: str, requested_network: str | None
 ) -> Reachability:
     """Resolve a published port at the address of a specific node."""
@@ -125,29 +127,31 @@ def _to_node_port(
     if published is None or (published.mode == "host" and not local):
         raise UnreachableError(f"port {port} is not published on {node}")
     egress = (
-        _to_underlay(model, model.tasks[src], node, requested_network)
+        _resolve_container_to_underlay(model, model.tasks[src], node, requested_network)
         if src in model.tasks
         else None
     )
-    egress_network = HOST if egress is None else egress.network
+    egress_network = HOST_NETWORK_NAME if egress is None else egress.network
     is_own_node = node in (src, model.tasks[src].node.name if src in model.tasks else "")
     if published.mode == "ingress":
         kind, entry_nodes = ("vip", ()) if is_own_node else ("ingress", (node,))
         return Reachability(
             kind,
             "ipvs",
-            _newest_first(tasks),
+            _task_names_newest_first(tasks),
             entry_nodes,
             model.ingress_network,
             egress_network=egress_network,
         )
     network, names = (
-        _publishing_network(model, local, requested_network if src == OUTSIDE else None),
+        _find_port_publishing_network(
+            model, local, requested_network if src == OUTSIDE_ENDPOINT else None
+        ),
         tuple(task.name for task in local),
     )
     if network is None:
         raise _no_publishing_network_error(name)
-    if is_own_node and network == HOST:
+    if is_own_node and network == HOST_NETWORK_NAME:
         return Reachability(
             "loopback" if egress is None else egress.kind, None, names, (), egress_network
         )
@@ -156,27 +160,31 @@ def _to_node_port(
     )
 
 
-def _from_outside(
+def _resolve_from_outside(
     model: Model, name: str, port: str, requested_network: str | None = None
 ) -> Reachability:
     if name in model.nodes:
         return Reachability("direct", None, (name,))
-    if name == OUTSIDE:
+    if name == OUTSIDE_ENDPOINT:
         raise UnreachableError('the source and the target cannot both be "outside"')
     _require_known_name(model, name)
     tasks = _tasks_named(model, name)
     reachability = _find_published_port(model, name, port)
     if reachability is not None and reachability.mode == "ingress":
         return Reachability(
-            "ingress", "ipvs", _newest_first(tasks), model.entry_nodes(), model.ingress_network
+            "ingress",
+            "ipvs",
+            _task_names_newest_first(tasks),
+            model.entry_nodes(),
+            model.ingress_network,
         )
     # The service has no task, so nothing listens on the port.
     if reachability is not None and not tasks:
-        return Reachability("host", None, (), (), HOST)
+        return Reachability("host", None, (), (), HOST_NETWORK_NAME)
     network = (
-        _publishing_network(model, tasks, requested_network)
+        _find_port_publishing_network(model, tasks, requested_network)
         if reachability is not None
-        else _exposed_network(model, tasks)
+        else _find_externally_reachable_network(model, tasks)
     )
     if network is None:
         raise (
@@ -185,7 +193,9 @@ def _from_outside(
     plan = model.networks[network]
     # A macvlan or ipvlan address is reachable on any node, a published port only on entry nodes.
     entries = set(
-        model.nodes if plan.driver.is_on_underlay and network != HOST else model.entry_nodes()
+        model.nodes
+        if plan.driver.is_on_underlay and network != HOST_NETWORK_NAME
+        else model.entry_nodes()
     )
     local = Reachability(
         "host", None, tuple(task.name for task in tasks if task.node.name in entries), (), network
@@ -205,10 +215,11 @@ def _from_outside(
 def uses_node_address(model: Model, reachability: Reachability) -> bool:
     """Return whether clients connect to a node's address, which sends RST if nothing listens."""
     publishes = (
-        reachability.network != HOST and model.networks[reachability.network].driver.publishes_ports
+        reachability.network != HOST_NETWORK_NAME
+        and model.networks[reachability.network].driver.publishes_ports
     )
     return reachability.kind in ("host", "own", "proxy") and (
-        reachability.network == HOST or publishes
+        reachability.network == HOST_NETWORK_NAME or publishes
     )
 
 
@@ -216,7 +227,7 @@ def _find_published_port(model: Model, endpoint: str, port: str) -> PublishedPor
     return next((p for p in model.ports_of(endpoint) if not port or str(p.published) == port), None)
 
 
-def _publishing_network(
+def _find_port_publishing_network(
     model: Model, tasks: list[Task], requested_network: str | None = None
 ) -> str | None:
     """Return the network that forwards the tasks' host-mode ports, if there is one.
@@ -228,7 +239,7 @@ def _publishing_network(
         gateway = requested_network or task.gateway_network
         if gateway is not None and can_publish_ports(model, gateway):
             return gateway
-    return _exposed_network(model, tasks)
+    return _find_externally_reachable_network(model, tasks)
 
 
 def can_publish_ports(model: Model, network: str) -> bool:
@@ -237,7 +248,7 @@ def can_publish_ports(model: Model, network: str) -> bool:
     return plan.driver.publishes_ports and not plan.spec.internal
 
 
-def _exposed_network(model: Model, tasks: list[Task]) -> str | None:
+def _find_externally_reachable_network(model: Model, tasks: list[Task]) -> str | None:
     """Return the network on which the tasks are reachable without a published port, if any."""
     for name in tasks[0].networks if tasks else ():
         plan = model.networks[name]
@@ -250,7 +261,7 @@ def _exposed_network(model: Model, tasks: list[Task]) -> str | None:
     return None
 
 
-def _is_vlan_routed(model: Model, plan: NetworkPlan) -> bool:
+def _is_vlan_routed(model: Model, plan: DeployedNetwork) -> bool:
     """Return whether the fabric routes the network's VLAN. Untagged networks are always routed."""
     number = plan.driver.vlan(plan.spec)
     vlans = model.fabric.vlans
@@ -262,58 +273,58 @@ def _tasks_named(model: Model, name: str) -> list[Task]:
     return [model.tasks[name]] if name in model.tasks else model.tasks_of(name)
 
 
-def _from_node(model: Model, src: str, name: str, port: str) -> Reachability:
-    if name == OUTSIDE or name in model.nodes:
+def _resolve_from_node(model: Model, src: str, name: str, port: str) -> Reachability:
+    if name == OUTSIDE_ENDPOINT or name in model.nodes:
         return Reachability("loopback" if name == src else "direct", None, (name,))
     if name == LOCALHOST:
-        return _node_to_localhost(model, src, port)
+        return _resolve_node_to_localhost(model, src, port)
     _require_known_name(model, name)
     tasks = _tasks_named(model, name)
     local = [task for task in tasks if task.node.name == src]
     reachability = _find_published_port(model, name, port) if port else None
     if reachability is not None and reachability.mode == "ingress":
-        return _node_to_mesh(model, tasks)
+        return _resolve_node_to_routing_mesh(model, tasks)
     if local:
         return (
-            _node_to_local_tasks(model, src, local)
+            _resolve_node_to_local_tasks(model, src, local)
             if reachability is None
-            else _node_to_published(model, local)
+            else _resolve_node_to_host_mode_port(model, local)
         )
     network = (
-        _publishing_network(model, tasks)
+        _find_port_publishing_network(model, tasks)
         if reachability is not None
-        else _exposed_network(model, tasks)
+        else _find_externally_reachable_network(model, tasks)
     )
     if network is not None:
         return Reachability("host", None, tuple(task.name for task in tasks), (), network)
     raise _unpublished_error(model, name)
 
 
-def _node_to_mesh(model: Model, tasks: list[Task]) -> Reachability:
+def _resolve_node_to_routing_mesh(model: Model, tasks: list[Task]) -> Reachability:
     """Resolve an ingress port for a process on the node itself.
 
     The OUTPUT chain has the same DNAT rule as PREROUTING. It also covers 127.0.0.1, because Docker
     sets route_localnet (daemon/libnetwork/service_linux.go).
     """
-    return Reachability("vip", "ipvs", _newest_first(tasks), (), model.ingress_network)
+    return Reachability("vip", "ipvs", _task_names_newest_first(tasks), (), model.ingress_network)
 
 
-def _node_to_published(model: Model, tasks: list[Task]) -> Reachability:
+def _resolve_node_to_host_mode_port(model: Model, tasks: list[Task]) -> Reachability:
     """Resolve a host-mode port for a process on the same node: DNAT in OUTPUT, then the bridge."""
-    network, names = _publishing_network(model, tasks), tuple(task.name for task in tasks)
-    if network == HOST:
+    network, names = _find_port_publishing_network(model, tasks), tuple(task.name for task in tasks)
+    if network == HOST_NETWORK_NAME:
         return Reachability("loopback", None, names)
     if network is None:
         raise _no_publishing_network_error(names[0])
     return Reachability("own", None, names, (), network)
 
 
-def _node_to_local_tasks(model: Model, src: str, tasks: list[Task]) -> Reachability:
+def _resolve_node_to_local_tasks(model: Model, src: str, tasks: list[Task]) -> Reachability:
     names = tuple(task.name for task in tasks)
     isolation = None
     for network in filter(None, dict.fromkeys((*tasks[0].networks, tasks[0].gateway_network))):
         plan = model.networks[network]
-        if network == HOST:
+        if network == HOST_NETWORK_NAME:
             return Reachability("loopback", None, names)
         isolation = plan.driver.host_isolation_reason(plan.spec) or isolation
         if plan.driver.publishes_ports and plan.driver.host_isolation_reason(plan.spec) is None:
@@ -325,16 +336,16 @@ def _node_to_local_tasks(model: Model, src: str, tasks: list[Task]) -> Reachabil
     )
 
 
-def _node_to_localhost(model: Model, src: str, port: str) -> Reachability:
+def _resolve_node_to_localhost(model: Model, src: str, port: str) -> Reachability:
     """Resolve 127.0.0.1 on a node. Ingress ports use DNAT, and host-mode ports docker-proxy."""
     for published in model.ports:
         if str(published.published) != port:
             continue
         if published.mode == "ingress":
-            return _node_to_mesh(model, model.tasks_of(published.endpoint))
+            return _resolve_node_to_routing_mesh(model, model.tasks_of(published.endpoint))
         tasks = [task for task in model.tasks_of(published.endpoint) if task.node.name == src]
-        network = _publishing_network(model, tasks)
-        if network == HOST:
+        network = _find_port_publishing_network(model, tasks)
+        if network == HOST_NETWORK_NAME:
             return Reachability("loopback", None, tuple(task.name for task in tasks))
         if network is not None and model.networks[network].driver.publishes_ports:
             return Reachability("proxy", None, tuple(task.name for task in tasks), (), network)
@@ -343,13 +354,13 @@ def _node_to_localhost(model: Model, src: str, port: str) -> Reachability:
     )
 
 
-def _to_underlay(
+def _resolve_container_to_underlay(
     model: Model, source: Task, name: str, requested_network: str | None = None
 ) -> Reachability:
     """Resolve the path from a container to a node or external host, along its default route."""
     gateway = requested_network or source.gateway_network
     if gateway is None and name == source.node.name:
-        gateway = _host_facing_bridge(model, source)
+        gateway = _find_bridge_to_own_node(model, source)
     if gateway is None:
         only = "a loopback interface" if "none" in source.networks else "internal networks"
         raise UnreachableError(f"{source.name} has no default route, because it has only {only}")
@@ -358,7 +369,7 @@ def _to_underlay(
         isolation = plan.driver.host_isolation_reason(plan.spec)
         if isolation is not None:
             raise UnreachableError(f"network {gateway} {isolation}")
-        if gateway == HOST:
+        if gateway == HOST_NETWORK_NAME:
             return Reachability("loopback", None, (name,))
     elif not _is_vlan_routed(model, plan):
         number = plan.driver.vlan(plan.spec)
@@ -368,7 +379,7 @@ def _to_underlay(
     return Reachability("nat" if nat else "routed", None, (name,), (), gateway)
 
 
-def _host_facing_bridge(model: Model, source: Task) -> str | None:
+def _find_bridge_to_own_node(model: Model, source: Task) -> str | None:
     """Return a bridge through which a container without a default route reaches its node.
 
     An internal bridge blocks only forwarding, so the node is reachable unless the bridge is
@@ -381,7 +392,7 @@ def _host_facing_bridge(model: Model, source: Task) -> str | None:
     return None
 
 
-def _to_host_network_task(
+def _resolve_host_network_task(
     model: Model, source: Task, name: str, tasks: list[Task], requested_network: str | None
 ) -> Reachability:
     """Resolve a task on the host network, which is reached at its node's address."""
@@ -391,17 +402,17 @@ def _to_host_network_task(
             f"name one of its tasks, such as {tasks[0].name}"
         )
     (task,) = tasks
-    reachability = _to_underlay(model, source, task.node.name, requested_network)
+    reachability = _resolve_container_to_underlay(model, source, task.node.name, requested_network)
     return Reachability(reachability.kind, None, (task.name,), (), reachability.network)
 
 
-def _through_shared_network(
+def _resolve_through_shared_network(
     model: Model, source: Task, name: str, requested_network: str | None, *, use_vip: bool
 ) -> Reachability:
     """Resolve a target for a container. `use_vip` is false for a `tasks.NAME` lookup."""
     tasks = _tasks_named(model, name)
     if is_on_host_network(model, source, name):
-        return _to_host_network_task(model, source, name, tasks, requested_network)
+        return _resolve_host_network_task(model, source, name, tasks, requested_network)
     shared = shared_networks(model, source, name)
     if not shared:
         raise UnreachableError(
@@ -425,7 +436,7 @@ def _through_shared_network(
         reachable = [task for task, isolation in attached if isolation is None]
         if reachable or not tasks:
             return known.setdefault(
-                key, _by_vip_or_direct(model, plan, name, reachable, use_vip=use_vip)
+                key, _resolve_vip_or_task_addresses(model, plan, name, reachable, use_vip=use_vip)
             )
         for _, isolation in attached[:1]:
             first_reason = first_reason or f"network {network} {isolation}"
@@ -435,14 +446,18 @@ def _through_shared_network(
 
 @cached_per_model
 def _reachability_cache(model: Model) -> dict[tuple[str, str, bool, str], Reachability]:
-    """Return the model's cache for the results of `_through_shared_network`."""
+    """Return the model's cache for the results of `_resolve_through_shared_network`."""
     return {}
 
 
 def is_on_host_network(model: Model, source: Task, name: str) -> bool:
     """Return whether the named target uses only the host network while the source does not."""
     tasks = _tasks_named(model, name)
-    return bool(tasks) and HOST not in source.networks and _networks_of(model, name) == {HOST}
+    return (
+        bool(tasks)
+        and HOST_NETWORK_NAME not in source.networks
+        and _networks_of(model, name) == {HOST_NETWORK_NAME}
+    )
 
 
 def shared_networks(model: Model, source: Task, name: str) -> list[str]:
@@ -457,17 +472,17 @@ def shared_networks(model: Model, source: Task, name: str) -> list[str]:
     return dns_search_order(attachments, is_swarm_mode=swarm)
 
 
-def _by_vip_or_direct(
-    model: Model, plan: NetworkPlan, name: str, tasks: list[Task], *, use_vip: bool
+def _resolve_vip_or_task_addresses(
+    model: Model, plan: DeployedNetwork, name: str, tasks: list[Task], *, use_vip: bool
 ) -> Reachability:
     """Reach a service at its VIP if it has one, and any other target at its own addresses."""
     service = model.scenario.services.get(name) if use_vip else None
     if service is not None and plan.driver.has_load_balancer and service.endpoint_mode == "vip":
-        return Reachability("vip", "ipvs", _newest_first(tasks), (), plan.name)
+        return Reachability("vip", "ipvs", _task_names_newest_first(tasks), (), plan.name)
     return Reachability("direct", None, tuple(task.name for task in tasks), (), plan.name)
 
 
-def _isolation_reason(model: Model, plan: NetworkPlan, *, same_node: bool) -> str | None:
+def _isolation_reason(model: Model, plan: DeployedNetwork, *, same_node: bool) -> str | None:
     """Explain why the driver or the fabric separates two endpoints, or return None."""
     isolation = plan.driver.isolation_reason(plan.spec, same_node=same_node)
     if (
@@ -502,7 +517,7 @@ def _networks_of_services(model: Model) -> dict[str, set[str]]:
     }
 
 
-def _newest_first(tasks: list[Task]) -> tuple[str, ...]:
+def _task_names_newest_first(tasks: list[Task]) -> tuple[str, ...]:
     """Return task names in IPVS order: it adds each backend at the head (see ip_vs_ctl.c)."""
     return tuple(task.name for task in reversed(tasks))
 
@@ -513,7 +528,9 @@ def _require_known_name(model: Model, name: str) -> None:
 
 
 def _unknown_name_error(model: Model, name: str) -> UnreachableError:
-    closest = find_closest_name(name, [OUTSIDE, *model.services, *model.tasks, *model.nodes])
+    closest = find_closest_name(
+        name, [OUTSIDE_ENDPOINT, *model.services, *model.tasks, *model.nodes]
+    )
     hint = f'; did you mean "{closest}"?' if closest else ""
     return UnreachableError(f'there is no service, task, container or node named "{name}"{hint}')
 

@@ -11,17 +11,17 @@ from netsim.network.linux.qdisc import count_flow_queues
 from netsim.network.linux.sysctl import has_tunnel_pmtu_discovery
 from netsim.network.linux.tcp import load_tcp_constants
 from netsim.network.model.entities import (
-    OUTSIDE,
+    OUTSIDE_ENDPOINT,
+    DeployedNetwork,
     Model,
-    NetworkPlan,
     SwarmNode,
     cached_per_model,
     nic_tx_resource,
 )
 from netsim.network.model.fabric import fabric_ports
-from netsim.network.model.mtu_checks import pmtu_black_hole_bytes
+from netsim.network.model.mtu_checks import pmtu_black_hole_threshold_bytes
 from netsim.network.path.builder import TCP_IP_HEADER_BYTES, PathBuilder
-from netsim.network.path.reachability import HOST, Reachability
+from netsim.network.path.reachability import HOST_NETWORK_NAME, Reachability
 from netsim.network.path.stage import LinkSpec, PacketPath, StageContext
 from netsim.scenario.schema.nodes import NicSpec
 
@@ -69,7 +69,9 @@ def request_path(
         _add_remote_path(builder, client, server, to_remote_port, published)
     elif kind == "vip" and isinstance(driver, IngressDriver):
         # The client enters the mesh on its own node, so the sandbox runs in the client's thread.
-        before = to_local_port + _without_forwarding(driver.sandbox_stages(network, is_new=is_new))
+        before = to_local_port + _remove_forwarding_stages(
+            driver.sandbox_stages(network, is_new=is_new)
+        )
         _add_network_path(
             builder, plan, client, server, before, driver.redirect_stages(is_new=is_new)
         )
@@ -103,7 +105,7 @@ def reply_path(
         published = driver.published_port_reply_stages(network)
         _add_remote_path(builder, server, client, published, from_remote_port)
     elif kind == "vip" and isinstance(driver, IngressDriver):
-        after = _without_forwarding(driver.sandbox_reply_stages(network)) + from_local_port
+        after = _remove_forwarding_stages(driver.sandbox_reply_stages(network)) + from_local_port
         _add_network_path(builder, plan, server, client, driver.redirect_reply_stages(), after)
     elif kind in ("vip", "direct"):
         after = driver.vip_reply_stages(network) if kind == "vip" else ()
@@ -116,38 +118,40 @@ def reply_path(
     return builder.build()
 
 
-def _same_node_stages(plan: NetworkPlan, kind: str, *, is_new: bool) -> Stages:
+def _same_node_stages(plan: DeployedNetwork, kind: str, *, is_new: bool) -> Stages:
     """Return the stages of a request between a node and a container on it, in either direction."""
     if kind == "loopback":
         return ()
     if kind == "own":
-        return _without_forwarding(plan.driver.published_port_stages(plan.spec, is_new=is_new))
+        return _remove_forwarding_stages(
+            plan.driver.published_port_stages(plan.spec, is_new=is_new)
+        )
     if kind in ("node", "proxy"):
         stages = plan.driver.from_host_stages(plan.spec, is_new=is_new)
         return stages if kind == "node" else ("ip.recv", "proxy", *stages)
     return plan.driver.to_host_stages(plan.spec, is_new=is_new)
 
 
-def _same_node_reply_stages(plan: NetworkPlan, kind: str) -> Stages:
+def _same_node_reply_stages(plan: DeployedNetwork, kind: str) -> Stages:
     """Return the stages of a reply between a node and a container on it, in either direction."""
     if kind == "loopback":
         return ()
     if kind == "own":
-        return _without_forwarding(plan.driver.published_port_reply_stages(plan.spec))
+        return _remove_forwarding_stages(plan.driver.published_port_reply_stages(plan.spec))
     if kind in ("node", "proxy"):
         stages = plan.driver.to_host_stages(plan.spec, is_new=False)
         return stages if kind == "node" else (*stages, "ip.recv", "proxy")
     return plan.driver.from_host_stages(plan.spec, is_new=False)
 
 
-def _without_forwarding(stages: Stages) -> Stages:
+def _remove_forwarding_stages(stages: Stages) -> Stages:
     """Adapt stages to local traffic, which passes the same NAT rules but is not forwarded."""
     return tuple(stage for stage in stages if stage != "ip.forward")
 
 
 def _add_network_path(
     builder: PathBuilder,
-    plan: NetworkPlan,
+    plan: DeployedNetwork,
     sender: SwarmNode | None,
     receiver: SwarmNode | None,
     before: Stages,
@@ -174,12 +178,14 @@ def _add_remote_path(
     """Add a path over the physical network. None stands for an external host."""
     if sender is not None:
         builder.send(sender, *transmit_stages, "nic.xmit")
-    _add_wire(builder, sender, receiver)
+    _add_links_between_nics(builder, sender, receiver)
     if receiver is not None:
         builder.receive(receiver, "nic.rx", *receive_stages).deliver(receiver)
 
 
-def _add_wire(builder: PathBuilder, sender: SwarmNode | None, receiver: SwarmNode | None) -> None:
+def _add_links_between_nics(
+    builder: PathBuilder, sender: SwarmNode | None, receiver: SwarmNode | None
+) -> None:
     """Add the links and switches between two NICs. None stands for an external host."""
     if sender is None:
         assert receiver is not None
@@ -192,7 +198,7 @@ def _add_wire(builder: PathBuilder, sender: SwarmNode | None, receiver: SwarmNod
 
 def _add_mesh_request(
     builder: PathBuilder,
-    plan: NetworkPlan,
+    plan: DeployedNetwork,
     client: SwarmNode | None,
     client_stages: Stages,
     entry: SwarmNode,
@@ -204,7 +210,7 @@ def _add_mesh_request(
     assert isinstance(driver, IngressDriver)
     if client is not None:
         builder.send(client, *client_stages, "nic.xmit")
-    _add_wire(builder, client, entry)
+    _add_links_between_nics(builder, client, entry)
     # This is not `receive`, because IPVS has yet to select the backend that reads the packet.
     builder.add_cpu_stages(
         entry, StageContext.SOFTIRQ, "nic.rx", *driver.sandbox_stages(network, is_new=is_new)
@@ -222,7 +228,7 @@ def _add_mesh_request(
 
 def _add_mesh_reply(
     builder: PathBuilder,
-    plan: NetworkPlan,
+    plan: DeployedNetwork,
     client: SwarmNode | None,
     client_stages: Stages,
     entry: SwarmNode,
@@ -239,14 +245,14 @@ def _add_mesh_reply(
         builder.add_cpu_stages(
             entry, StageContext.SOFTIRQ, "nic.rx", *receive, *sandbox, "nic.xmit"
         )
-    _add_wire(builder, entry, client)
+    _add_links_between_nics(builder, entry, client)
     if client is not None:
         builder.receive(client, "nic.rx", *client_stages).deliver(client)
 
 
 def _node_of(model: Model, name: str) -> SwarmNode | None:
     """Return the named node or the named task's node, or None for "outside"."""
-    if name == OUTSIDE:
+    if name == OUTSIDE_ENDPOINT:
         return None
     return model.nodes[name] if name in model.nodes else model.tasks[name].node
 
@@ -267,7 +273,9 @@ def _path_mtu_bytes(
     """
     plan, kind = model.networks[reachability.network], reachability.kind
     driver, network = plan.driver, plan.spec
-    if kind == "loopback" or (kind == "direct" and driver.name == HOST and sender is receiver):
+    if kind == "loopback" or (
+        kind == "direct" and driver.name == HOST_NETWORK_NAME and sender is receiver
+    ):
         # The loopback MTU of 65,536 bytes is larger than any GSO skb.
         return load_tcp_constants().unit_bytes + TCP_IP_HEADER_BYTES
     nodes = [node for node in (sender, receiver, entry) if node is not None]
@@ -276,7 +284,7 @@ def _path_mtu_bytes(
         mtus.append(INTERNET_MTU_BYTES)
     if kind in ("nat", "routed", "host"):
         mtus += [node.nic.mtu for node in nodes]
-    if reachability.egress_network != HOST and sender is not None:
+    if reachability.egress_network != HOST_NETWORK_NAME and sender is not None:
         egress = model.networks[reachability.egress_network]
         mtus.append(egress.driver.mtu(egress.spec, sender.nic.mtu))
     if entry is not None:
@@ -285,7 +293,7 @@ def _path_mtu_bytes(
     if sender is not None and sender is not receiver and driver.reports_path_mtu(network):
         kernel = sender.profile.kernel["version"]
         is_reported = not driver.can_fragment(network) or has_tunnel_pmtu_discovery(kernel)
-        if is_reported and (udp or pmtu_black_hole_bytes(plan, sender) is None):
+        if is_reported and (udp or pmtu_black_hole_threshold_bytes(plan, sender) is None):
             mtus.append(driver.reported_mtu(network, sender.nic.mtu))
     return min(mtus)
 
@@ -310,7 +318,7 @@ def link_specs(model: Model) -> Mapping[str, LinkSpec]:
             transmit, receive = _nic_link_specs(model, hypervisor.nic)
             specs |= {nic_tx_resource(name, hypervisor.nic): transmit, f"switch/{name}": receive}
     specs |= {name: LinkSpec(rate, buffer) for name, rate, buffer in fabric_ports(model)}
-    specs[f"switch/{OUTSIDE}"] = LinkSpec(None)
+    specs[f"switch/{OUTSIDE_ENDPOINT}"] = LinkSpec(None)
     return specs
 
 

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from netsim.network.model.entities import Model
-from netsim.network.path.dns import lookup_cost, plan_lookup
+from netsim.network.path.dns import compute_dns_lookup_cost, plan_dns_lookup
 from netsim.network.path.reachability import Reachability, UnreachableError, resolve_target
 from netsim.network.path.routes import link_specs, reply_path, request_path
 from netsim.network.path.stage import LinkSpec, PacketPath, StageContext
@@ -45,10 +45,10 @@ def trace(
     entry_node = reachability.entry_nodes[0] if reachability.entry_nodes else None
     target = reachability.candidates[0]
     links = link_specs(model)
-    request = _stage_rows(
+    request = _path_trace_rows(
         links, request_path(model, reachability, src, target, entry_node), payload_bytes
     )
-    reply = _stage_rows(
+    reply = _path_trace_rows(
         links, reply_path(model, reachability, src, target, entry_node), payload_bytes
     )
     return {
@@ -58,21 +58,21 @@ def trace(
         "ingress_node": entry_node,
         "kind": reachability.kind,
         "payload_bytes": payload_bytes,
-        "lookup": _lookup_rows(model, reachability, src, dst),
+        "lookup": _dns_lookup_trace_rows(model, reachability, src, dst),
         "request": request,
         "reply": reply,
         "total_ns": round(sum(row["ns"] for row in request + reply), 3),
     }
 
 
-def _lookup_rows(
+def _dns_lookup_trace_rows(
     model: Model, reachability: Reachability, src: str, dst: str
 ) -> list[dict[str, Any]]:
     """Return the stages of the DNS lookup that precedes a new connection."""
-    lookup = plan_lookup(model, reachability, src, dst)
+    lookup = plan_dns_lookup(model, reachability, src, dst)
     if lookup is None:
         return []
-    cost = lookup_cost(model, lookup)
+    cost = compute_dns_lookup_cost(model, lookup)
     cpu = model.nodes[lookup.node].cpu_resource
     parts = (
         ("dns.query", cpu, cost.query_ps),
@@ -94,7 +94,7 @@ def _lookup_rows(
     ]
 
 
-def _stage_rows(
+def _path_trace_rows(
     links: Mapping[str, LinkSpec], path: PacketPath, payload_bytes: int
 ) -> list[dict[str, Any]]:
     overhead, rows = 0, []

@@ -7,7 +7,14 @@ from collections.abc import Sequence
 
 from netsim.core.stats.intervals import estimate_mean
 from netsim.network.model.entities import Model, SwarmNode, nic_tx_resource
-from netsim.network.model.fabric import DOWN, UP, WAN, fabric_port_name, nodes_by_rack, site_of
+from netsim.network.model.fabric import (
+    DIRECTION_DOWNLINK,
+    DIRECTION_UPLINK,
+    DIRECTION_WAN,
+    fabric_port_name,
+    nodes_by_rack,
+    site_of,
+)
 from netsim.results.metrics.resources import ResourceStatistics
 from netsim.results.records.resource_table import ResourceTable
 from netsim.results.records.run_record import RunRecord
@@ -70,10 +77,10 @@ def _list_shared_links(model: Model, kind: str, name: str) -> list[str]:
         nic = model.scenario.hypervisors[name].nic
         return [] if nic is None else [nic_tx_resource(name, nic), f"switch/{name}"]
     if wan is not None and kind == wan.label:
-        return [fabric_port_name(name, WAN)]
+        return [fabric_port_name(name, DIRECTION_WAN)]
     spines = range(1, 1 + (0 if leaf_spine is None else leaf_spine.spines))
     return [
         f"{fabric_port_name(name, direction)}{spine}"
-        for direction in (UP, DOWN)
+        for direction in (DIRECTION_UPLINK, DIRECTION_DOWNLINK)
         for spine in spines
     ]

@@ -11,7 +11,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 from netsim.core.time_units import PS_PER_S
-from netsim.network.linux.congestion.bbr_model import FULL_SKB_PACKETS
+from netsim.network.linux.congestion.bbr_model import PACKETS_PER_FULL_SKB
 from netsim.network.linux.congestion.steps import SKB_PACING_TIME_PS
 from netsim.network.path.stage import StageContext, select_rps_core
 from netsim.simulation.analytic.connections import BulkFlow
@@ -77,7 +77,7 @@ class FlowCostCalculator:
         rate_bytes_per_s: float,
         rtt_s: float,
         utilization: Mapping[str, float],
-        max_segments: int = FULL_SKB_PACKETS,
+        max_segments: int = PACKETS_PER_FULL_SKB,
     ) -> FlowCost:
         """Compute the cost of a flow whose connection is open.
 
@@ -92,7 +92,7 @@ class FlowCostCalculator:
         route, servers = flow.routes.request, self._world.servers
         mss_bytes = route.mss_bytes
         autosized = int(rate_bytes_per_s * PACED_DATA_PER_SKB_S / mss_bytes) + (
-            FULL_SKB_PACKETS >> min(int(rtt_s * PS_PER_S / TSO_AUTOSIZE_RTT_STEP_PS), 60)
+            PACKETS_PER_FULL_SKB >> min(int(rtt_s * PS_PER_S / TSO_AUTOSIZE_RTT_STEP_PS), 60)
         )
         segments = max(2, min(max_segments, self._world.tcp.unit_bytes // mss_bytes, autosized))
         # A receiver without GRO processes each skb of the sender in several pieces.

@@ -5,7 +5,7 @@ from __future__ import annotations
 from netsim.core.messages import Message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
-from netsim.network.model.swarm_constants import SwarmTable, dockerd_behavior
+from netsim.network.model.swarm_constants import SwarmConstants, get_dockerd_behavior
 from netsim.simulation.controlplane.environment import PicosecondEnvironment
 from netsim.simulation.controlplane.journal import CommandJournal
 from netsim.simulation.controlplane.managers.store import SwarmStore
@@ -28,7 +28,9 @@ class SwarmContext:
         kv_nodes: The nodes of the external key-value store, which run no containers.
     """
 
-    def __init__(self, model: Model, constants: SwarmTable, seed: int, replication: int) -> None:
+    def __init__(
+        self, model: Model, constants: SwarmConstants, seed: int, replication: int
+    ) -> None:
         scenario, nodes = model.scenario, model.nodes.values()
         self.model = model
         self.constants = constants
@@ -36,7 +38,7 @@ class SwarmContext:
         self.rng = SwarmRandomStreams(seed, replication)
         self.underlay = Underlay(model)
         self.tcp = TcpDelayModel(self.underlay, self.rng)
-        self.engines = [dockerd_behavior(scenario.release(node.group)) for node in nodes]
+        self.engines = [get_dockerd_behavior(scenario.release(node.group)) for node in nodes]
         self.store = SwarmStore(model)
         self.journal = CommandJournal(self.env, self.underlay, scenario)
         self.timeline: list[dict[str, object]] = []

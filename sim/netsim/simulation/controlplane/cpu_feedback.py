@@ -16,7 +16,7 @@ import numpy as np
 from netsim.core.arrays import Floats
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
-from netsim.network.model.swarm_constants import swarm_table
+from netsim.network.model.swarm_constants import load_swarm_constants
 from netsim.simulation.dataplane.engine import DataPlane
 
 if TYPE_CHECKING:
@@ -108,7 +108,7 @@ class CpuUsageRecorder:
         if not machines:
             return False
         usage = self.build_trace(machines)
-        limits = swarm_table()
+        limits = load_swarm_constants()
         job_cpu_ps = self._get_job_cpu_ps()
         return any(
             any(

@@ -9,7 +9,7 @@ import numpy.typing as npt
 
 from netsim.core.arrays import Ints
 from netsim.core.time_units import PS_PER_S
-from netsim.network.model.swarm_constants import SwarmTable
+from netsim.network.model.swarm_constants import SwarmConstants
 from netsim.simulation.controlplane.transmitters import TransmitterGroups
 from netsim.simulation.dataplane.engine import DataPlane
 
@@ -91,7 +91,7 @@ class LinkLoadRecorder:
         self,
         plane: DataPlane,
         transmitters: TransmitterGroups,
-        constants: SwarmTable,
+        constants: SwarmConstants,
         *,
         record_rates: bool,
     ) -> None:

@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from netsim.core.cause import Cause
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
-from netsim.network.model.ranking import FilterReason, host_mode_ports
+from netsim.network.model.ranking import NodeRejectionReason, host_mode_ports
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
 from netsim.simulation.controlplane.managers.allocator import AddressAllocator
 from netsim.simulation.controlplane.managers.raft import RaftGroup
@@ -21,9 +21,9 @@ from netsim.simulation.controlplane.managers.scheduler import TaskScheduler
 from netsim.simulation.controlplane.managers.store import StoredService, StoredTask, TaskState
 
 _CAUSE_CODE_BY_FILTER = {
-    FilterReason.RESOURCES: "no_room",
-    FilterReason.PORT: "port_taken",
-    FilterReason.REPLICAS: "no_suitable_node",
+    NodeRejectionReason.RESOURCES: "no_room",
+    NodeRejectionReason.PORT: "port_taken",
+    NodeRejectionReason.REPLICAS: "no_suitable_node",
 }
 
 
@@ -230,17 +230,17 @@ class RecoveryBlockers(SwarmComponent):
 
 
 def _describe_unmet_node_requirement(
-    refusal: FilterReason, task: StoredTask, scarce_resources: Collection[str | None]
+    refusal: NodeRejectionReason, task: StoredTask, scarce_resources: Collection[str | None]
 ) -> Message:
     """Describe what a node would need in order to pass one of the scheduler's filters."""
     spec, reserved = task.spec, task.spec.resources.reservations
-    if refusal == FilterReason.RESOURCES:
+    if refusal == NodeRejectionReason.RESOURCES:
         return message(
             "cause.needs_resources",
             cpus=reserved.cpus if "cpus" in scarce_resources else None,
             memory_bytes=reserved.memory if "memory" in scarce_resources else None,
         )
-    if refusal == FilterReason.PORT:
+    if refusal == NodeRejectionReason.PORT:
         return message("cause.needs_ports", ports=sorted(port for port, _ in host_mode_ports(spec)))
     limit = spec.placement.max_replicas_per_node
     return message("cause.needs_replica_slot", service=task.service, max_replicas=limit)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from netsim.core.arrays import Ints
 from netsim.core.messages import message
 from netsim.network.model.entities import Model
-from netsim.network.model.swarm_constants import SwarmTable, swarm_table
+from netsim.network.model.swarm_constants import SwarmConstants, load_swarm_constants
 from netsim.simulation.controlplane.agents.agent import Agents
 from netsim.simulation.controlplane.agents.memory import OomKiller
 from netsim.simulation.controlplane.agents.node_cpus import NodeCpus
@@ -43,9 +43,9 @@ class SwarmCluster(SwarmComponent):
     """
 
     def __init__(
-        self, model: Model, seed: int, replication: int, constants: SwarmTable | None = None
+        self, model: Model, seed: int, replication: int, constants: SwarmConstants | None = None
     ) -> None:
-        context = SwarmContext(model, constants or swarm_table(), seed, replication)
+        context = SwarmContext(model, constants or load_swarm_constants(), seed, replication)
         super().__init__(context)
         self.timeline = context.timeline
         self._endpoint_ids: dict[tuple[str, str], int] = {}

@@ -10,9 +10,9 @@ import numpy as np
 from netsim.core.arrays import Floats, Ints
 from netsim.network.model.entities import Model, nic_tx_resource
 from netsim.network.model.fabric import (
-    DOWN,
-    UP,
-    WAN,
+    DIRECTION_DOWNLINK,
+    DIRECTION_UPLINK,
+    DIRECTION_WAN,
     fabric_port_name,
     nodes_by_rack,
     rack_of,
@@ -60,12 +60,14 @@ class TransmitterGroups:
                     rack: tuple(f"{fabric_port_name(rack, kind)}{k}" for k in spines)
                     for rack in nodes_by_rack(model)
                 }
-                for kind in (UP, DOWN)
+                for kind in (DIRECTION_UPLINK, DIRECTION_DOWNLINK)
             )
             self._add_layer([rack_of(model, node) for node in nodes], to_spines, from_spines)
         if model.fabric.wan is not None:
             sites = [site_of(model, node) for node in nodes]
-            self._add_layer(sites, {site: (fabric_port_name(site, WAN),) for site in sites}, {})
+            self._add_layer(
+                sites, {site: (fabric_port_name(site, DIRECTION_WAN),) for site in sites}, {}
+            )
         # For each layer and node, the fraction of the other nodes that are in another zone.
         self._remote_fractions = [
             (len(nodes) - np.bincount(zones)[zones]) / max(1, len(nodes) - 1)

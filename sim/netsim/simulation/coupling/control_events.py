@@ -7,8 +7,8 @@ from dataclasses import dataclass, field, replace
 
 import numpy as np
 
-from netsim.network.build import RuntimeTask, with_runtime_tasks
-from netsim.network.model.entities import DEFAULT_BRIDGE, Model
+from netsim.network.build import RuntimeTask, copy_model_with_runtime_tasks
+from netsim.network.model.entities import DEFAULT_BRIDGE_NAME, Model
 from netsim.results.records.resource_table import ResourceTable
 from netsim.results.records.run_record import RecoveryOutcome, RunRecord
 from netsim.scenario.schema.root import Scenario
@@ -99,7 +99,7 @@ def run_control_plane(
     # Requests that are in flight at the end still need commands while they drain.
     swarm.env.run(scenario.duration + MAX_DRAIN_PS)
     journal, runtime_tasks = swarm.journal.commands, swarm.journal.runtime_tasks
-    full_model = with_runtime_tasks(model, runtime_tasks)
+    full_model = copy_model_with_runtime_tasks(model, runtime_tasks)
     runtime_names = {task.name for task in runtime_tasks}
     commands = [
         *_build_initial_commands(model, runtime_tasks, start_ps),
@@ -138,7 +138,9 @@ class ControlPlaneCache:
             return self._trace
         services = model.scenario.services
         tasks = [task._replace(spec=services[task.service]) for task in self._trace.runtime_tasks]
-        return replace(self._trace, model=with_runtime_tasks(model, tasks), runtime_tasks=tasks)
+        return replace(
+            self._trace, model=copy_model_with_runtime_tasks(model, tasks), runtime_tasks=tasks
+        )
 
 
 def _build_initial_commands(
@@ -151,7 +153,7 @@ def _build_initial_commands(
         yield DataPlaneCommand(CommandKind.DISCOVERED_BACKEND_REMOVE, task.name, start_ps)
     for name, container in model.containers.items():
         for network in model.scenario.container_networks(name):
-            if network not in container.spec.networks and network != DEFAULT_BRIDGE:
+            if network not in container.spec.networks and network != DEFAULT_BRIDGE_NAME:
                 yield DataPlaneCommand(
                     CommandKind.NETWORK_DISCONNECT, name, network=network, at_ps=start_ps
                 )

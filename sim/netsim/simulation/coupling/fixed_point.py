@@ -19,7 +19,7 @@ from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
 from netsim.network.model.resource_labels import resource_label
-from netsim.network.model.swarm_constants import swarm_table
+from netsim.network.model.swarm_constants import load_swarm_constants
 from netsim.results.records.run_record import RunRecord
 from netsim.scenario.problems import format_key_path
 from netsim.scenario.schema.root import Scenario
@@ -132,7 +132,7 @@ class FixedPointIteration:
             trace = self.run_control_plane()
         else:
             idle = build_idle_gossip_commands(
-                self.model, self.transmitters, swarm_table(), self.start_ps
+                self.model, self.transmitters, load_swarm_constants(), self.start_ps
             )
             trace = ControlPlaneTrace(self.model, list(idle))
         while True:
@@ -176,7 +176,9 @@ class FixedPointIteration:
             )
         plane = self.create_plane(world, self.progress)
         may_pull = self.scenario.has_task_changes and _may_pull_images(self.scenario)
-        links = LinkLoadRecorder(plane, self.transmitters, swarm_table(), record_rates=may_pull)
+        links = LinkLoadRecorder(
+            plane, self.transmitters, load_swarm_constants(), record_rates=may_pull
+        )
         cpus = CpuUsageRecorder(self.model, self.start_ps)
         # CPU usage matters only if containers start, stop or compute.
         advance = (
@@ -238,7 +240,7 @@ class FixedPointIteration:
         if self.link_load is None or not self.link_load.changes:
             return
         (delay_ps, resource) = self.link_load.find_longest_delay(self.transmitters)
-        constants = swarm_table()
+        constants = load_swarm_constants()
         if delay_ps >= constants.probe_timeout_ps:
             yield message(
                 "swarm.control_traffic_delayed",

@@ -16,7 +16,7 @@ from operator import itemgetter
 
 import numpy as np
 
-from netsim.network.model.entities import OUTSIDE, Model
+from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model
 from netsim.network.path.reachability import Reachability, resolve_target, uses_node_address
 from netsim.scenario.schema.work import LOCALHOST
 from netsim.simulation.controlplane.faults.lb_health_checks import (
@@ -61,9 +61,9 @@ def build_host_port_commands(
     check, rtt_ps = scenario.outside.load_balancer.healthcheck, scenario.outside.rtt
     routes: dict[str, Reachability] = {}
     for address in dict.fromkeys(
-        load.to for load in scenario.load.values() if load.from_ == OUTSIDE
+        load.to for load in scenario.load.values() if load.from_ == OUTSIDE_ENDPOINT
     ):
-        route, service = resolve_target(model, OUTSIDE, address), address.partition(":")[0]
+        route, service = resolve_target(model, OUTSIDE_ENDPOINT, address), address.partition(":")[0]
         if route.kind == "host" and route.balancer is None and service in model.services:
             routes.setdefault(service, route)
     end_ps = scenario.duration + MAX_DRAIN_PS

@@ -13,11 +13,11 @@ from operator import itemgetter
 
 from netsim.network.model.entities import Model
 from netsim.network.path.network_choices import (
-    NetworkSelector,
-    candidate_networks,
-    default_route,
+    NetworkSelectionMethod,
+    find_default_route_network,
+    get_network_selection_method,
     initial_networks,
-    network_selector,
+    list_networks_reaching_target,
 )
 from netsim.network.path.reachability import can_publish_ports, strip_tasks_prefix
 from netsim.scenario.call_graph import iter_calls
@@ -43,13 +43,13 @@ def build_network_move_commands(
         return
     history = _NetworkAttachmentHistory(model, commands, start_ps)
     for source, target in dict.fromkeys(_list_sources_and_targets(model)):
-        selector = network_selector(model, source, target)
-        if selector == NetworkSelector.FIXED:
+        selector = get_network_selection_method(model, source, target)
+        if selector == NetworkSelectionMethod.FIXED:
             continue
-        if selector == NetworkSelector.DNS_NAME:
+        if selector == NetworkSelectionMethod.DNS_NAME:
             moves = history.follow_dns_name(source, target)
         else:
-            is_port = selector == NetworkSelector.PUBLISHED_PORT
+            is_port = selector == NetworkSelectionMethod.PUBLISHED_PORT
             moves = history.follow_default_route(source, target, is_published_port=is_port)
         for at_ps, network in moves:
             yield DataPlaneCommand(
@@ -100,13 +100,13 @@ class _NetworkAttachmentHistory:
         the network "" means that they are not published anywhere.
         """
         container = target.partition(":")[0] if is_published_port else source
-        candidates = candidate_networks(self.model, source, target)
+        candidates = list_networks_reaching_target(self.model, source, target)
         attached, current = initial_networks(self.model, container), candidates[0]
         for at_ps, network, delta in sorted(
             self._attachments.get(container, ()), key=itemgetter(0)
         ):
             attached = attached | {network} if delta > 0 else attached - {network}
-            route = default_route(self.model, container, attached)
+            route = find_default_route_network(self.model, container, attached)
             if route not in candidates or (
                 is_published_port and not can_publish_ports(self.model, route)
             ):
@@ -117,7 +117,7 @@ class _NetworkAttachmentHistory:
 
     def follow_dns_name(self, source: str, target: str) -> Iterator[tuple[int, str]]:
         """Yield each change of the source's first network on which the target's name resolves."""
-        candidates = candidate_networks(self.model, source, target)
+        candidates = list_networks_reaching_target(self.model, source, target)
         if len(candidates) < 2:
             return
         name = strip_tasks_prefix(self.model, target.partition(":")[0])

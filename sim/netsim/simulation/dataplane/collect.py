@@ -6,7 +6,7 @@ import numpy as np
 
 from netsim.core.arrays import Ints
 from netsim.core.jit.records import NO_ROW, view_rows
-from netsim.network.linux.shaping import MILLION, refill_credit
+from netsim.network.linux.shaping import MILLION, refill_burst_credit
 from netsim.results.records.histogram import BUCKET_COUNT
 from netsim.results.records.resource_table import RESOURCE_COUNTERS, ResourceTable
 from netsim.results.records.run_record import QueueRecord, RunRecord, WorkloadRecord
@@ -124,7 +124,7 @@ def _collect_burst_credits(memory: DataPlaneMemory) -> dict[str, tuple[int | Non
     names = list(memory.builder.link_ids)
     for link_id in np.flatnonzero(rows["baseline_bytes_per_s"]).tolist():
         link = memory.run.links[link_id]
-        credit_left, _ = refill_credit(
+        credit_left, _ = refill_burst_credit(
             link.credit_microbytes,
             link.credit_updated_at_ps,
             memory.run.now_ps,

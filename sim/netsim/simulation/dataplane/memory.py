@@ -12,10 +12,10 @@ from netsim.core.arrays import Ints
 from netsim.core.jit.compiled import LazyUnit
 from netsim.core.jit.interpreted import Interpreter
 from netsim.core.jit.records import CELLS_PER_CACHE_LINE, NO_ROW, Row, list_tables, view_rows
-from netsim.network.linux.gro import load_poll_budget
-from netsim.network.linux.qdisc import get_nic_ring_skbs
-from netsim.network.model.entities import OUTSIDE
-from netsim.network.path.dns import dns_table
+from netsim.network.linux.gro import load_napi_poll_budget
+from netsim.network.linux.qdisc import get_nic_ring_backlog_skbs
+from netsim.network.model.entities import OUTSIDE_ENDPOINT
+from netsim.network.path.dns import load_dns_constants
 from netsim.results.records.histogram import BUCKET_COUNT
 from netsim.scenario.call_graph import compute_call_depth_limit
 from netsim.simulation.dataplane import tables
@@ -156,7 +156,7 @@ class DataPlaneMemory:
         return view_rows(self.cells, table, 0, table.rows).ravel().view(row_class.DTYPE)
 
     def _write_settings(self) -> None:
-        run, topology, tcp, dns = self.run, self.topology, self.topology.tcp, dns_table()
+        run, topology, tcp, dns = self.run, self.topology, self.topology.tcp, load_dns_constants()
         duration = topology.scenario.duration
         run.now_ps = -topology.scenario.warmup_ps
         run.duration_ps, run.slice_ps = duration, topology.slice_ps
@@ -170,7 +170,7 @@ class DataPlaneMemory:
             ExternalLbPolicy,
             topology.model.outside.load_balancer.effective_algorithm.upper().replace("-", "_"),
         )
-        run.external_lb_random_key = topology.make_stream_key(OUTSIDE, "entry")
+        run.external_lb_random_key = topology.make_stream_key(OUTSIDE_ENDPOINT, "entry")
         run.external_loss_probability = round(topology.scenario.outside.loss * PROBABILITY_SCALE)
         run.external_reorder_probability = round(
             topology.scenario.outside.reorder * PROBABILITY_SCALE
@@ -191,7 +191,10 @@ class DataPlaneMemory:
             tcp.tls_hello_bytes,
             tcp.tls_answer_bytes,
         )
-        run.napi_budget_packets, run.nic_ring_skbs = load_poll_budget(), get_nic_ring_skbs()
+        run.napi_budget_packets, run.nic_ring_skbs = (
+            load_napi_poll_budget(),
+            get_nic_ring_backlog_skbs(),
+        )
         run.sends_fins = any(
             node.profile.cost("tcp.socket").has_cost for node in topology.model.nodes.values()
         )

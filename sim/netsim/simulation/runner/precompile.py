@@ -55,8 +55,8 @@ ENTRY_POINTS_OF_EVERY_RUN = (
 )
 #: The entry points that most scenarios call, including the simulated node failure.
 ENTRY_POINTS_OF_MOST_RUNS = (
-    table._schedule_changes,
-    table._rehash,
+    table._schedule_destination_changes,
+    table._rehash_records,
     meters.sample_links,
     meters.sample_cores,
     changes.power_off_node,

@@ -15,7 +15,7 @@ import numpy as np
 
 from netsim.core.data_files import load_data_table
 from netsim.core.time_units import PS_PER_S
-from netsim.network.limits.connections import find_exhausted_table
+from netsim.network.limits.connections import find_exhausted_connection_table
 from netsim.network.linux.sysctl import load_conntrack_timeouts_ps
 from netsim.network.linux.tcp import load_tcp_constants
 from netsim.network.model.entities import Model
@@ -89,7 +89,9 @@ def estimate_workload_size(model: Model) -> WorkloadSize:
     counts["cache_miss_event"] = miss_rate * counts["event"]
     if any(service.autoscale is not None for service in scenario.services.values()):
         counts["repeated_event"] = counts["event"]  # Each scaling decision repeats the run.
-    if (exhausted := find_exhausted_table(model)) is not None and exhausted.id == "snat-ports":
+    if (
+        exhausted := find_exhausted_connection_table(model)
+    ) is not None and exhausted.id == "snat-ports":
         counts["port_search"] = counts["request"]
     return counts
 

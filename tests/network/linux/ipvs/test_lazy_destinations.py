@@ -12,7 +12,13 @@ STEP_SEQUENCES = st.lists(
     st.one_of(
         st.tuples(st.just("choose"), st.integers(1, 6), st.just(0)),
         st.tuples(
-            st.sampled_from([layout.ADD, layout.REMOVE, layout.SET_WEIGHT]),
+            st.sampled_from(
+                [
+                    layout.CHANGE_ADD_DESTINATION,
+                    layout.CHANGE_REMOVE_DESTINATION,
+                    layout.CHANGE_SET_WEIGHT,
+                ]
+            ),
             st.integers(0, 1000),
             st.integers(0, 1),
         ),
@@ -58,19 +64,19 @@ def list_chosen_backends(
     3,
     [
         ("choose", 2, 0),
-        (layout.REMOVE, 1, 0),
+        (layout.CHANGE_REMOVE_DESTINATION, 1, 0),
         ("choose", 3, 0),
-        (layout.ADD, 1, 1),
+        (layout.CHANGE_ADD_DESTINATION, 1, 1),
         ("choose", 4, 0),
     ],
 )
 @example(
     5,
     [
-        (layout.REMOVE, 2, 0),
-        (layout.REMOVE, 3, 0),
+        (layout.CHANGE_REMOVE_DESTINATION, 2, 0),
+        (layout.CHANGE_REMOVE_DESTINATION, 3, 0),
         ("choose", 6, 0),
-        (layout.ADD, 3, 1),
+        (layout.CHANGE_ADD_DESTINATION, 3, 1),
         ("choose", 6, 0),
     ],
 )

@@ -10,7 +10,7 @@ from scipy import stats
 
 from netsim.core.jit.compiled import entry_point
 from netsim.network.linux.ipvs import dispatch, hashing, registry
-from netsim.network.linux.ipvs.layout import FALLBACK
+from netsim.network.linux.ipvs.layout import SCHEDULER_FLAG_FALLBACK
 from netsim.testing.ipvs_service import SchedulerHarness
 
 SECOND_PS = 10**12
@@ -138,7 +138,7 @@ def test_overloaded_destination_returns_below_lower_threshold() -> None:
 
 @pytest.mark.parametrize("name", list(dispatch.SCHEDULER_NAMES))
 def test_scheduler_chooses_nothing_if_service_is_empty_or_drained(name: str) -> None:
-    service = SchedulerHarness(name, 2, FALLBACK)
+    service = SchedulerHarness(name, 2, SCHEDULER_FLAG_FALLBACK)
     assert service.choose(1, 2, 3) is None
     service.add(1, 0, 1)
     assert service.choose(1, 2, 3) is None

@@ -8,34 +8,34 @@ Policer detection is not modeled. Gains are in 256ths, and rates in packets per 
 from __future__ import annotations
 
 from netsim.network.linux.congestion.bbr_model import (
-    GAIN_UNIT,
-    RATE_SHIFT,
+    GAIN_FIXED_POINT_SCALE,
+    RATE_FIXED_POINT_BITS,
     compute_aggregation_cwnd,
-    compute_tso_goal,
-    reset_model,
+    compute_tso_packets_per_skb,
+    reset_bbr_measurements,
     update_bandwidth,
 )
-from netsim.network.linux.congestion.window import NEVER_PS, OPEN, CongestionState
+from netsim.network.linux.congestion.window import CA_STATE_OPEN, NEVER_PS, CongestionState
 from netsim.network.linux.conntrack.keys import hash_pair
 
-STARTUP, DRAIN, PROBE_BW, PROBE_RTT = range(4)
+MODE_STARTUP, MODE_DRAIN, MODE_PROBE_BW, MODE_PROBE_RTT = range(4)
 
-HIGH_GAIN = GAIN_UNIT * 2885 // 1000 + 1  # 2 / ln 2
-DRAIN_GAIN = GAIN_UNIT * 1000 // 2885
-WINDOW_GAIN = GAIN_UNIT * 2
-CYCLE_PHASES = 8  # The gains are 5/4, 3/4, and then 1 for six phases.
-MIN_CWND = 4  # bbr_cwnd_min_target
+STARTUP_GAIN = GAIN_FIXED_POINT_SCALE * 2885 // 1000 + 1  # 2 / ln 2
+DRAIN_GAIN = GAIN_FIXED_POINT_SCALE * 1000 // 2885
+PROBE_BW_CWND_GAIN = GAIN_FIXED_POINT_SCALE * 2
+GAIN_CYCLE_PHASE_COUNT = 8  # The gains are 5/4, 3/4, and then 1 for six phases.
+MIN_CWND_PACKETS = 4  # bbr_cwnd_min_target
 MIN_RTT_WINDOW_PS = 10 * 10**12  # bbr_min_rtt_win_sec
-PROBE_RTT_PS = 200 * 10**9  # bbr_probe_rtt_mode_ms
-PACING_PERCENT = 99  # bbr_pacing_margin_percent
-INITIAL_CWND = 10  # TCP_INIT_CWND
-UNKNOWN_RTT_PS = 10**9  # 1 ms, assumed before the first sample.
+PROBE_RTT_DURATION_PS = 200 * 10**9  # bbr_probe_rtt_mode_ms
+PACING_PERCENT_OF_BANDWIDTH = 99  # bbr_pacing_margin_percent
+INITIAL_CWND_PACKETS = 10  # TCP_INIT_CWND
+ASSUMED_INITIAL_RTT_PS = 10**9  # 1 ms, assumed before the first sample.
 
 
 def reset_state(flow: CongestionState) -> None:
     """Reset the state for a new connection (bbr_init)."""
-    reset_model(flow)
-    flow.bbr.mode = STARTUP
+    reset_bbr_measurements(flow)
+    flow.bbr.mode = MODE_STARTUP
     flow.bbr.min_rtt_ps = NEVER_PS
     flow.bbr.min_rtt_at_ps = -NEVER_PS
     flow.bbr.probe_rtt_end_ps = NEVER_PS
@@ -54,60 +54,64 @@ def reset_state(flow: CongestionState) -> None:
 def get_pacing_gain(flow: CongestionState) -> int:
     """Return the factor on the pacing rate in the current mode, in 256ths."""
     mode = flow.bbr.mode
-    if mode == STARTUP:
-        return HIGH_GAIN
-    if mode == DRAIN:
+    if mode == MODE_STARTUP:
+        return STARTUP_GAIN
+    if mode == MODE_DRAIN:
         return DRAIN_GAIN
-    if mode == PROBE_BW and flow.bbr.cycle_phase == 0:
-        return GAIN_UNIT * 5 // 4
-    if mode == PROBE_BW and flow.bbr.cycle_phase == 1:
-        return GAIN_UNIT * 3 // 4
-    return GAIN_UNIT
+    if mode == MODE_PROBE_BW and flow.bbr.cycle_phase == 0:
+        return GAIN_FIXED_POINT_SCALE * 5 // 4
+    if mode == MODE_PROBE_BW and flow.bbr.cycle_phase == 1:
+        return GAIN_FIXED_POINT_SCALE * 3 // 4
+    return GAIN_FIXED_POINT_SCALE
 
 
 def get_cwnd_gain(flow: CongestionState) -> int:
     """Return the factor on the BDP in the current mode, in 256ths."""
     mode = flow.bbr.mode
-    if mode == PROBE_BW:
-        return WINDOW_GAIN
-    return GAIN_UNIT if mode == PROBE_RTT else HIGH_GAIN
+    if mode == MODE_PROBE_BW:
+        return PROBE_BW_CWND_GAIN
+    return GAIN_FIXED_POINT_SCALE if mode == MODE_PROBE_RTT else STARTUP_GAIN
 
 
 def compute_bdp(flow: CongestionState, gain: int) -> int:
     """Return the bandwidth-delay product times a gain, in packets (bbr_bdp)."""
     if flow.bbr.min_rtt_ps == NEVER_PS:
-        return INITIAL_CWND
+        return INITIAL_CWND_PACKETS
     return (
-        (flow.bbr.best.rate * gain >> 8) * (flow.bbr.min_rtt_ps // 1000) + (1 << RATE_SHIFT) - 1
-    ) >> RATE_SHIFT
+        (flow.bbr.best.rate * gain >> 8) * (flow.bbr.min_rtt_ps // 1000)
+        + (1 << RATE_FIXED_POINT_BITS)
+        - 1
+    ) >> RATE_FIXED_POINT_BITS
 
 
-def add_quantization_budget(flow: CongestionState, packets: int) -> int:
+def add_cwnd_headroom(flow: CongestionState, packets: int) -> int:
     """Add headroom for three skbs and for probing to a window (bbr_quantization_budget)."""
-    packets = (packets + 3 * compute_tso_goal(flow) + 1) // 2 * 2
-    return packets + 2 if flow.bbr.mode == PROBE_BW and flow.bbr.cycle_phase == 0 else packets
+    packets = (packets + 3 * compute_tso_packets_per_skb(flow) + 1) // 2 * 2
+    return packets + 2 if flow.bbr.mode == MODE_PROBE_BW and flow.bbr.cycle_phase == 0 else packets
 
 
 def predict_in_flight(flow: CongestionState, now_ps: int, in_flight: int) -> int:
     """Return the packets in flight at the next send time (bbr_packets_in_net_at_edt)."""
     ahead = max(flow.next_send_ps - now_ps, 0) // 1000
-    if get_pacing_gain(flow) > GAIN_UNIT:
-        in_flight += compute_tso_goal(flow)
-    return max(in_flight - (flow.bbr.best.rate * ahead >> RATE_SHIFT), 0)
+    if get_pacing_gain(flow) > GAIN_FIXED_POINT_SCALE:
+        in_flight += compute_tso_packets_per_skb(flow)
+    return max(in_flight - (flow.bbr.best.rate * ahead >> RATE_FIXED_POINT_BITS), 0)
 
 
 def set_pacing_rate(flow: CongestionState, gain: int) -> None:
     """Set the pacing rate, which only rises until the pipe is full (bbr_set_pacing_rate)."""
-    rate = (flow.bbr.best.rate * gain >> 8) * PACING_PERCENT // 100
+    rate = (flow.bbr.best.rate * gain >> 8) * PACING_PERCENT_OF_BANDWIDTH // 100
     if flow.bbr.is_pipe_full or rate > flow.bbr.pacing_rate:
         flow.bbr.pacing_rate = max(rate, 1)
 
 
 def init_pacing_rate(flow: CongestionState) -> None:
     """Pace the initial window over one RTT (bbr_init_pacing_rate_from_rtt)."""
-    rtt_ps = flow.srtt_ps if flow.srtt_ps > 0 else UNKNOWN_RTT_PS
-    bandwidth = (flow.cwnd << RATE_SHIFT) // max(rtt_ps // 1000, 1)
-    flow.bbr.pacing_rate = max((bandwidth * HIGH_GAIN >> 8) * PACING_PERCENT // 100, 1)
+    rtt_ps = flow.srtt_ps if flow.srtt_ps > 0 else ASSUMED_INITIAL_RTT_PS
+    bandwidth = (flow.cwnd << RATE_FIXED_POINT_BITS) // max(rtt_ps // 1000, 1)
+    flow.bbr.pacing_rate = max(
+        (bandwidth * STARTUP_GAIN >> 8) * PACING_PERCENT_OF_BANDWIDTH // 100, 1
+    )
 
 
 def on_ack(
@@ -118,8 +122,8 @@ def on_ack(
     if flow.bbr.is_round_start:
         flow.bbr.is_conserving_packets = 0
     update_cycle_phase(flow, now_ps, in_flight)
-    check_pipe_full(flow)
-    check_drain(flow, now_ps, in_flight - packets)
+    update_pipe_full_flag(flow)
+    update_drain_mode(flow, now_ps, in_flight - packets)
     update_min_rtt(flow, now_ps, rtt_ps, in_flight - packets)
     set_pacing_rate(flow, get_pacing_gain(flow))
     set_cwnd(flow, packets, in_flight - packets)
@@ -131,37 +135,39 @@ def update_cycle_phase(flow: CongestionState, now_ps: int, in_flight: int) -> No
     A phase lasts one minimum RTT. The probing phase also lasts until its target is in flight, and
     the draining phase ends as soon as the queue is gone.
     """
-    if flow.bbr.mode != PROBE_BW:
+    if flow.bbr.mode != MODE_PROBE_BW:
         return
     is_over = now_ps - flow.bbr.cycle_start_ps > flow.bbr.min_rtt_ps
     phase = flow.bbr.cycle_phase
     if phase == 0:
-        gain = GAIN_UNIT * 5 // 4
-        lossy = flow.ca_state != OPEN
+        gain = GAIN_FIXED_POINT_SCALE * 5 // 4
+        lossy = flow.ca_state != CA_STATE_OPEN
         is_over = is_over and (
             lossy
             or predict_in_flight(flow, now_ps, in_flight)
-            >= add_quantization_budget(flow, compute_bdp(flow, gain))
+            >= add_cwnd_headroom(flow, compute_bdp(flow, gain))
         )
     elif phase == 1:
-        is_over = is_over or predict_in_flight(flow, now_ps, in_flight) <= add_quantization_budget(
-            flow, compute_bdp(flow, GAIN_UNIT)
+        is_over = is_over or predict_in_flight(flow, now_ps, in_flight) <= add_cwnd_headroom(
+            flow, compute_bdp(flow, GAIN_FIXED_POINT_SCALE)
         )
     if is_over:
-        flow.bbr.cycle_phase = (phase + 1) % CYCLE_PHASES
+        flow.bbr.cycle_phase = (phase + 1) % GAIN_CYCLE_PHASE_COUNT
         flow.bbr.cycle_start_ps = now_ps
 
 
 def enter_probe_bw(flow: CongestionState, now_ps: int) -> None:
     """Enter PROBE_BW in a random phase other than draining (bbr_reset_probe_bw_mode)."""
-    flow.bbr.mode = PROBE_BW
+    flow.bbr.mode = MODE_PROBE_BW
     flow.bbr.draw_count += 1
-    draw = (hash_pair(flow.random_key, flow.bbr.draw_count) >> 8 & 0xFFFF) % (CYCLE_PHASES - 1)
-    flow.bbr.cycle_phase = (CYCLE_PHASES - draw) % CYCLE_PHASES
+    draw = (hash_pair(flow.random_key, flow.bbr.draw_count) >> 8 & 0xFFFF) % (
+        GAIN_CYCLE_PHASE_COUNT - 1
+    )
+    flow.bbr.cycle_phase = (GAIN_CYCLE_PHASE_COUNT - draw) % GAIN_CYCLE_PHASE_COUNT
     flow.bbr.cycle_start_ps = now_ps
 
 
-def check_pipe_full(flow: CongestionState) -> None:
+def update_pipe_full_flag(flow: CongestionState) -> None:
     """Mark the pipe as full after 3 rounds without 25% growth (bbr_check_full_bw_reached)."""
     if flow.bbr.is_pipe_full or not flow.bbr.is_round_start or flow.bbr.app_limited_until > 0:
         return
@@ -174,13 +180,13 @@ def check_pipe_full(flow: CongestionState) -> None:
         flow.bbr.is_pipe_full = 1
 
 
-def check_drain(flow: CongestionState, now_ps: int, in_flight: int) -> None:
+def update_drain_mode(flow: CongestionState, now_ps: int, in_flight: int) -> None:
     """Drain the queue that STARTUP has built, then enter PROBE_BW (bbr_check_drain)."""
-    if flow.bbr.mode == STARTUP and flow.bbr.is_pipe_full:
-        flow.bbr.mode = DRAIN
-    if flow.bbr.mode == DRAIN and predict_in_flight(
+    if flow.bbr.mode == MODE_STARTUP and flow.bbr.is_pipe_full:
+        flow.bbr.mode = MODE_DRAIN
+    if flow.bbr.mode == MODE_DRAIN and predict_in_flight(
         flow, now_ps, in_flight
-    ) <= add_quantization_budget(flow, compute_bdp(flow, GAIN_UNIT)):
+    ) <= add_cwnd_headroom(flow, compute_bdp(flow, GAIN_FIXED_POINT_SCALE)):
         enter_probe_bw(flow, now_ps)
 
 
@@ -192,26 +198,26 @@ def update_min_rtt(flow: CongestionState, now_ps: int, rtt_ps: int, in_flight: i
     if rtt_ps >= 0 and (rtt_ps < flow.bbr.min_rtt_ps or expired):
         flow.bbr.min_rtt_ps = max(rtt_ps, 1)
         flow.bbr.min_rtt_at_ps = now_ps
-    if expired and not flow.bbr.is_idle_restart and flow.bbr.mode != PROBE_RTT:
+    if expired and not flow.bbr.is_idle_restart and flow.bbr.mode != MODE_PROBE_RTT:
         save_cwnd(flow)
-        flow.bbr.mode = PROBE_RTT
+        flow.bbr.mode = MODE_PROBE_RTT
         flow.bbr.probe_rtt_end_ps = NEVER_PS
-    if flow.bbr.mode == PROBE_RTT:
+    if flow.bbr.mode == MODE_PROBE_RTT:
         flow.bbr.app_limited_until = max(flow.bbr.delivered + in_flight, 1)
         if flow.bbr.probe_rtt_end_ps == NEVER_PS:
-            if in_flight <= MIN_CWND:
-                flow.bbr.probe_rtt_end_ps = now_ps + PROBE_RTT_PS
+            if in_flight <= MIN_CWND_PACKETS:
+                flow.bbr.probe_rtt_end_ps = now_ps + PROBE_RTT_DURATION_PS
                 flow.bbr.is_probe_rtt_round_done = 0
                 flow.bbr.next_round_delivered = flow.bbr.delivered
         else:
             if flow.bbr.is_round_start:
                 flow.bbr.is_probe_rtt_round_done = 1
             if flow.bbr.is_probe_rtt_round_done:
-                check_probe_rtt_done(flow, now_ps)
+                leave_probe_rtt_if_done(flow, now_ps)
     flow.bbr.is_idle_restart = 0
 
 
-def check_probe_rtt_done(flow: CongestionState, now_ps: int) -> None:
+def leave_probe_rtt_if_done(flow: CongestionState, now_ps: int) -> None:
     """Leave PROBE_RTT if its time is up (bbr_check_probe_rtt_done)."""
     if flow.bbr.probe_rtt_end_ps == NEVER_PS or now_ps <= flow.bbr.probe_rtt_end_ps:
         return
@@ -220,12 +226,12 @@ def check_probe_rtt_done(flow: CongestionState, now_ps: int) -> None:
     if flow.bbr.is_pipe_full:
         enter_probe_bw(flow, now_ps)
     else:
-        flow.bbr.mode = STARTUP
+        flow.bbr.mode = MODE_STARTUP
 
 
 def save_cwnd(flow: CongestionState) -> None:
     """Remember the window to restore after recovery or PROBE_RTT (bbr_save_cwnd)."""
-    if flow.ca_state == OPEN and flow.bbr.mode != PROBE_RTT:
+    if flow.ca_state == CA_STATE_OPEN and flow.bbr.mode != MODE_PROBE_RTT:
         flow.bbr.prior_cwnd = flow.cwnd
     else:
         flow.bbr.prior_cwnd = max(flow.bbr.prior_cwnd, flow.cwnd)
@@ -240,14 +246,14 @@ def set_cwnd(flow: CongestionState, packets: int, in_flight: int) -> None:
         target = compute_bdp(flow, get_cwnd_gain(flow))
         if flow.bbr.is_pipe_full:
             target += compute_aggregation_cwnd(flow)
-        target = add_quantization_budget(flow, target)
+        target = add_cwnd_headroom(flow, target)
         if flow.bbr.is_pipe_full:
             window = min(window + packets, target)
-        elif window < target or flow.bbr.delivered < INITIAL_CWND:
+        elif window < target or flow.bbr.delivered < INITIAL_CWND_PACKETS:
             window += packets
-        window = max(window, MIN_CWND)
-    if flow.bbr.mode == PROBE_RTT:
-        window = min(window, MIN_CWND)
+        window = max(window, MIN_CWND_PACKETS)
+    if flow.bbr.mode == MODE_PROBE_RTT:
+        window = min(window, MIN_CWND_PACKETS)
     flow.cwnd = window
 
 
@@ -287,7 +293,7 @@ def on_idle_restart(flow: CongestionState, now_ps: int) -> None:
     flow.bbr.ack_epoch_start_ps = now_ps
     flow.bbr.ack_epoch_acked = 0
     flow.bbr.delivered_at_ps = now_ps
-    if flow.bbr.mode == PROBE_BW:
-        set_pacing_rate(flow, GAIN_UNIT)
-    elif flow.bbr.mode == PROBE_RTT:
-        check_probe_rtt_done(flow, now_ps)
+    if flow.bbr.mode == MODE_PROBE_BW:
+        set_pacing_rate(flow, GAIN_FIXED_POINT_SCALE)
+    elif flow.bbr.mode == MODE_PROBE_RTT:
+        leave_probe_rtt_if_done(flow, now_ps)

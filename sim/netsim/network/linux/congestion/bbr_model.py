@@ -9,20 +9,20 @@ from __future__ import annotations
 from netsim.core.jit.records import clear_row
 from netsim.network.linux.congestion.window import CongestionState, RateSample
 
-GAIN_UNIT = 256
-RATE_SHIFT = 34
-BW_FILTER_ROUNDS = 10  # bbr_bw_rtts
-EXTRA_ACKED_ROUNDS = 5  # bbr_extra_acked_win_rtts
-MAX_AGGREGATION_NS = 100_000_000  # bbr_extra_acked_max_us
+GAIN_FIXED_POINT_SCALE = 256
+RATE_FIXED_POINT_BITS = 34
+BANDWIDTH_FILTER_ROUNDS = 10  # bbr_bw_rtts
+ACK_AGGREGATION_WINDOW_ROUNDS = 5  # bbr_extra_acked_win_rtts
+MAX_ACK_AGGREGATION_NS = 100_000_000  # bbr_extra_acked_max_us
 SKB_PACING_TIME_NS = (
     976_562  # 1/1024 s: an skb holds about a millisecond of data (sk_pacing_shift).
 )
-FULL_SKB_PACKETS = 45  # The packets in an skb of 64 KiB.
+PACKETS_PER_FULL_SKB = 45  # The packets in an skb of 64 KiB.
 # A packet every 4 ns, and 1.07 s. Their product fits in 64 bits.
-MAX_RATE, MAX_ACK_EPOCH_NS = 1 << 32, 1 << 30
+MAX_DELIVERY_RATE, MAX_ACK_EPOCH_NS = 1 << 32, 1 << 30
 
 #: The value of `CongestionState.prior_delivered` for an ACK that gives no rate sample.
-NO_SAMPLE = -1
+NO_RATE_SAMPLE = -1
 
 
 def pack_delivery_snapshot(flow: CongestionState) -> int:
@@ -35,14 +35,17 @@ def unpack_delivery_snapshot(snapshot: int) -> tuple[int, int]:
     return snapshot // 2, snapshot % 2
 
 
-def reset_model(flow: CongestionState) -> None:
+def reset_bbr_measurements(flow: CongestionState) -> None:
     """Discard all measurements."""
     clear_row(flow.bbr)
 
 
-def compute_tso_goal(flow: CongestionState) -> int:
+def compute_tso_packets_per_skb(flow: CongestionState) -> int:
     """Return the packets per skb at the current pacing rate (bbr_tso_segs_goal)."""
-    return min(max(flow.bbr.pacing_rate * SKB_PACING_TIME_NS >> RATE_SHIFT, 2), FULL_SKB_PACKETS)
+    return min(
+        max(flow.bbr.pacing_rate * SKB_PACING_TIME_NS >> RATE_FIXED_POINT_BITS, 2),
+        PACKETS_PER_FULL_SKB,
+    )
 
 
 def update_bandwidth(flow: CongestionState, now_ps: int, packets: int, sent_ps: int) -> None:
@@ -52,7 +55,7 @@ def update_bandwidth(flow: CongestionState, now_ps: int, packets: int, sent_ps: 
     flow.bbr.is_round_start = 0
     if flow.bbr.app_limited_until > 0 and flow.bbr.delivered > flow.bbr.app_limited_until:
         flow.bbr.app_limited_until = 0
-    if flow.prior_delivered == NO_SAMPLE:
+    if flow.prior_delivered == NO_RATE_SAMPLE:
         return
     prior, limited = unpack_delivery_snapshot(flow.prior_delivered)
     flow.bbr.first_sent_ps = sent_ps
@@ -63,40 +66,43 @@ def update_bandwidth(flow: CongestionState, now_ps: int, packets: int, sent_ps: 
         flow.bbr.next_round_delivered = flow.bbr.delivered
         flow.bbr.round_count += 1
         flow.bbr.is_round_start = 1
-    rate = min((flow.bbr.delivered - prior << RATE_SHIFT) // max(interval // 1000, 1), MAX_RATE)
+    rate = min(
+        (flow.bbr.delivered - prior << RATE_FIXED_POINT_BITS) // max(interval // 1000, 1),
+        MAX_DELIVERY_RATE,
+    )
     if not limited or rate >= flow.bbr.best.rate:
-        update_max_filter(flow, rate)
+        update_max_bandwidth_filter(flow, rate)
     update_ack_aggregation(flow, now_ps, packets)
 
 
-def update_max_filter(flow: CongestionState, rate: int) -> None:
+def update_max_bandwidth_filter(flow: CongestionState, rate: int) -> None:
     """Update the maximum rate over ten rounds, using the filter in lib/minmax.c."""
     bbr = flow.bbr
     round_count, first, second, third = bbr.round_count, bbr.best, bbr.second, bbr.third
-    if rate >= first.rate or round_count - third.round > BW_FILTER_ROUNDS:
-        store_sample(first, rate, round_count)
-        store_sample(second, rate, round_count)
-        store_sample(third, rate, round_count)
+    if rate >= first.rate or round_count - third.round > BANDWIDTH_FILTER_ROUNDS:
+        store_rate_sample(first, rate, round_count)
+        store_rate_sample(second, rate, round_count)
+        store_rate_sample(third, rate, round_count)
         return
     if rate >= second.rate:
-        store_sample(second, rate, round_count)
+        store_rate_sample(second, rate, round_count)
     if rate >= third.rate:
-        store_sample(third, rate, round_count)
+        store_rate_sample(third, rate, round_count)
     since = round_count - first.round
-    if since > BW_FILTER_ROUNDS:
+    if since > BANDWIDTH_FILTER_ROUNDS:
         for _ in range(2):
-            if round_count - first.round > BW_FILTER_ROUNDS:
-                store_sample(first, second.rate, second.round)
-                store_sample(second, third.rate, third.round)
-                store_sample(third, rate, round_count)
-    elif second.round == first.round and since > BW_FILTER_ROUNDS // 4:
-        store_sample(second, rate, round_count)
-        store_sample(third, rate, round_count)
-    elif third.round == second.round and since > BW_FILTER_ROUNDS // 2:
-        store_sample(third, rate, round_count)
+            if round_count - first.round > BANDWIDTH_FILTER_ROUNDS:
+                store_rate_sample(first, second.rate, second.round)
+                store_rate_sample(second, third.rate, third.round)
+                store_rate_sample(third, rate, round_count)
+    elif second.round == first.round and since > BANDWIDTH_FILTER_ROUNDS // 4:
+        store_rate_sample(second, rate, round_count)
+        store_rate_sample(third, rate, round_count)
+    elif third.round == second.round and since > BANDWIDTH_FILTER_ROUNDS // 2:
+        store_rate_sample(third, rate, round_count)
 
 
-def store_sample(best: RateSample, rate: int, round: int) -> None:
+def store_rate_sample(best: RateSample, rate: int, round: int) -> None:
     """Store a rate and its round in a slot of the maximum filter."""
     best.rate = rate
     best.round = round
@@ -106,12 +112,12 @@ def update_ack_aggregation(flow: CongestionState, now_ps: int, packets: int) -> 
     """Measure the packets acknowledged in excess of the rate (bbr_update_ack_aggregation)."""
     if flow.bbr.is_round_start:
         flow.bbr.extra_acked_rounds += 1
-        if flow.bbr.extra_acked_rounds >= EXTRA_ACKED_ROUNDS:
+        if flow.bbr.extra_acked_rounds >= ACK_AGGREGATION_WINDOW_ROUNDS:
             flow.bbr.extra_acked_rounds = 0
             flow.bbr.previous_extra_acked = flow.bbr.extra_acked
             flow.bbr.extra_acked = 0
     passed = min((now_ps - flow.bbr.ack_epoch_start_ps) // 1000, MAX_ACK_EPOCH_NS)
-    expected = flow.bbr.best.rate * passed >> RATE_SHIFT
+    expected = flow.bbr.best.rate * passed >> RATE_FIXED_POINT_BITS
     if flow.bbr.ack_epoch_acked <= expected or flow.bbr.ack_epoch_acked + packets >= 1 << 20:
         flow.bbr.ack_epoch_acked = 0
         flow.bbr.ack_epoch_start_ps = now_ps
@@ -123,5 +129,5 @@ def update_ack_aggregation(flow: CongestionState, now_ps: int, packets: int) -> 
 
 def compute_aggregation_cwnd(flow: CongestionState) -> int:
     """Return the extra window for ACK aggregation in packets (bbr_ack_aggregation_cwnd)."""
-    limit = flow.bbr.best.rate * MAX_AGGREGATION_NS >> RATE_SHIFT
+    limit = flow.bbr.best.rate * MAX_ACK_AGGREGATION_NS >> RATE_FIXED_POINT_BITS
     return min(max(flow.bbr.extra_acked, flow.bbr.previous_extra_acked), limit)

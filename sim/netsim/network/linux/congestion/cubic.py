@@ -10,22 +10,31 @@ from __future__ import annotations
 from netsim.network.linux.congestion.growth import grow_additively, grow_in_slow_start
 from netsim.network.linux.congestion.window import NEVER_PS, CongestionState
 
-BETA, BETA_SCALE = 717, 1024  # tcp_cubic.c: beta, BICTCP_BETA_SCALE
-BIC_SCALE = 41  # bic_scale: C is 10 * 41 / 1024
-CUBE_SHIFT = 40  # 10 + 3 * BICTCP_HZ
+LOSS_DECREASE_NUMERATOR, LOSS_DECREASE_DENOMINATOR = (
+    717,
+    1024,
+)  # tcp_cubic.c: beta, BICTCP_BETA_SCALE
+CUBIC_GROWTH_COEFFICIENT = 41  # bic_scale: C is 10 * 41 / 1024
+CUBIC_FIXED_POINT_BITS = 40  # 10 + 3 * BICTCP_HZ
 RENO_FRIENDLY_SCALE = (
-    8 * (BETA_SCALE + BETA) // 3 // (BETA_SCALE - BETA)
+    8
+    * (LOSS_DECREASE_DENOMINATOR + LOSS_DECREASE_NUMERATOR)
+    // 3
+    // (LOSS_DECREASE_DENOMINATOR - LOSS_DECREASE_NUMERATOR)
 )  # beta_scale: 15, in eighths.
-MAX_CUBIC_OFFSET = 200_000  # 195 s in 1/1024 s, so that its cube fits in 64 bits.
+MAX_CUBIC_TIME_OFFSET = 200_000  # 195 s in 1/1024 s, so that its cube fits in 64 bits.
 CUBIC_TIME_UNIT_PS = 10**12 // 1024
 JIFFY_PS = 4 * 10**9  # CONFIG_HZ=250, as in Debian 12 and Ubuntu 22.04
 PS_PER_MS = 10**9
-HYSTART_LOW_WINDOW = 16  # hystart_low_window
+HYSTART_MIN_CWND_PACKETS = 16  # hystart_low_window
 HYSTART_MIN_SAMPLES = 8  # HYSTART_MIN_SAMPLES
 HYSTART_ACK_DELTA_PS = 2 * PS_PER_MS  # hystart_ack_delta_us
 # hystart_ack_delay allows for four skbs of 64 KiB at twice the current rate, at most 1 ms.
 HYSTART_ACK_DELAY_PACKETS = 181
-MIN_DELAY_PS, MAX_DELAY_PS = 4 * PS_PER_MS, 16 * PS_PER_MS  # HYSTART_DELAY_MIN, HYSTART_DELAY_MAX
+HYSTART_MIN_RTT_INCREASE_PS, HYSTART_MAX_RTT_INCREASE_PS = (
+    4 * PS_PER_MS,
+    16 * PS_PER_MS,
+)  # HYSTART_DELAY_MIN, HYSTART_DELAY_MAX
 
 
 def reset_state(flow: CongestionState) -> None:
@@ -65,7 +74,7 @@ def on_rtt_sample(flow: CongestionState, now_ps: int, sent_ps: int, rtt_ps: int)
         return  # Samples right after a recovery are ignored.
     if flow.cubic.min_rtt_ps == 0 or rtt_ps < flow.cubic.min_rtt_ps:
         flow.cubic.min_rtt_ps = max(rtt_ps, 1)
-    if flow.cwnd < flow.ssthresh and flow.cwnd >= HYSTART_LOW_WINDOW:
+    if flow.cwnd < flow.ssthresh and flow.cwnd >= HYSTART_MIN_CWND_PACKETS:
         update_hystart(flow, now_ps, sent_ps, rtt_ps)
 
 
@@ -88,7 +97,10 @@ def update_hystart(flow: CongestionState, now_ps: int, sent_ps: int, rtt_ps: int
     if flow.cubic.sample_count < HYSTART_MIN_SAMPLES:
         flow.cubic.sample_count += 1
     else:
-        slack = min(max(flow.cubic.min_rtt_ps // 8, MIN_DELAY_PS), MAX_DELAY_PS)
+        slack = min(
+            max(flow.cubic.min_rtt_ps // 8, HYSTART_MIN_RTT_INCREASE_PS),
+            HYSTART_MAX_RTT_INCREASE_PS,
+        )
         should_exit = should_exit or flow.cubic.round_min_rtt_ps > flow.cubic.min_rtt_ps + slack
     if should_exit:
         flow.ssthresh = flow.cwnd
@@ -119,13 +131,15 @@ def update_growth_rate(flow: CongestionState, now_ps: int, packets: int) -> None
             flow.cubic.reno_cwnd = window
             flow.cubic.origin_cwnd = max(window, flow.cubic.last_max_cwnd)
             flow.cubic.time_to_origin = compute_cube_root(
-                (1 << CUBE_SHIFT) // (BIC_SCALE * 10) * (flow.cubic.origin_cwnd - window)
+                (1 << CUBIC_FIXED_POINT_BITS)
+                // (CUBIC_GROWTH_COEFFICIENT * 10)
+                * (flow.cubic.origin_cwnd - window)
             )
         steps = (
             now_ps - flow.cubic.epoch_start_ps + flow.cubic.min_rtt_ps
         ) // CUBIC_TIME_UNIT_PS - flow.cubic.time_to_origin
-        offset = min(abs(steps), MAX_CUBIC_OFFSET)
-        delta = BIC_SCALE * 10 * offset * offset * offset >> CUBE_SHIFT
+        offset = min(abs(steps), MAX_CUBIC_TIME_OFFSET)
+        delta = CUBIC_GROWTH_COEFFICIENT * 10 * offset * offset * offset >> CUBIC_FIXED_POINT_BITS
         target = flow.cubic.origin_cwnd - delta if steps < 0 else flow.cubic.origin_cwnd + delta
         flow.cubic.acks_per_increment = (
             window // (target - window) if target > window else 100 * window
@@ -151,11 +165,13 @@ def on_loss(flow: CongestionState) -> int:
     flow.cubic.epoch_start_ps = -NEVER_PS
     if window < flow.cubic.last_max_cwnd:
         flow.cubic.last_max_cwnd = (
-            window * (BETA_SCALE + BETA) // (2 * BETA_SCALE)
+            window
+            * (LOSS_DECREASE_DENOMINATOR + LOSS_DECREASE_NUMERATOR)
+            // (2 * LOSS_DECREASE_DENOMINATOR)
         )  # fast convergence
     else:
         flow.cubic.last_max_cwnd = window
-    return max(window * BETA // BETA_SCALE, 2)
+    return max(window * LOSS_DECREASE_NUMERATOR // LOSS_DECREASE_DENOMINATOR, 2)
 
 
 def on_idle_restart(flow: CongestionState, now_ps: int) -> None:

@@ -1,7 +1,7 @@
 """Calls the functions of a connection's congestion control algorithm, selected by number.
 
 An algorithm is a module with `on_ack` and `on_loss`, and optionally `reset_state`, `on_rtt_sample`
-and `on_idle_restart`. To add one, list it in `ALGORITHMS` and in the functions below. BBR manages
+and `on_idle_restart`. To add one, list it in `ALGORITHM_MODULES` and in the functions below. BBR manages
 its whole window (`cong_control` in Linux), so `steps` calls it directly.
 """
 
@@ -11,28 +11,28 @@ from netsim.network.linux.congestion import bbr, cubic, reno
 from netsim.network.linux.congestion.window import CongestionState
 
 #: An algorithm's number is its position here.
-ALGORITHMS = (cubic, reno, bbr)
-ALGORITHM_NAMES = tuple(module.__name__.rpartition(".")[2] for module in ALGORITHMS)
-CUBIC, RENO, BBR = range(len(ALGORITHMS))
+ALGORITHM_MODULES = (cubic, reno, bbr)
+ALGORITHM_NAMES = tuple(module.__name__.rpartition(".")[2] for module in ALGORITHM_MODULES)
+ALGORITHM_CUBIC, ALGORITHM_RENO, ALGORITHM_BBR = range(len(ALGORITHM_MODULES))
 
 
 def reset_state(flow: CongestionState) -> None:
     """Reset the algorithm's state for a new connection."""
-    if flow.algorithm == CUBIC:
+    if flow.algorithm == ALGORITHM_CUBIC:
         cubic.reset_state(flow)
-    elif flow.algorithm == BBR:
+    elif flow.algorithm == ALGORITHM_BBR:
         bbr.reset_state(flow)
 
 
 def on_rtt_sample(flow: CongestionState, now_ps: int, sent_ps: int, rtt_ps: int) -> None:
     """Pass an RTT sample to the algorithm."""
-    if flow.algorithm == CUBIC:
+    if flow.algorithm == ALGORITHM_CUBIC:
         cubic.on_rtt_sample(flow, now_ps, sent_ps, rtt_ps)
 
 
 def on_ack(flow: CongestionState, now_ps: int, packets: int) -> None:
     """Grow the window after an ACK to a window-limited sender."""
-    if flow.algorithm == CUBIC:
+    if flow.algorithm == ALGORITHM_CUBIC:
         cubic.on_ack(flow, now_ps, packets)
     else:
         reno.on_ack(flow, packets)
@@ -40,16 +40,16 @@ def on_ack(flow: CongestionState, now_ps: int, packets: int) -> None:
 
 def on_loss(flow: CongestionState) -> int:
     """Record a loss and return the new slow start threshold."""
-    return cubic.on_loss(flow) if flow.algorithm == CUBIC else reno.on_loss(flow)
+    return cubic.on_loss(flow) if flow.algorithm == ALGORITHM_CUBIC else reno.on_loss(flow)
 
 
 def on_timeout(flow: CongestionState) -> None:
     """Discard what the algorithm knows about the path after a retransmission timeout."""
-    if flow.algorithm == CUBIC:
+    if flow.algorithm == ALGORITHM_CUBIC:
         cubic.reset_state(flow)
 
 
 def on_idle_restart(flow: CongestionState, now_ps: int) -> None:
     """Notify the algorithm that the sender restarts after an idle period."""
-    if flow.algorithm == CUBIC:
+    if flow.algorithm == ALGORITHM_CUBIC:
         cubic.on_idle_restart(flow, now_ps)

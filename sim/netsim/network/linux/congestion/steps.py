@@ -9,20 +9,20 @@ from __future__ import annotations
 
 from netsim.network.linux.congestion import bbr, dispatch
 from netsim.network.linux.congestion.bbr_model import (
-    FULL_SKB_PACKETS,
-    NO_SAMPLE,
-    RATE_SHIFT,
+    NO_RATE_SAMPLE,
+    PACKETS_PER_FULL_SKB,
+    RATE_FIXED_POINT_BITS,
     SKB_PACING_TIME_NS,
-    compute_tso_goal,
+    compute_tso_packets_per_skb,
     pack_delivery_snapshot,
 )
-from netsim.network.linux.congestion.dispatch import BBR
+from netsim.network.linux.congestion.dispatch import ALGORITHM_BBR
 from netsim.network.linux.congestion.window import (
+    CA_STATE_LOSS,
+    CA_STATE_OPEN,
+    CA_STATE_RECOVERY,
     INFINITE_SSTHRESH,
-    LOSS,
     NEVER_PS,
-    OPEN,
-    RECOVERY,
     CongestionState,
 )
 
@@ -55,9 +55,9 @@ def init_connection(flow: CongestionState, algorithm: int, packets: int, random_
     flow.min_rtt_ps = 0
     flow.random_key = random_key
     flow.next_send_ps = -NEVER_PS
-    flow.prior_delivered = NO_SAMPLE
+    flow.prior_delivered = NO_RATE_SAMPLE
     flow.rate_snapshots.head = -1
-    flow.ca_state = OPEN
+    flow.ca_state = CA_STATE_OPEN
     flow.unrepaired_packets = 0
     flow.next_unrepaired_packets = 0
     dispatch.reset_state(flow)
@@ -72,16 +72,20 @@ def set_handshake_rtt(flow: CongestionState, rtt_ps: int) -> None:
 def compute_skb_packets(flow: CongestionState) -> int:
     """Return the packets per skb: about 1 ms of data, more on short paths (tcp_tso_autosize)."""
     if flow.srtt_ps == 0:
-        return FULL_SKB_PACKETS
-    packets = compute_tso_goal(flow) if flow.algorithm == BBR else count_packets_per_ms(flow)
-    packets += FULL_SKB_PACKETS >> min((flow.min_rtt_ps // 1_000_000) >> 9, 60)
+        return PACKETS_PER_FULL_SKB
+    packets = (
+        compute_tso_packets_per_skb(flow)
+        if flow.algorithm == ALGORITHM_BBR
+        else count_packets_per_ms(flow)
+    )
+    packets += PACKETS_PER_FULL_SKB >> min((flow.min_rtt_ps // 1_000_000) >> 9, 60)
     return min(max(packets, 2, flow.cwnd // MAX_SKBS_PER_WINDOW), MAX_SKB_PACKETS)
 
 
 def count_packets_per_ms(flow: CongestionState) -> int:
     """Return the packets sent in 1 ms at the pacing rate (tcp_update_pacing_rate)."""
-    if flow.algorithm == BBR:
-        return flow.bbr.pacing_rate * SKB_PACING_TIME_NS >> RATE_SHIFT
+    if flow.algorithm == ALGORITHM_BBR:
+        return flow.bbr.pacing_rate * SKB_PACING_TIME_NS >> RATE_FIXED_POINT_BITS
     ratio = 200 if flow.cwnd < flow.ssthresh // 2 else 120
     return flow.cwnd * ratio * SKB_PACING_TIME_PS // (100 * max(flow.srtt_ps, 1))
 
@@ -93,7 +97,7 @@ def compute_tsq_limit_bytes(flow: CongestionState, skb_bytes: int, mss: int, max
     net/ipv4/tcp_output.c). Unless the flow is paced by BBR, it is at most `max_bytes`.
     """
     limit = max(2 * skb_bytes, count_packets_per_ms(flow) * mss)
-    return limit if flow.algorithm == BBR else min(limit, max_bytes)
+    return limit if flow.algorithm == ALGORITHM_BBR else min(limit, max_bytes)
 
 
 def on_send(flow: CongestionState, now_ps: int, is_only_skb: int) -> int:
@@ -103,7 +107,7 @@ def on_send(flow: CongestionState, now_ps: int, is_only_skb: int) -> int:
     and restore them when it is acknowledged. `is_only_skb` says that nothing else is in flight.
     """
     flow.last_sent_ps = max(now_ps, flow.last_sent_ps + 2)
-    if flow.algorithm == BBR:
+    if flow.algorithm == ALGORITHM_BBR:
         if is_only_skb:
             flow.bbr.first_sent_ps = flow.last_sent_ps
             flow.bbr.delivered_at_ps = flow.last_sent_ps
@@ -115,19 +119,19 @@ def on_send(flow: CongestionState, now_ps: int, is_only_skb: int) -> int:
 
 def needs_rate_samples(flow: CongestionState) -> bool:
     """Return whether the algorithm needs a delivery snapshot for each skb in flight."""
-    return flow.algorithm == BBR
+    return flow.algorithm == ALGORITHM_BBR
 
 
 def advance_pacing(flow: CongestionState, now_ps: int, packets: int) -> None:
     """Delay the next skb according to the pacing rate and the size of this one."""
-    if flow.algorithm == BBR and flow.bbr.pacing_rate > 0:
-        gap = (packets << RATE_SHIFT) * 1000 // flow.bbr.pacing_rate
+    if flow.algorithm == ALGORITHM_BBR and flow.bbr.pacing_rate > 0:
+        gap = (packets << RATE_FIXED_POINT_BITS) * 1000 // flow.bbr.pacing_rate
         flow.next_send_ps = max(flow.next_send_ps, now_ps) + gap
 
 
 def on_app_limited(flow: CongestionState, in_flight: int) -> None:
     """Record that the application has no data to send (tcp_rate_check_app_limited)."""
-    if flow.algorithm == BBR and in_flight < flow.cwnd:
+    if flow.algorithm == ALGORITHM_BBR and in_flight < flow.cwnd:
         flow.bbr.app_limited_until = max(flow.bbr.delivered + in_flight, 1)
 
 
@@ -158,12 +162,12 @@ def on_ack(
         if flow.min_rtt_ps == 0 or rtt_ps < flow.min_rtt_ps:
             flow.min_rtt_ps = max(rtt_ps, 1)
         dispatch.on_rtt_sample(flow, now_ps, sent_ps, rtt_ps)
-    if flow.ca_state != OPEN:
+    if flow.ca_state != CA_STATE_OPEN:
         _update_recovery(flow, packets if was_lost else 0, in_flight - packets)
-    if flow.algorithm == BBR:
+    if flow.algorithm == ALGORITHM_BBR:
         bbr.on_ack(flow, now_ps, packets, in_flight, sent_ps, rtt_ps)
         return
-    if flow.ca_state == RECOVERY or sent_ps <= flow.recovery_point_ps:
+    if flow.ca_state == CA_STATE_RECOVERY or sent_ps <= flow.recovery_point_ps:
         return
     # Only a window that was fully used grows (tcp_is_cwnd_limited in include/net/tcp.h).
     slow_start = flow.cwnd < flow.ssthresh
@@ -181,8 +185,8 @@ def _update_recovery(flow: CongestionState, packets: int, in_flight: int) -> Non
     flow.unrepaired_packets -= old
     flow.next_unrepaired_packets -= min(packets - old, flow.next_unrepaired_packets)
     if flow.unrepaired_packets == 0 and flow.newest_acked_sent_ps > flow.recovery_point_ps:
-        flow.ca_state = OPEN
-        if flow.algorithm == BBR:
+        flow.ca_state = CA_STATE_OPEN
+        if flow.algorithm == ALGORITHM_BBR:
             bbr.on_recovery_end(flow)
         if flow.next_unrepaired_packets > 0:
             flow.unrepaired_packets = flow.next_unrepaired_packets
@@ -194,31 +198,31 @@ def on_loss(
     flow: CongestionState, packets: int, in_flight: int, sent_ps: int, was_lost: int
 ) -> None:
     """Record lost packets and start a recovery if needed. `was_lost` marks a repeated loss."""
-    if flow.algorithm == BBR:
+    if flow.algorithm == ALGORITHM_BBR:
         bbr.on_loss(flow, packets)
     if not was_lost:
-        if flow.ca_state != OPEN and sent_ps > flow.recovery_point_ps:
+        if flow.ca_state != CA_STATE_OPEN and sent_ps > flow.recovery_point_ps:
             flow.next_unrepaired_packets += packets
         else:
             flow.unrepaired_packets += packets
-    if flow.ca_state != OPEN:
+    if flow.ca_state != CA_STATE_OPEN:
         return
-    if sent_ps > flow.recovery_point_ps or flow.algorithm == BBR:
+    if sent_ps > flow.recovery_point_ps or flow.algorithm == ALGORITHM_BBR:
         _start_recovery(flow, in_flight)
     else:
         # The ACK that ended a recovery revealed one more loss that belongs to it.
-        flow.ca_state = RECOVERY
+        flow.ca_state = CA_STATE_RECOVERY
 
 
 def _start_recovery(flow: CongestionState, in_flight: int) -> None:
     """Start a recovery, reducing the window once for everything in flight."""
     flow.recovery_point_ps = flow.last_sent_ps + 1
-    if flow.algorithm == BBR:
+    if flow.algorithm == ALGORITHM_BBR:
         bbr.on_recovery_start(flow, in_flight)
     else:
         _reduce_ssthresh(flow)
         flow.cwnd = flow.ssthresh
-    flow.ca_state = RECOVERY
+    flow.ca_state = CA_STATE_RECOVERY
 
 
 def _reduce_ssthresh(flow: CongestionState) -> None:
@@ -248,7 +252,11 @@ def compute_loss_probe_time(
     Returns:
         The time, or `NEVER` during recovery and while the last probe is unanswered.
     """
-    if flow.ca_state != OPEN or last_probe_ps > flow.newest_acked_sent_ps or flow.srtt_ps == 0:
+    if (
+        flow.ca_state != CA_STATE_OPEN
+        or last_probe_ps > flow.newest_acked_sent_ps
+        or flow.srtt_ps == 0
+    ):
         return NEVER_PS
     return (
         max(flow.last_sent_ps, last_ack_ps)
@@ -259,20 +267,20 @@ def compute_loss_probe_time(
 
 def on_loss_probe_ack(flow: CongestionState, in_flight: int) -> None:
     """Reduce the window after a probe has repaired the only loss (tcp_process_tlp_ack)."""
-    if flow.ca_state == OPEN:
+    if flow.ca_state == CA_STATE_OPEN:
         _start_recovery(flow, in_flight)
 
 
 def on_timeout(flow: CongestionState) -> None:
     """Restart slow start from one packet after a retransmission timeout (tcp_enter_loss)."""
-    if flow.algorithm == BBR:
+    if flow.algorithm == ALGORITHM_BBR:
         bbr.on_timeout(flow)
-    elif flow.ca_state == OPEN:
+    elif flow.ca_state == CA_STATE_OPEN:
         _reduce_ssthresh(flow)
     flow.cwnd = 1
     flow.cwnd_count = 0
     flow.recovery_point_ps = flow.last_sent_ps + 1
-    flow.ca_state = LOSS
+    flow.ca_state = CA_STATE_LOSS
     flow.unrepaired_packets += flow.next_unrepaired_packets
     flow.next_unrepaired_packets = 0
     dispatch.on_timeout(flow)
@@ -282,13 +290,13 @@ def on_idle_restart(
     flow: CongestionState, now_ps: int, idle_ps: int, rto_ps: int, initial_cwnd: int
 ) -> None:
     """Restart after an idle period, halving the window for each RTO (tcp_cwnd_restart)."""
-    if flow.ca_state != OPEN:
-        flow.ca_state = OPEN
+    if flow.ca_state != CA_STATE_OPEN:
+        flow.ca_state = CA_STATE_OPEN
         flow.unrepaired_packets = 0
         flow.next_unrepaired_packets = 0
-        if flow.algorithm == BBR:
+        if flow.algorithm == ALGORITHM_BBR:
             bbr.on_recovery_end(flow)
-    if flow.algorithm == BBR:
+    if flow.algorithm == ALGORITHM_BBR:
         bbr.on_idle_restart(flow, now_ps)
         return
     dispatch.on_idle_restart(flow, now_ps)

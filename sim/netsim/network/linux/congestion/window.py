@@ -96,10 +96,10 @@ class CongestionState(Row):
     bbr: BbrState
 
 
-window_at = make_root_accessor(CongestionState)
+congestion_state_at = make_root_accessor(CongestionState)
 
 #: The congestion states TCP_CA_Open, TCP_CA_Recovery and TCP_CA_Loss.
-OPEN, RECOVERY, LOSS = range(3)
+CA_STATE_OPEN, CA_STATE_RECOVERY, CA_STATE_LOSS = range(3)
 
 #: A time later than any in a simulation.
 NEVER_PS = 1 << 62

@@ -10,53 +10,61 @@ from __future__ import annotations
 
 from netsim.core.jit.records import NO_ROW
 from netsim.network.linux.conntrack.layout import (
-    ACCEPTED,
-    DESTINATION_REMOVED,
-    NEW,
-    NO_ENTRY,
-    UDP_ACTIVE,
-    UDP_IPVS_ONLY,
+    RESULT_ACCEPTED,
+    RESULT_DESTINATION_REMOVED,
+    RESULT_NO_CONNTRACK_ENTRY,
+    STATE_NEW,
+    STATE_UDP_ACTIVE,
+    STATE_UDP_IPVS_ONLY,
     ConntrackState,
     balancer_at,
-    flow_at,
+    tracked_flow_at,
 )
-from netsim.network.linux.conntrack.steps import apply_due_changes, expire_entries, track_connection
+from netsim.network.linux.conntrack.steps import (
+    apply_due_destination_changes,
+    expire_entries,
+    track_connection,
+)
 from netsim.network.linux.conntrack.timers import (
-    deactivate_flow,
     forget_flow,
+    move_flow_to_inactive_state,
     start_timer,
     stop_timer,
 )
-from netsim.network.linux.ipvs.layout import AVAILABLE, dest_at
+from netsim.network.linux.ipvs.layout import DEST_FLAG_AVAILABLE, dest_at
 
 
 def match_datagram(tables: ConntrackState, flow_id: int, now_ps: int) -> int:
     """Look up the entries of a datagram and refresh their timeouts.
 
     Returns:
-        `ACCEPTED` if the datagram follows its entries, `DESTINATION_REMOVED` if it is dropped, or
-        `NO_ENTRY` if the caller must schedule it and call `track_datagram`.
+        `RESULT_ACCEPTED` if the datagram follows its entries, `RESULT_DESTINATION_REMOVED` if it is dropped, or
+        `RESULT_NO_CONNTRACK_ENTRY` if the caller must schedule it and call `track_datagram`.
     """
     expire_entries(tables, now_ps)
-    flow = flow_at(tables, flow_id)
-    if flow.state != UDP_ACTIVE and flow.state != UDP_IPVS_ONLY:
-        return NO_ENTRY
+    flow = tracked_flow_at(tables, flow_id)
+    if flow.state != STATE_UDP_ACTIVE and flow.state != STATE_UDP_IPVS_ONLY:
+        return RESULT_NO_CONNTRACK_ENTRY
     if flow.dest_id != NO_ROW:
-        apply_due_changes(tables, flow.balancer_id, now_ps)
-        if not dest_at(tables, flow.dest_id).flags & AVAILABLE:
+        apply_due_destination_changes(tables, flow.balancer_id, now_ps)
+        if not dest_at(tables, flow.dest_id).flags & DEST_FLAG_AVAILABLE:
             balancer = balancer_at(tables, flow.balancer_id)
             if not balancer.expire_nodest_conn:
-                return DESTINATION_REMOVED
+                return RESULT_DESTINATION_REMOVED
             forget_flow(tables, flow_id)
-            return DESTINATION_REMOVED if balancer.keeps_orphaned_entries else NO_ENTRY
+            return (
+                RESULT_DESTINATION_REMOVED
+                if balancer.keeps_orphaned_entries
+                else RESULT_NO_CONNTRACK_ENTRY
+            )
     stop_timer(tables, flow_id)
-    if flow.state == UDP_IPVS_ONLY:  # IPVS still has an entry, but conntrack does not.
-        flow.state = NEW
+    if flow.state == STATE_UDP_IPVS_ONLY:  # IPVS still has an entry, but conntrack does not.
+        flow.state = STATE_NEW
         flow.in_pkts = 0
-        return NO_ENTRY
-    start_timer(tables, flow_id, UDP_ACTIVE, now_ps)
+        return RESULT_NO_CONNTRACK_ENTRY
+    start_timer(tables, flow_id, STATE_UDP_ACTIVE, now_ps)
     flow.in_pkts += 1
-    return ACCEPTED
+    return RESULT_ACCEPTED
 
 
 def track_datagram(
@@ -64,7 +72,7 @@ def track_datagram(
 ) -> int:
     """Create the entries of a datagram as for a SYN. IPVS counts them as inactive."""
     result = track_connection(tables, flow_id, namespaces, nat_space, now_ps)
-    if result == ACCEPTED:
-        deactivate_flow(tables, flow_id, UDP_ACTIVE, now_ps)
-        flow_at(tables, flow_id).in_pkts = 1
+    if result == RESULT_ACCEPTED:
+        move_flow_to_inactive_state(tables, flow_id, STATE_UDP_ACTIVE, now_ps)
+        tracked_flow_at(tables, flow_id).in_pkts = 1
     return result

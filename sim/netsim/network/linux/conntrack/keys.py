@@ -7,9 +7,14 @@ import numpy as np
 from netsim.core.jit.compiled import wraps_at_64_bits
 from netsim.core.jit.records import NO_ROW, view_ints_at
 from netsim.core.jit.splitmix import mix64
-from netsim.network.linux.conntrack.layout import TEMPLATE, ConntrackState, entry_at, flow_at
+from netsim.network.linux.conntrack.layout import (
+    STATE_PERSISTENCE_TEMPLATE,
+    ConntrackState,
+    hashed_record_at,
+    tracked_flow_at,
+)
 
-PORT_KEY, TUPLE_KEY, CLIENT_KEY = 1, 2, 3
+KEY_KIND_CLIENT_PORT, KEY_KIND_NAT_TUPLE, KEY_KIND_TEMPLATE = 1, 2, 3
 #: A slot holds a 31-bit fingerprint of its key, which gives its home position, and a record ID.
 RECORD_ID_BITS = 32
 RECORD_ID_MASK, FINGERPRINT_MASK = (1 << RECORD_ID_BITS) - 1, (1 << 31) - 1
@@ -30,35 +35,37 @@ def draw_random(tables: ConntrackState, key: int) -> int:
     return hash_pair(tables.draw_count, key)
 
 
-def make_port_key(client: int, server: int, port: int) -> int:
+def make_client_port_key(client: int, server: int, port: int) -> int:
     """Return the hash key of a client's port toward a server."""
-    return hash_pair(hash_pair(client, server), (port << 2) | PORT_KEY)
+    return hash_pair(hash_pair(client, server), (port << 2) | KEY_KIND_CLIENT_PORT)
 
 
-def make_tuple_key(nat_space: int, port: int) -> int:
+def make_nat_tuple_key(nat_space: int, port: int) -> int:
     """Return the hash key of a translated source port."""
-    return hash_pair(nat_space, (port << 2) | TUPLE_KEY)
+    return hash_pair(nat_space, (port << 2) | KEY_KIND_NAT_TUPLE)
 
 
-def make_client_key(balancer_id: int, network: int) -> int:
+def make_template_key(balancer_id: int, network: int) -> int:
     """Return the hash key of a client network's persistence template."""
-    return hash_pair(hash_pair(balancer_id, network), CLIENT_KEY)
+    return hash_pair(hash_pair(balancer_id, network), KEY_KIND_TEMPLATE)
 
 
 def _matches_key(
     tables: ConntrackState, entry_id: int, kind: int, first_part: int, second_part: int, port: int
 ) -> bool:
-    if kind == PORT_KEY:
-        flow = flow_at(tables, entry_id)
+    if kind == KEY_KIND_CLIENT_PORT:
+        flow = tracked_flow_at(tables, entry_id)
         return flow.client == first_part and flow.server == second_part and flow.port == port
-    if kind == TUPLE_KEY:
+    if kind == KEY_KIND_NAT_TUPLE:
         return (
-            flow_at(tables, entry_id).nat_space == first_part
-            and flow_at(tables, entry_id).nat_port == port
+            tracked_flow_at(tables, entry_id).nat_space == first_part
+            and tracked_flow_at(tables, entry_id).nat_port == port
         )
-    entry = entry_at(tables, entry_id)
+    entry = hashed_record_at(tables, entry_id)
     return (
-        entry.state == TEMPLATE and entry.client == first_part and entry.balancer_id == second_part
+        entry.state == STATE_PERSISTENCE_TEMPLATE
+        and entry.client == first_part
+        and entry.balancer_id == second_part
     )
 
 
@@ -83,18 +90,27 @@ def _find_record(
 
 def find_flow_by_port(tables: ConntrackState, client: int, server: int, port: int) -> int:
     """Return the flow that uses a client's port toward a server, or `NO_ROW`."""
-    return _find_record(tables, make_port_key(client, server, port), PORT_KEY, client, server, port)
+    return _find_record(
+        tables,
+        make_client_port_key(client, server, port),
+        KEY_KIND_CLIENT_PORT,
+        client,
+        server,
+        port,
+    )
 
 
-def find_flow_by_tuple(tables: ConntrackState, nat_space: int, port: int) -> int:
+def find_flow_by_nat_tuple(tables: ConntrackState, nat_space: int, port: int) -> int:
     """Return the flow that uses a translated source port, or `NO_ROW`."""
-    return _find_record(tables, make_tuple_key(nat_space, port), TUPLE_KEY, nat_space, 0, port)
+    return _find_record(
+        tables, make_nat_tuple_key(nat_space, port), KEY_KIND_NAT_TUPLE, nat_space, 0, port
+    )
 
 
-def find_template(tables: ConntrackState, balancer_id: int, network: int) -> int:
+def find_persistence_template(tables: ConntrackState, balancer_id: int, network: int) -> int:
     """Return the persistence template of a client network, or `NO_ROW`."""
     return _find_record(
-        tables, make_client_key(balancer_id, network), CLIENT_KEY, network, balancer_id, 0
+        tables, make_template_key(balancer_id, network), KEY_KIND_TEMPLATE, network, balancer_id, 0
     )
 
 

@@ -122,7 +122,7 @@ class ConntrackNode(Row, line=False):
     next_scan_ps: int  # The next garbage collector scan, or NEVER if no table is full.
 
 
-class Balancer(Row, line=False):
+class IpvsBalancer(Row, line=False):
     """One IPVS virtual service on one node, with its net.ipv4.vs settings."""
 
     random_key: int  # The key for its random numbers.
@@ -144,50 +144,61 @@ class Balancer(Row, line=False):
     templates: QueueEnds  # Sorted by due time.
 
 
-tables_at = make_root_accessor(ConntrackState)
+conntrack_state_at = make_root_accessor(ConntrackState)
 timer_list_at = make_row_accessor(TimerList, ConntrackState.WIDTH, TimerList.WIDTH)
-timed_at = make_row_accessor(TimedRecord)
-entry_at = make_row_accessor(HashedRecord)
-flow_at = make_row_accessor(TrackedFlow)
-template_at = make_row_accessor(PersistenceTemplate)
-change_at = make_row_accessor(DestinationChange)
+timed_record_at = make_row_accessor(TimedRecord)
+hashed_record_at = make_row_accessor(HashedRecord)
+tracked_flow_at = make_row_accessor(TrackedFlow)
+persistence_template_at = make_row_accessor(PersistenceTemplate)
+destination_change_at = make_row_accessor(DestinationChange)
 namespace_at = make_row_accessor(ConntrackNamespace)
-node_at = make_row_accessor(ConntrackNode)
-balancer_at = make_row_accessor(Balancer)
+conntrack_node_at = make_row_accessor(ConntrackNode)
+balancer_at = make_row_accessor(IpvsBalancer)
 
 #: The maximum number of namespaces that one flow passes.
-MAX_NAMESPACES = 4
+MAX_NAMESPACES_PER_FLOW = 4
 #: Who has closed a flow's connection. If the server has, the client's port is free at once.
 NOT_CLOSED, CLOSED_BY_CLIENT, CLOSED_BY_SERVER = 1, 0, -1
 #: The kinds of `DestinationChange`.
-ADD, SET_WEIGHT, REMOVE = range(3)
+CHANGE_ADD_DESTINATION, CHANGE_SET_WEIGHT, CHANGE_REMOVE_DESTINATION = range(3)
 
 # The states of a flow that have a timer list.
-SYN_RECV = 0  # A SYN with an IPVS entry.
-ESTABLISHED = 1  # An established connection with an IPVS entry.
-TIME_WAIT = 2
-SYN_SENT = 3  # A SYN that only conntrack tracks.
-SYN_CONNTRACK_ONLY = 4  # A SYN whose IPVS entry has expired while its conntrack entries remain.
-CLOSE = 5
-UDP_ACTIVE = 6  # A UDP flow.
-UDP_IPVS_ONLY = 7  # A UDP flow whose conntrack entries have expired while its IPVS entry remains.
+STATE_SYN_RECV = 0  # A SYN with an IPVS entry.
+STATE_ESTABLISHED = 1  # An established connection with an IPVS entry.
+STATE_TIME_WAIT = 2
+STATE_SYN_SENT = 3  # A SYN that only conntrack tracks.
+STATE_SYN_CONNTRACK_ONLY = (
+    4  # A SYN whose IPVS entry has expired while its conntrack entries remain.
+)
+STATE_CLOSE = 5
+STATE_UDP_ACTIVE = 6  # A UDP flow.
+STATE_UDP_IPVS_ONLY = (
+    7  # A UDP flow whose conntrack entries have expired while its IPVS entry remains.
+)
 TIMED_STATE_COUNT = 8
 # The states without a timer list.
-ESTABLISHED_UNTIMED = (
+STATE_ESTABLISHED_NO_TIMEOUT = (
     8  # Established without IPVS. Conntrack's timeout of five days is not modeled.
 )
-UNTRACKED = 9  # All entries are gone.
-NEW = 10  # No entry exists yet.
-TEMPLATE = 11  # The record is a persistence template.
-STALE_TEMPLATE = 12  # A template that lookups no longer find.
+STATE_UNTRACKED = 9  # All entries are gone.
+STATE_NEW = 10  # No entry exists yet.
+STATE_PERSISTENCE_TEMPLATE = 11  # The record is a persistence template.
+STATE_STALE_TEMPLATE = 12  # A template that lookups no longer find.
 #: The states in which conntrack entries are not assured, so that a full table can evict them.
-UNASSURED_STATES = (SYN_RECV, SYN_SENT, SYN_CONNTRACK_ONLY, UDP_ACTIVE)
+UNASSURED_STATES = (STATE_SYN_RECV, STATE_SYN_SENT, STATE_SYN_CONNTRACK_ONLY, STATE_UDP_ACTIVE)
 
 #: The results of the steps for a SYN.
-ACCEPTED, NO_DESTINATION, TABLE_FULL, NO_NAT_PORT, NO_PORT, DELAYED = 0, -1, -2, -3, -4, -5
+(
+    RESULT_ACCEPTED,
+    RESULT_NO_DESTINATION,
+    RESULT_TABLE_FULL,
+    RESULT_NO_NAT_PORT,
+    RESULT_NO_EPHEMERAL_PORT,
+    RESULT_SYN_DELAYED,
+) = 0, -1, -2, -3, -4, -5
 #: Further results for a datagram.
-DESTINATION_REMOVED, NO_ENTRY = -6, 1
+RESULT_DESTINATION_REMOVED, RESULT_NO_CONNTRACK_ENTRY = -6, 1
 #: The value of `nat_space` that selects the tuples of the flow's IPVS destination.
-NAT_PER_DESTINATION = 1
+NAT_SPACE_PER_DESTINATION = 1
 #: A time later than any in a simulation.
 NEVER_PS = 1 << 62

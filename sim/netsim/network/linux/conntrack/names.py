@@ -9,23 +9,28 @@ weight 0 and no record. The VIP has its record as long as any task is in the lis
 from __future__ import annotations
 
 from netsim.network.linux.conntrack.layout import ConntrackState, balancer_at
-from netsim.network.linux.conntrack.steps import apply_due_changes
-from netsim.network.linux.ipvs.layout import AVAILABLE, Destination, dest_at, service_at
+from netsim.network.linux.conntrack.steps import apply_due_destination_changes
+from netsim.network.linux.ipvs.layout import (
+    DEST_FLAG_AVAILABLE,
+    Destination,
+    dest_at,
+    virtual_service_at,
+)
 
-DESTINATION_WIDTH = Destination.WIDTH
+DESTINATION_RECORD_WIDTH = Destination.WIDTH
 
 
 def has_dns_record(tables: ConntrackState, first: int, index: int) -> bool:
     """Return whether the destination at an index is in DNS. `first` is the ID of index 0."""
-    dest = dest_at(tables, first + index * DESTINATION_WIDTH)
-    return dest.flags & AVAILABLE != 0 and dest.weight > 0
+    dest = dest_at(tables, first + index * DESTINATION_RECORD_WIDTH)
+    return dest.flags & DEST_FLAG_AVAILABLE != 0 and dest.weight > 0
 
 
 def count_dns_records(
     tables: ConntrackState, balancer_id: int, dest_count: int, now_ps: int
 ) -> int:
     """Return the number of addresses in a DNS response, out of `dest_count`."""
-    apply_due_changes(tables, balancer_id, now_ps)
+    apply_due_destination_changes(tables, balancer_id, now_ps)
     first, count = balancer_at(tables, balancer_id).first_dest_id, 0
     for index in range(dest_count):
         if has_dns_record(tables, first, index):
@@ -50,11 +55,15 @@ def is_destination_available(
     tables: ConntrackState, balancer_id: int, index: int, now_ps: int
 ) -> int:
     """Return 1 if the destination at an index can receive new connections, otherwise 0."""
-    apply_due_changes(tables, balancer_id, now_ps)
+    apply_due_destination_changes(tables, balancer_id, now_ps)
     return 1 if has_dns_record(tables, balancer_at(tables, balancer_id).first_dest_id, index) else 0
 
 
 def has_vip_record(tables: ConntrackState, balancer_id: int, now_ps: int) -> int:
     """Return 1 if the service's VIP has a DNS record, otherwise 0."""
-    apply_due_changes(tables, balancer_id, now_ps)
-    return 1 if service_at(tables, balancer_at(tables, balancer_id).service_id).num_dests > 0 else 0
+    apply_due_destination_changes(tables, balancer_id, now_ps)
+    return (
+        1
+        if virtual_service_at(tables, balancer_at(tables, balancer_id).service_id).num_dests > 0
+        else 0
+    )

@@ -12,23 +12,23 @@ from __future__ import annotations
 from netsim.core.jit.records import NO_ROW, view_ints_at
 from netsim.network.linux.conntrack.keys import draw_random
 from netsim.network.linux.conntrack.layout import (
-    MAX_NAMESPACES,
+    MAX_NAMESPACES_PER_FLOW,
     NEVER_PS,
-    SYN_CONNTRACK_ONLY,
-    SYN_RECV,
-    SYN_SENT,
-    UDP_ACTIVE,
+    STATE_SYN_CONNTRACK_ONLY,
+    STATE_SYN_RECV,
+    STATE_SYN_SENT,
+    STATE_UDP_ACTIVE,
     ConntrackNamespace,
     ConntrackState,
     TrackedFlow,
-    flow_at,
+    conntrack_node_at,
     namespace_at,
-    node_at,
     timer_list_at,
+    tracked_flow_at,
 )
 
 #: The number of buckets that early_drop searches (NF_CT_EVICTION_RANGE).
-EVICTION_RANGE = 8
+EARLY_DROP_BUCKETS_SEARCHED = 8
 #: The fill level at which the garbage collector evicts entries (nf_conntrack_max95).
 GC_THRESHOLD_PERCENT = 95
 
@@ -43,10 +43,10 @@ def is_almost_full(namespace: ConntrackNamespace) -> bool:
     return namespace.count >= namespace.max_entries // 100 * GC_THRESHOLD_PERCENT
 
 
-def has_entry_in(tables: ConntrackState, flow: TrackedFlow, namespace_id: int) -> int:
+def has_entry_in_namespace(tables: ConntrackState, flow: TrackedFlow, namespace_id: int) -> int:
     """Return whether a flow has an entry in a namespace."""
     held, ids = False, view_ints_at(tables, flow.namespaces)
-    for i in range(MAX_NAMESPACES):
+    for i in range(MAX_NAMESPACES_PER_FLOW):
         held |= flow.entry_mask >> i & 1 == 1 and ids[i] == namespace_id
     return held
 
@@ -61,15 +61,15 @@ def find_early_drop_victim(tables: ConntrackState, namespace_id: int) -> int:
     if namespace.unassured_count <= 0:
         return NO_ROW
     others, none = namespace.count - namespace.unassured_count, 1.0
-    for _ in range(EVICTION_RANGE):
+    for _ in range(EARLY_DROP_BUCKETS_SEARCHED):
         none *= others / namespace.count
     if draw_random(tables, namespace.count) < none * (1 << 62):
         return NO_ROW
-    for state in (SYN_CONNTRACK_ONLY, SYN_RECV, SYN_SENT, UDP_ACTIVE):
+    for state in (STATE_SYN_CONNTRACK_ONLY, STATE_SYN_RECV, STATE_SYN_SENT, STATE_UDP_ACTIVE):
         flow_id = timer_list_at(tables, state).flows.head
         while flow_id != NO_ROW:
-            flow = flow_at(tables, flow_id)
-            if has_entry_in(tables, flow, namespace_id):
+            flow = tracked_flow_at(tables, flow_id)
+            if has_entry_in_namespace(tables, flow, namespace_id):
                 return flow_id
             flow_id = flow.next
     return NO_ROW
@@ -77,51 +77,53 @@ def find_early_drop_victim(tables: ConntrackState, namespace_id: int) -> int:
 
 def schedule_gc_scan(tables: ConntrackState, namespace: ConntrackNamespace, now_ps: int) -> None:
     """Schedule a garbage collector scan after a drop, at the next multiple of its interval."""
-    node = node_at(tables, namespace.node_id)
+    node = conntrack_node_at(tables, namespace.node_id)
     if node.next_scan_ps == NEVER_PS:
         node.next_scan_ps = (now_ps // tables.scan_interval_ps + 1) * tables.scan_interval_ps
         tables.next_scan_ps = min(tables.next_scan_ps, node.next_scan_ps)
         tables.next_due_ps = min(tables.next_due_ps, node.next_scan_ps)
 
 
-def add_entries(tables: ConntrackState, flow: TrackedFlow) -> None:
+def add_conntrack_entries(tables: ConntrackState, flow: TrackedFlow) -> None:
     """Add an unassured entry in each namespace that a flow passes."""
     flow.entry_mask = 0
     ids = view_ints_at(tables, flow.namespaces)
-    for i in range(MAX_NAMESPACES):
+    for i in range(MAX_NAMESPACES_PER_FLOW):
         if ids[i]:
             flow.entry_mask |= 1 << i
             namespace = namespace_at(tables, ids[i])
             namespace.count += 1
             namespace.unassured_count += 1
             namespace.peak = max(namespace.peak, namespace.count)
-            node = node_at(tables, namespace.node_id)
+            node = conntrack_node_at(tables, namespace.node_id)
             node.count += 1
             node.peak = max(node.peak, node.count)
 
 
-def assure_entries(tables: ConntrackState, flow: TrackedFlow) -> None:
+def mark_entries_assured(tables: ConntrackState, flow: TrackedFlow) -> None:
     """Mark a flow's entries as assured after a reply, so that they cannot be evicted."""
-    for i in range(MAX_NAMESPACES):
+    for i in range(MAX_NAMESPACES_PER_FLOW):
         if flow.entry_mask >> i & 1:
             get_flow_namespace(tables, flow, i).unassured_count -= 1
 
 
-def remove_entry(tables: ConntrackState, flow: TrackedFlow, i: int, unassured: int) -> None:
+def remove_conntrack_entry(
+    tables: ConntrackState, flow: TrackedFlow, i: int, unassured: int
+) -> None:
     """Remove a flow's entry in one namespace. `unassured` is 1 or 0."""
     namespace = get_flow_namespace(tables, flow, i)
     namespace.count -= 1
     namespace.unassured_count -= unassured
-    node_at(tables, namespace.node_id).count -= 1
+    conntrack_node_at(tables, namespace.node_id).count -= 1
     flow.entry_mask &= ~(1 << i)
 
 
-def remove_entries(
+def remove_conntrack_entries(
     tables: ConntrackState, flow: TrackedFlow, *, unassured: int, only_ipvs_namespaces: bool = False
 ) -> None:
     """Remove a flow's entries, or only those in IPVS namespaces. `unassured` is 1 or 0."""
-    for i in range(MAX_NAMESPACES):
+    for i in range(MAX_NAMESPACES_PER_FLOW):
         if flow.entry_mask >> i & 1 and (
             get_flow_namespace(tables, flow, i).has_ipvs or not only_ipvs_namespaces
         ):
-            remove_entry(tables, flow, i, unassured)
+            remove_conntrack_entry(tables, flow, i, unassured)

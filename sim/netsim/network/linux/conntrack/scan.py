@@ -6,26 +6,26 @@ from netsim.core.jit.records import NO_ROW, view_ints_at
 from netsim.core.time_units import PS_PER_S
 from netsim.network.linux.conntrack.keys import draw_random
 from netsim.network.linux.conntrack.layout import (
-    CLOSE,
-    ESTABLISHED,
-    MAX_NAMESPACES,
+    MAX_NAMESPACES_PER_FLOW,
     NEVER_PS,
-    SYN_RECV,
-    TIME_WAIT,
-    UDP_ACTIVE,
-    UDP_IPVS_ONLY,
+    STATE_CLOSE,
+    STATE_ESTABLISHED,
+    STATE_SYN_RECV,
+    STATE_TIME_WAIT,
+    STATE_UDP_ACTIVE,
+    STATE_UDP_IPVS_ONLY,
     UNASSURED_STATES,
     ConntrackState,
     TrackedFlow,
     balancer_at,
-    flow_at,
-    node_at,
+    conntrack_node_at,
     timer_list_at,
+    tracked_flow_at,
 )
 from netsim.network.linux.conntrack.namespaces import (
     get_flow_namespace,
     is_almost_full,
-    remove_entry,
+    remove_conntrack_entry,
 )
 from netsim.network.linux.conntrack.timers import (
     drop_established_entry,
@@ -36,9 +36,9 @@ from netsim.network.linux.conntrack.timers import (
 
 #: IPVS scans 1/32 of its buckets each second, drawn with replacement (ip_vs_random_dropentry), so
 #: it sees an entry with probability 1 - exp(-1/32). Scaled to 62 bits.
-SCAN_PROBABILITY = int(0.030766766 * (1 << 62))
+RANDOM_DROP_SCAN_PROBABILITY = int(0.030766766 * (1 << 62))
 #: An open connection can be dropped after this idle time, if it has few packets (todrop_entry).
-MIN_IDLE_PS, DROP_ENTRY_MAX_PACKETS = 60 * PS_PER_S, 8
+RANDOM_DROP_MIN_IDLE_PS, RANDOM_DROP_MAX_PACKETS = 60 * PS_PER_S, 8
 
 
 def run_gc_scan(tables: ConntrackState) -> None:
@@ -46,72 +46,82 @@ def run_gc_scan(tables: ConntrackState) -> None:
     due_ps, tables.next_scan_ps = tables.next_scan_ps, NEVER_PS
     node_id = tables.last_node_id
     while node_id:
-        node = node_at(tables, node_id)
+        node = conntrack_node_at(tables, node_id)
         if node.next_scan_ps <= due_ps:
-            for state in (*UNASSURED_STATES, TIME_WAIT, CLOSE):
-                _evict_in_state(tables, node_id, state)
+            for state in (*UNASSURED_STATES, STATE_TIME_WAIT, STATE_CLOSE):
+                _evict_entries_in_state(tables, node_id, state)
             node.next_scan_ps = NEVER_PS
         tables.next_scan_ps = min(tables.next_scan_ps, node.next_scan_ps)
         node_id = node.previous_node_id
 
 
-def _evict_in_state(tables: ConntrackState, node_id: int, state: int) -> None:
+def _evict_entries_in_state(tables: ConntrackState, node_id: int, state: int) -> None:
     """Evict the entries in one state from a node's nearly full tables (gc_worker)."""
     flow_id = timer_list_at(tables, state).flows.head
     while flow_id != NO_ROW:
-        flow = flow_at(tables, flow_id)
+        flow = tracked_flow_at(tables, flow_id)
         after_id = flow.next
-        for i in range(MAX_NAMESPACES):
+        for i in range(MAX_NAMESPACES_PER_FLOW):
             if flow.entry_mask >> i & 1:
                 namespace = get_flow_namespace(tables, flow, i)
                 if namespace.node_id == node_id and is_almost_full(namespace):
                     tables.early_drop += 1
-                    if state != TIME_WAIT and state != CLOSE:
+                    if state != STATE_TIME_WAIT and state != STATE_CLOSE:
                         evict_flow(tables, flow_id)
                         break
-                    remove_entry(tables, flow, i, 0)
+                    remove_conntrack_entry(tables, flow, i, 0)
                     if namespace.has_ipvs or flow.dest_id == NO_ROW:
                         free_nat_tuple(tables, flow_id)
-        if state in (TIME_WAIT, CLOSE) and flow.entry_mask == 0 and flow.dest_id == NO_ROW:
+        if (
+            state in (STATE_TIME_WAIT, STATE_CLOSE)
+            and flow.entry_mask == 0
+            and flow.dest_id == NO_ROW
+        ):
             forget_flow(tables, flow_id)
         flow_id = after_id
 
 
-def run_random_drop(tables: ConntrackState) -> None:
+def drop_random_ipvs_entries(tables: ConntrackState) -> None:
     """Run one second's pass of drop_entry (ip_vs_random_dropentry in ip_vs_conn.c)."""
     now_ps = tables.next_random_drop_ps
     tables.next_random_drop_ps += PS_PER_S
-    for state in (SYN_RECV, ESTABLISHED, UDP_IPVS_ONLY):
+    for state in (STATE_SYN_RECV, STATE_ESTABLISHED, STATE_UDP_IPVS_ONLY):
         timeout_ps = timer_list_at(tables, state).timeout_ps + (
-            timer_list_at(tables, UDP_ACTIVE).timeout_ps if state == UDP_IPVS_ONLY else 0
+            timer_list_at(tables, STATE_UDP_ACTIVE).timeout_ps
+            if state == STATE_UDP_IPVS_ONLY
+            else 0
         )
         flow_id = timer_list_at(tables, state).flows.head
         while flow_id != NO_ROW and (
-            state == SYN_RECV
-            or flow_at(tables, flow_id).due_ps - timeout_ps + MIN_IDLE_PS <= now_ps
+            state == STATE_SYN_RECV
+            or tracked_flow_at(tables, flow_id).due_ps - timeout_ps + RANDOM_DROP_MIN_IDLE_PS
+            <= now_ps
         ):
-            flow = flow_at(tables, flow_id)
+            flow = tracked_flow_at(tables, flow_id)
             after_id = flow.next
-            if _is_scanned(tables, flow) and (
-                state == SYN_RECV or _should_drop(tables, flow.in_pkts)
+            if _is_visited_by_random_drop(tables, flow) and (
+                state == STATE_SYN_RECV or _should_drop_idle_entry(tables, flow.in_pkts)
             ):
                 tables.random_drop += 1
-                if state == ESTABLISHED:
+                if state == STATE_ESTABLISHED:
                     drop_established_entry(tables, flow_id)
                 else:
                     forget_flow(tables, flow_id)
             flow_id = after_id
 
 
-def _is_scanned(tables: ConntrackState, flow: TrackedFlow) -> bool:
+def _is_visited_by_random_drop(tables: ConntrackState, flow: TrackedFlow) -> bool:
     """Return whether the random scan visits a flow's entry."""
     balancer = balancer_at(tables, flow.balancer_id)
-    return balancer.drop_entry != 0 and draw_random(tables, balancer.random_key) < SCAN_PROBABILITY
+    return (
+        balancer.drop_entry != 0
+        and draw_random(tables, balancer.random_key) < RANDOM_DROP_SCAN_PROBABILITY
+    )
 
 
-def _should_drop(tables: ConntrackState, packets: int) -> bool:
+def _should_drop_idle_entry(tables: ConntrackState, packets: int) -> bool:
     """Select one of every n entries that have n packets, for n up to 8 (todrop_entry)."""
-    if packets < 1 or packets > DROP_ENTRY_MAX_PACKETS:
+    if packets < 1 or packets > RANDOM_DROP_MAX_PACKETS:
         return False
     rates = view_ints_at(tables, tables.drop_entry_counters)
     rates[packets] -= 1

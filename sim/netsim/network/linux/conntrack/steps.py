@@ -8,46 +8,46 @@ from netsim.network.linux.conntrack.keys import (
     find_flow_by_port,
     hash_pair,
     insert_key,
-    make_port_key,
-    make_tuple_key,
+    make_client_port_key,
+    make_nat_tuple_key,
 )
 from netsim.network.linux.conntrack.layout import (
-    ACCEPTED,
-    ADD,
+    CHANGE_ADD_DESTINATION,
+    CHANGE_SET_WEIGHT,
     CLOSED_BY_SERVER,
-    DELAYED,
-    ESTABLISHED,
-    ESTABLISHED_UNTIMED,
-    MAX_NAMESPACES,
-    NAT_PER_DESTINATION,
-    NEW,
-    NO_DESTINATION,
-    NO_NAT_PORT,
-    NO_PORT,
+    MAX_NAMESPACES_PER_FLOW,
+    NAT_SPACE_PER_DESTINATION,
     NOT_CLOSED,
-    SET_WEIGHT,
-    SYN_CONNTRACK_ONLY,
-    SYN_RECV,
-    SYN_SENT,
-    TABLE_FULL,
-    TIME_WAIT,
-    UNTRACKED,
+    RESULT_ACCEPTED,
+    RESULT_NO_DESTINATION,
+    RESULT_NO_EPHEMERAL_PORT,
+    RESULT_NO_NAT_PORT,
+    RESULT_SYN_DELAYED,
+    RESULT_TABLE_FULL,
+    STATE_ESTABLISHED,
+    STATE_ESTABLISHED_NO_TIMEOUT,
+    STATE_NEW,
+    STATE_SYN_CONNTRACK_ONLY,
+    STATE_SYN_RECV,
+    STATE_SYN_SENT,
+    STATE_TIME_WAIT,
+    STATE_UNTRACKED,
     ConntrackState,
     TrackedFlow,
     balancer_at,
-    change_at,
-    flow_at,
+    destination_change_at,
     namespace_at,
-    template_at,
+    persistence_template_at,
     timer_list_at,
+    tracked_flow_at,
 )
 from netsim.network.linux.conntrack.namespaces import (
-    add_entries,
+    add_conntrack_entries,
     find_early_drop_victim,
-    remove_entries,
+    remove_conntrack_entries,
     schedule_gc_scan,
 )
-from netsim.network.linux.conntrack.scan import run_gc_scan, run_random_drop
+from netsim.network.linux.conntrack.scan import drop_random_ipvs_entries, run_gc_scan
 from netsim.network.linux.conntrack.templates import (
     attach_to_template,
     expire_templates,
@@ -56,18 +56,23 @@ from netsim.network.linux.conntrack.templates import (
     insert_by_due_time,
 )
 from netsim.network.linux.conntrack.timers import (
-    deactivate_flow,
     drop_established_entry,
     evict_flow,
     expire_flows,
     forget_flow,
+    move_flow_to_inactive_state,
     remove_ipvs_entry,
     start_timer,
     stop_timer,
     update_next_due_time,
 )
-from netsim.network.linux.ipvs.dispatch import schedule
-from netsim.network.linux.ipvs.layout import AVAILABLE, dest_at, packet_at, service_at
+from netsim.network.linux.ipvs.dispatch import run_scheduler
+from netsim.network.linux.ipvs.layout import (
+    DEST_FLAG_AVAILABLE,
+    dest_at,
+    first_packet_at,
+    virtual_service_at,
+)
 from netsim.network.linux.ipvs.lazy_destinations import find_destination
 from netsim.network.linux.ipvs.service import (
     add_destination,
@@ -82,7 +87,7 @@ from netsim.network.linux.nat import choose_nat_port
 #: The client packets that IPVS counts for a handshake, and for a request.
 HANDSHAKE_PACKETS, REQUEST_PACKETS = 2, 2
 #: A change to a lazy list can allocate the records of its destination and of the next one.
-RECORDS_PER_LAZY_CHANGE = 2
+RECORDS_PER_DESTINATION_CHANGE = 2
 
 
 def expire_entries(tables: ConntrackState, now_ps: int) -> None:
@@ -97,7 +102,7 @@ def expire_entries(tables: ConntrackState, now_ps: int) -> None:
             if tables.next_scan_ps == scan_ps:
                 run_gc_scan(tables)
             if tables.next_random_drop_ps == scan_ps:
-                run_random_drop(tables)
+                drop_random_ipvs_entries(tables)
         update_next_due_time(tables)
     tables.now_ps = now_ps
 
@@ -106,9 +111,10 @@ def _is_port_reusable(tables: ConntrackState, flow: TrackedFlow, now_ps: int) ->
     """Return whether a client can reuse a flow's port, because it is not in TIME_WAIT."""
     if flow.close_state == CLOSED_BY_SERVER:
         return True
-    time_wait = timer_list_at(tables, TIME_WAIT).timeout_ps
+    time_wait = timer_list_at(tables, STATE_TIME_WAIT).timeout_ps
     return (
-        flow.state == TIME_WAIT and flow.due_ps - now_ps <= time_wait - tables.client_time_wait_ps
+        flow.state == STATE_TIME_WAIT
+        and flow.due_ps - now_ps <= time_wait - tables.client_time_wait_ps
     )
 
 
@@ -135,10 +141,12 @@ def _find_ephemeral_port(
             if port >= first + ports:
                 continue
             old_id = find_flow_by_port(tables, client, server, port)
-            if old_id == NO_ROW or _is_port_reusable(tables, flow_at(tables, old_id), now_ps):
+            if old_id == NO_ROW or _is_port_reusable(
+                tables, tracked_flow_at(tables, old_id), now_ps
+            ):
                 cursors[cursor] += i + 2
                 return port, old_id
-            if flow_at(tables, old_id).state == TIME_WAIT:
+            if tracked_flow_at(tables, old_id).state == STATE_TIME_WAIT:
                 closing_ports += 1
         if closing_ports == 0:
             full[cursor] = pair if parity == 0 else ~pair if full[cursor] == pair else 0
@@ -168,16 +176,16 @@ def begin_connection(
         now_ps: The current time.
 
     Returns:
-        The ID of the new flow, or `NO_PORT`.
+        The ID of the new flow, or `RESULT_NO_EPHEMERAL_PORT`.
     """
     expire_entries(tables, now_ps)
     port, old_id = _find_ephemeral_port(tables, client, server, now_ps, first, ports)
     if port == 0:
         tables.port_exhaustions += 1
-        return NO_PORT
+        return RESULT_NO_EPHEMERAL_PORT
     flow_id = allocate_record(tables)
-    flow = flow_at(tables, flow_id)
-    flow.state = NEW
+    flow = tracked_flow_at(tables, flow_id)
+    flow.state = STATE_NEW
     flow.close_state = NOT_CLOSED
     flow.client = client
     flow.server = server
@@ -194,32 +202,35 @@ def begin_connection(
     if old_id != NO_ROW:
         _handle_port_reuse(tables, flow, old_id)
     flow.port = port
-    insert_key(tables, make_port_key(client, server, port), flow_id)
+    insert_key(tables, make_client_port_key(client, server, port), flow_id)
     return flow_id
 
 
-def apply_due_changes(tables: ConntrackState, balancer_id: int, now_ps: int) -> None:
+def apply_due_destination_changes(tables: ConntrackState, balancer_id: int, now_ps: int) -> None:
     """Apply the scheduled changes to a balancer's destinations that are due."""
     balancer = balancer_at(tables, balancer_id)
     while (
         balancer.changes.head != NO_ROW
-        and change_at(tables, balancer.changes.head).due_ps <= now_ps
+        and destination_change_at(tables, balancer.changes.head).due_ps <= now_ps
     ):
         change_id = balancer.changes.head
         remove_from_list(tables, balancer.changes, change_id)
-        change_record, dest_id = change_at(tables, change_id), change_at(tables, change_id).dest_id
+        change_record, dest_id = (
+            destination_change_at(tables, change_id),
+            destination_change_at(tables, change_id).dest_id,
+        )
         service_id = balancer.service_id
         if balancer.first_dest_id == NO_ROW:
-            tables.free_count += RECORDS_PER_LAZY_CHANGE
-            dest_id = find_destination(tables, service_at(tables, service_id), dest_id)
+            tables.free_count += RECORDS_PER_DESTINATION_CHANGE
+            dest_id = find_destination(tables, virtual_service_at(tables, service_id), dest_id)
         dest = dest_at(tables, dest_id)
-        is_available = dest.flags & AVAILABLE
+        is_available = dest.flags & DEST_FLAG_AVAILABLE
         upper, lower = dest.u_threshold, dest.l_threshold
-        if change_record.kind == ADD:
+        if change_record.kind == CHANGE_ADD_DESTINATION:
             if not is_available:
                 add_destination(tables, service_id, dest_id, change_record.weight, upper, lower)
         elif is_available:
-            if change_record.kind == SET_WEIGHT:
+            if change_record.kind == CHANGE_SET_WEIGHT:
                 update_destination(tables, service_id, dest_id, change_record.weight, upper, lower)
             else:
                 remove_destination(tables, service_id, dest_id)
@@ -233,18 +244,20 @@ def _handle_port_reuse(tables: ConntrackState, flow: TrackedFlow, old_id: int) -
     expire_nodest_conn is set. With mode 1, it is scheduled again (is_new_conn_expected in
     net/netfilter/ipvs/ip_vs_core.c). The conntrack entry is replaced.
     """
-    old = flow_at(tables, old_id)
+    old = tracked_flow_at(tables, old_id)
     tables.port_reuses += 1
     if old.dest_id != NO_ROW and flow.balancer_id != NO_ROW:
-        apply_due_changes(tables, flow.balancer_id, tables.now_ps)
+        apply_due_destination_changes(tables, flow.balancer_id, tables.now_ps)
         balancer, dest = balancer_at(tables, flow.balancer_id), dest_at(tables, old.dest_id)
         if balancer.conn_reuse_mode:
-            flow.active = DELAYED if balancer.drops_reused_syn else 0
-        elif dest.flags & AVAILABLE and (dest.weight > 0 or not balancer.expire_nodest_conn):
+            flow.active = RESULT_SYN_DELAYED if balancer.drops_reused_syn else 0
+        elif dest.flags & DEST_FLAG_AVAILABLE and (
+            dest.weight > 0 or not balancer.expire_nodest_conn
+        ):
             _bind_destination(tables, flow, old.dest_id)
             flow.template_id = old.template_id
             if old.template_id != NO_ROW:
-                template_at(tables, old.template_id).n_control += 1
+                persistence_template_at(tables, old.template_id).n_control += 1
         if flow.dest_id == NO_ROW:
             # The old entry is counted until the next jiffy (ip_vs_conn_expire_now).
             dest.inactconns += 1
@@ -266,14 +279,14 @@ def _release_replaced_entry(tables: ConntrackState, flow: TrackedFlow) -> None:
         flow.replaced_dest_id = 0
 
 
-def schedule_change(
+def schedule_destination_change(
     tables: ConntrackState, balancer_id: int, dest_id: int, kind: int, weight: int, due_ps: int
 ) -> None:
     """Schedule a change to a balancer. In a lazy list, `dest_id` is the destination number."""
     change_id = allocate_record(tables)
     if balancer_at(tables, balancer_id).first_dest_id == NO_ROW:
-        tables.free_count -= RECORDS_PER_LAZY_CHANGE
-    change_record = change_at(tables, change_id)
+        tables.free_count -= RECORDS_PER_DESTINATION_CHANGE
+    change_record = destination_change_at(tables, change_id)
     change_record.kind = kind
     change_record.dest_id = dest_id
     change_record.weight = weight
@@ -284,24 +297,27 @@ def choose_destination(tables: ConntrackState, flow_id: int, now_ps: int) -> int
     """Schedule a SYN. A retransmitted SYN keeps its destination unless that was removed.
 
     Returns:
-        The number of the destination, `NO_DESTINATION`, or `DELAYED` if the SYN is dropped.
+        The number of the destination, `RESULT_NO_DESTINATION`, or `RESULT_SYN_DELAYED` if the SYN is dropped.
     """
     expire_entries(tables, now_ps)
-    flow = flow_at(tables, flow_id)
-    apply_due_changes(tables, flow.balancer_id, now_ps)
+    flow = tracked_flow_at(tables, flow_id)
+    apply_due_destination_changes(tables, flow.balancer_id, now_ps)
     if flow.dest_id != NO_ROW:
         dest = dest_at(tables, flow.dest_id)
-        if dest.flags & AVAILABLE:
+        if dest.flags & DEST_FLAG_AVAILABLE:
             return dest.number
-        if flow.state == SYN_RECV:
+        if flow.state == STATE_SYN_RECV:
             forget_flow(tables, flow_id)
         else:
             remove_ipvs_entry(tables, flow)
-    if flow.active == DELAYED:
+    if flow.active == RESULT_SYN_DELAYED:
         flow.active = 0
         tables.dropped_reuse_syns += 1
-        return DELAYED
-    balancer, packet = balancer_at(tables, flow.balancer_id), packet_at(tables, tables.packet_id)
+        return RESULT_SYN_DELAYED
+    balancer, packet = (
+        balancer_at(tables, flow.balancer_id),
+        first_packet_at(tables, tables.packet_id),
+    )
     tables.draw_count += 1
     packet.source = flow.source
     packet.source_port = flow.port
@@ -310,30 +326,30 @@ def choose_destination(tables: ConntrackState, flow_id: int, now_ps: int) -> int
     packet.random = hash_pair(tables.draw_count, balancer.random_key) & 0xFFFFFFFF
     packet.random_2 = hash_pair(tables.draw_count, ~balancer.random_key) & 0xFFFFFFFF
     if balancer.timeout_ps:
-        dest_id = _schedule_persistent(tables, flow_id, now_ps)
+        dest_id = _choose_persistent_destination(tables, flow_id, now_ps)
     else:
-        dest_id = schedule(tables, balancer.service_id, tables.packet_id)
+        dest_id = run_scheduler(tables, balancer.service_id, tables.packet_id)
     _release_replaced_entry(tables, flow)
     if dest_id < 0:
-        return NO_DESTINATION
+        return RESULT_NO_DESTINATION
     _bind_destination(tables, flow, dest_id)
     return dest_at(tables, dest_id).number
 
 
-def _schedule_persistent(tables: ConntrackState, flow_id: int, now_ps: int) -> int:
+def _choose_persistent_destination(tables: ConntrackState, flow_id: int, now_ps: int) -> int:
     """Return the destination in the client's template, creating the template if needed."""
-    flow = flow_at(tables, flow_id)
+    flow = tracked_flow_at(tables, flow_id)
     expire_templates(tables, flow.balancer_id, now_ps)
     template_id = find_valid_template(tables, flow.balancer_id, flow.source)
     if template_id == NO_ROW:
         service_id = balancer_at(tables, flow.balancer_id).service_id
-        dest_id = schedule(tables, service_id, tables.packet_id)
+        dest_id = run_scheduler(tables, service_id, tables.packet_id)
         if dest_id < 0:
             return NO_ROW
         template_id = allocate_record(tables)
         init_template(tables, template_id, flow.balancer_id, flow.source, dest_id, now_ps)
     attach_to_template(tables, template_id, flow_id, now_ps)
-    return template_at(tables, template_id).dest_id
+    return persistence_template_at(tables, template_id).dest_id
 
 
 def track_connection(
@@ -345,24 +361,24 @@ def track_connection(
         tables: The conntrack state.
         flow_id: The flow.
         namespaces: The offset of the IDs of the namespaces that the SYN passes.
-        nat_space: 0 without NAT, `NAT_PER_DESTINATION`, or another identifier of the tuple space.
+        nat_space: 0 without NAT, `NAT_SPACE_PER_DESTINATION`, or another identifier of the tuple space.
         now_ps: The current time.
 
     Returns:
-        `ACCEPTED`, `TABLE_FULL` or `NO_NAT_PORT`.
+        `RESULT_ACCEPTED`, `RESULT_TABLE_FULL` or `RESULT_NO_NAT_PORT`.
     """
     expire_entries(tables, now_ps)
-    flow = flow_at(tables, flow_id)
-    if flow.state in (SYN_RECV, SYN_SENT):  # A retransmitted SYN refreshes its entries.
+    flow = tracked_flow_at(tables, flow_id)
+    if flow.state in (STATE_SYN_RECV, STATE_SYN_SENT):  # A retransmitted SYN refreshes its entries.
         stop_timer(tables, flow_id)
         start_timer(tables, flow_id, flow.state, now_ps)
-        return ACCEPTED
-    if flow.state == SYN_CONNTRACK_ONLY:
+        return RESULT_ACCEPTED
+    if flow.state == STATE_SYN_CONNTRACK_ONLY:
         stop_timer(tables, flow_id)
-        remove_entries(tables, flow, unassured=1)
-        flow.state = UNTRACKED
+        remove_conntrack_entries(tables, flow, unassured=1)
+        flow.state = STATE_UNTRACKED
     can_evict_nat, ids = 0, view_ints_at(tables, namespaces)
-    for i in range(MAX_NAMESPACES):
+    for i in range(MAX_NAMESPACES_PER_FLOW):
         if ids[i] == 0:
             continue
         namespace = namespace_at(tables, ids[i])
@@ -372,37 +388,39 @@ def track_connection(
             if victim_id == NO_ROW:
                 tables.drop += 1
                 schedule_gc_scan(tables, namespace, now_ps)
-                return TABLE_FULL
+                return RESULT_TABLE_FULL
             tables.early_drop += 1
             evict_flow(tables, victim_id)
     if nat_space:
-        flow.nat_space = flow.dest_id if nat_space == NAT_PER_DESTINATION else nat_space
+        flow.nat_space = flow.dest_id if nat_space == NAT_SPACE_PER_DESTINATION else nat_space
         port = choose_nat_port(tables, flow.nat_space, flow.port, can_evict_nat)
         if port == 0:
             tables.insert_failed += 1
-            return NO_NAT_PORT
+            return RESULT_NO_NAT_PORT
         flow.nat_port = port
-        insert_key(tables, make_tuple_key(flow.nat_space, port), flow_id)
+        insert_key(tables, make_nat_tuple_key(flow.nat_space, port), flow_id)
     flow.namespaces = namespaces
     flow.in_pkts = HANDSHAKE_PACKETS
-    add_entries(tables, flow)
-    start_timer(tables, flow_id, SYN_RECV if flow.dest_id != NO_ROW else SYN_SENT, now_ps)
-    return ACCEPTED
+    add_conntrack_entries(tables, flow)
+    start_timer(
+        tables, flow_id, STATE_SYN_RECV if flow.dest_id != NO_ROW else STATE_SYN_SENT, now_ps
+    )
+    return RESULT_ACCEPTED
 
 
-def use_connection(tables: ConntrackState, flow_id: int, now_ps: int) -> bool:
+def send_request_on_connection(tables: ConntrackState, flow_id: int, now_ps: int) -> bool:
     """Send a request on an open connection. Return False if IPVS has lost it and sends an RST."""
     expire_entries(tables, now_ps)
-    flow = flow_at(tables, flow_id)
-    if flow.state == ESTABLISHED:
-        apply_due_changes(tables, flow.balancer_id, now_ps)
-        if dest_at(tables, flow.dest_id).flags & AVAILABLE:
+    flow = tracked_flow_at(tables, flow_id)
+    if flow.state == STATE_ESTABLISHED:
+        apply_due_destination_changes(tables, flow.balancer_id, now_ps)
+        if dest_at(tables, flow.dest_id).flags & DEST_FLAG_AVAILABLE:
             flow.in_pkts += REQUEST_PACKETS
             stop_timer(tables, flow_id)
-            start_timer(tables, flow_id, ESTABLISHED, now_ps)
+            start_timer(tables, flow_id, STATE_ESTABLISHED, now_ps)
         else:
             drop_established_entry(tables, flow_id)
-    if flow.state == UNTRACKED:
+    if flow.state == STATE_UNTRACKED:
         tables.orphaned_packets += 1
         return False
     return True
@@ -414,12 +432,12 @@ def end_connection(tables: ConntrackState, flow_id: int, now_ps: int, close_stat
     `close_state` is `CLOSED_BY_CLIENT` or `CLOSED_BY_SERVER`.
     """
     expire_entries(tables, now_ps)
-    flow = flow_at(tables, flow_id)
+    flow = tracked_flow_at(tables, flow_id)
     flow.close_state = close_state
     tables.port_free_epoch += 1
-    if flow.state in (ESTABLISHED, ESTABLISHED_UNTIMED):
-        deactivate_flow(tables, flow_id, TIME_WAIT, now_ps)
-    elif flow.state in (UNTRACKED, NEW):
-        if flow.state == NEW:
+    if flow.state in (STATE_ESTABLISHED, STATE_ESTABLISHED_NO_TIMEOUT):
+        move_flow_to_inactive_state(tables, flow_id, STATE_TIME_WAIT, now_ps)
+    elif flow.state in (STATE_UNTRACKED, STATE_NEW):
+        if flow.state == STATE_NEW:
             _release_replaced_entry(tables, flow)
         forget_flow(tables, flow_id)

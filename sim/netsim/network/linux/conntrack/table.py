@@ -13,81 +13,86 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.linux.conntrack import boot, layout, steps
 from netsim.network.linux.conntrack.keys import (
     insert_key,
-    make_client_key,
-    make_port_key,
-    make_tuple_key,
+    make_client_port_key,
+    make_nat_tuple_key,
+    make_template_key,
 )
-from netsim.network.linux.conntrack.scan import DROP_ENTRY_MAX_PACKETS
+from netsim.network.linux.conntrack.scan import RANDOM_DROP_MAX_PACKETS
 from netsim.network.linux.conntrack.templates import drop_all_templates
 from netsim.network.linux.ipvs import service
 from netsim.network.linux.ipvs.dispatch import notify_scheduler
 from netsim.network.linux.ipvs.layout import (
-    AVAILABLE,
-    STARTED,
+    DEST_FLAG_AVAILABLE,
+    EVENT_SERVICE_STARTED,
     Destination,
     FirstPacket,
     VirtualService,
-    service_at,
+    virtual_service_at,
 )
-from netsim.network.linux.ipvs.plugin_abi import count_scheduler_cells, init_virtual_service
+from netsim.network.linux.ipvs.plugin_abi import (
+    count_scheduler_state_integers,
+    init_virtual_service,
+)
 from netsim.network.linux.sysctl import load_conntrack_timeouts_ps
 
-MAX_CURSORS = 1 << 16
-INITIAL_RECORDS = 4096
+MAX_EPHEMERAL_PORT_CURSORS = 1 << 16
+INITIAL_RECORD_COUNT = 4096
 #: Untouched pages use no memory, whereas growing the array copies all of it.
-INITIAL_CELLS = 1 << 23
-FLOW_WIDTH, DESTINATION_WIDTH = layout.TrackedFlow.WIDTH, Destination.WIDTH
+INITIAL_ARRAY_LENGTH = 1 << 23
+FLOW_RECORD_WIDTH, DESTINATION_RECORD_WIDTH = layout.TrackedFlow.WIDTH, Destination.WIDTH
 
 
 @entry_point
-def _start_service(table: Ints, service_id: int, first: int, weights: Ints) -> None:
+def _start_virtual_service(table: Ints, service_id: int, first: int, weights: Ints) -> None:
     """Start a service and add the destinations that have a weight."""
-    tables = layout.tables_at(table)
-    notify_scheduler(tables, service_id, -1, STARTED)
+    tables = layout.conntrack_state_at(table)
+    notify_scheduler(tables, service_id, -1, EVENT_SERVICE_STARTED)
     for index in range(len(weights) - 1, -1, -1):
         if weights[index] >= 0:
             service.add_destination(
-                tables, service_id, first + index * DESTINATION_WIDTH, weights[index], 0, 0
+                tables, service_id, first + index * DESTINATION_RECORD_WIDTH, weights[index], 0, 0
             )
 
 
 @entry_point
-def _clear_node(table: Ints, chunks: Ints, balancers: Ints, node: int, now_ps: int) -> None:
+def _clear_node_connections(
+    table: Ints, chunks: Ints, balancers: Ints, node: int, now_ps: int
+) -> None:
     """Clear a node's state. `chunks` holds the offset and record count of each pool chunk."""
-    tables = layout.tables_at(table)
+    tables = layout.conntrack_state_at(table)
     steps.expire_entries(tables, now_ps)
-    boot.clear_timed_flows(tables, node, now_ps)
+    boot.clear_node_flows_with_timers(tables, node, now_ps)
     for i in range(0, len(chunks), 2):
-        boot.clear_untimed_flows(tables, chunks[i], chunks[i + 1], node)
+        boot.clear_node_flows_without_timers(tables, chunks[i], chunks[i + 1], node)
     for i in range(len(balancers)):
         drop_all_templates(tables, layout.balancer_at(tables, balancers[i]).templates)
 
 
 @entry_point
-def _schedule_changes(
+def _schedule_destination_changes(
     table: Ints, balancers: Ints, dues: Ints, index: int, kind: int, weight: int
 ) -> None:
-    tables = layout.tables_at(table)
+    tables = layout.conntrack_state_at(table)
     for i in range(len(balancers)):
         if dues[i] < layout.NEVER_PS:
             dest = layout.balancer_at(tables, balancers[i]).first_dest_id
-            dest = index if dest < 0 else dest + index * DESTINATION_WIDTH
-            steps.schedule_change(tables, balancers[i], dest, kind, weight, dues[i])
+            dest = index if dest < 0 else dest + index * DESTINATION_RECORD_WIDTH
+            steps.schedule_destination_change(tables, balancers[i], dest, kind, weight, dues[i])
 
 
 @entry_point
-def _rehash(table: Ints, first: int, rows: int) -> None:
-    tables = layout.tables_at(table)
+def _rehash_records(table: Ints, first: int, rows: int) -> None:
+    tables = layout.conntrack_state_at(table)
     for i in range(rows):
-        flow_id = first + i * FLOW_WIDTH
-        flow = layout.flow_at(tables, flow_id)
-        if flow.state == layout.TEMPLATE:
-            insert_key(tables, make_client_key(flow.balancer_id, flow.client), flow_id)
+        flow_id = first + i * FLOW_RECORD_WIDTH
+        flow = layout.tracked_flow_at(tables, flow_id)
+        if flow.state == layout.STATE_PERSISTENCE_TEMPLATE:
+            insert_key(tables, make_template_key(flow.balancer_id, flow.client), flow_id)
             continue
         if flow.port:
-            insert_key(tables, make_port_key(flow.client, flow.server, flow.port), flow_id)
+            insert_key(tables, make_client_port_key(flow.client, flow.server, flow.port), flow_id)
         if flow.nat_port:
-            insert_key(tables, make_tuple_key(flow.nat_space, flow.nat_port), flow_id)
+            insert_key(tables, make_nat_tuple_key(flow.nat_space, flow.nat_port), flow_id)
 
 
 class PersistenceSettings(NamedTuple):
@@ -105,13 +110,13 @@ class PersistenceSettings(NamedTuple):
 
 
 #: The name of each state's timeout in `data/conntrack.yaml`.
-_TIMEOUT_NAMES = {
-    layout.SYN_RECV: "syn",
-    layout.ESTABLISHED: "idle",
-    layout.TIME_WAIT: "time_wait",
-    layout.SYN_SENT: "syn_sent",
-    layout.CLOSE: "close",
-    layout.UDP_ACTIVE: "udp",
+_TIMEOUT_NAME_BY_STATE = {
+    layout.STATE_SYN_RECV: "syn",
+    layout.STATE_ESTABLISHED: "idle",
+    layout.STATE_TIME_WAIT: "time_wait",
+    layout.STATE_SYN_SENT: "syn_sent",
+    layout.STATE_CLOSE: "close",
+    layout.STATE_UDP_ACTIVE: "udp",
 }
 
 
@@ -124,15 +129,15 @@ class FlowTable:
 
     def __init__(self, clients: int) -> None:
         cursors = 1
-        while cursors < min(clients, MAX_CURSORS):
+        while cursors < min(clients, MAX_EPHEMERAL_PORT_CURSORS):
             cursors *= 2
-        self.memory: Ints = np.zeros(INITIAL_CELLS, np.int64)
+        self.memory: Ints = np.zeros(INITIAL_ARRAY_LENGTH, np.int64)
         self._used = layout.ConntrackState.WIDTH + layout.TIMED_STATE_COUNT * layout.TimerList.WIDTH
         self._chunks: list[int] = []
         self._sets: dict[tuple[int, ...], int] = {}
         self.record_count = 0
         packet, rates, first_cursor, full = map(
-            self._reserve, (FirstPacket.WIDTH, DROP_ENTRY_MAX_PACKETS + 1, cursors, cursors)
+            self._reserve, (FirstPacket.WIDTH, RANDOM_DROP_MAX_PACKETS + 1, cursors, cursors)
         )
         tables = self.tables
         (
@@ -153,20 +158,20 @@ class FlowTable:
             times["client_time_wait"],
             times["scan"],
         )
-        timeouts_ps = {state: times[name] for state, name in _TIMEOUT_NAMES.items()} | {
-            layout.SYN_CONNTRACK_ONLY: times["syn_sent"] - times["syn"],
-            layout.UDP_IPVS_ONLY: times["udp_ipvs"] - times["udp"],
+        timeouts_ps = {state: times[name] for state, name in _TIMEOUT_NAME_BY_STATE.items()} | {
+            layout.STATE_SYN_CONNTRACK_ONLY: times["syn_sent"] - times["syn"],
+            layout.STATE_UDP_IPVS_ONLY: times["udp_ipvs"] - times["udp"],
         }
         for number, timeout_ps in timeouts_ps.items():
             state = layout.timer_list_at(self.memory, number)
             state.timeout_ps, state.flows.head, state.flows.tail = timeout_ps, -1, -1
-        self._rebuild_hash_table(4 * INITIAL_RECORDS)
-        self._add_records(INITIAL_RECORDS)
+        self._rebuild_hash_table(4 * INITIAL_RECORD_COUNT)
+        self._add_records(INITIAL_RECORD_COUNT)
 
     @property
     def tables(self) -> layout.ConntrackState:
         """The global fields and counters."""
-        return layout.tables_at(self.memory)
+        return layout.conntrack_state_at(self.memory)
 
     def _reserve(self, cells: int) -> int:
         """Reserve zeroed integers at the end of the array and return their offset."""
@@ -181,12 +186,12 @@ class FlowTable:
     def _add_records(self, rows: int, first: int | None = None) -> None:
         """Add records to the pool, in new memory or reusing the integers at `first`."""
         if first is None:
-            first = self._reserve(rows * FLOW_WIDTH)
+            first = self._reserve(rows * FLOW_RECORD_WIDTH)
         else:
-            self.memory[first : first + rows * FLOW_WIDTH] = 0
-        cells, tables = self.memory[first : first + rows * FLOW_WIDTH], self.tables
+            self.memory[first : first + rows * FLOW_RECORD_WIDTH] = 0
+        cells, tables = self.memory[first : first + rows * FLOW_RECORD_WIDTH], self.tables
         after = cells.view(layout.TrackedFlow.DTYPE)["next"]
-        after[:] = first + np.arange(1, rows + 1) * FLOW_WIDTH
+        after[:] = first + np.arange(1, rows + 1) * FLOW_RECORD_WIDTH
         after[-1], tables.first_free_id = tables.first_free_id, first
         tables.free_count += rows
         self.record_count += rows
@@ -196,12 +201,12 @@ class FlowTable:
         slots = self._reserve(size)
         self.tables.slots, self.tables.mask = slots, size - 1
         for first, rows in zip(self._chunks[::2], self._chunks[1::2], strict=True):
-            _rehash(self.memory, first, rows)
+            _rehash_records(self.memory, first, rows)
 
     def add_node(self) -> int:
         """Add a node and return its ID."""
         node_id = self._reserve(layout.ConntrackNode.WIDTH)
-        node, tables = layout.node_at(self.memory, node_id), self.tables
+        node, tables = layout.conntrack_node_at(self.memory, node_id), self.tables
         node.previous_node_id, node.next_scan_ps, tables.last_node_id = (
             tables.last_node_id,
             layout.NEVER_PS,
@@ -227,8 +232,8 @@ class FlowTable:
         """Return the offset of a shared list of up to four namespace IDs."""
         set_id = self._sets.get(key := tuple(namespaces))
         if set_id is None:
-            assert len(key) <= layout.MAX_NAMESPACES
-            set_id = self._sets[key] = self._reserve(layout.MAX_NAMESPACES)
+            assert len(key) <= layout.MAX_NAMESPACES_PER_FLOW
+            set_id = self._sets[key] = self._reserve(layout.MAX_NAMESPACES_PER_FLOW)
             self.memory[set_id : set_id + len(key)] = key
         return set_id
 
@@ -272,12 +277,15 @@ class FlowTable:
             if isinstance(dests, int)
             else np.array(dests, np.int64).reshape(-1, 2)
         )
-        own = count_scheduler_cells(scheduler, len(listed))
+        own = count_scheduler_state_integers(scheduler, len(listed))
         balancer_id, service_id = (
-            self._reserve(layout.Balancer.WIDTH),
+            self._reserve(layout.IpvsBalancer.WIDTH),
             self._reserve(VirtualService.WIDTH),
         )
-        sched_data, first = self._reserve(own), self._reserve(len(listed) * DESTINATION_WIDTH)
+        sched_data, first = (
+            self._reserve(own),
+            self._reserve(len(listed) * DESTINATION_RECORD_WIDTH),
+        )
         balancer = layout.balancer_at(self.memory, balancer_id)
         balancer.random_key, balancer.service_id, balancer.first_dest_id, balancer.vip = (
             key,
@@ -308,27 +316,29 @@ class FlowTable:
             tables.next_due_ps = min(tables.next_due_ps, tables.next_random_drop_ps)
         init_virtual_service(self.memory, service_id, scheduler, flags, sched_data, own)
         if isinstance(dests, int):
-            service, balancer.first_dest_id = service_at(self.memory, service_id), -1
+            service, balancer.first_dest_id = virtual_service_at(self.memory, service_id), -1
             service.has_lazy_destinations, service.unallocated_count, service.num_dests = (
                 1,
                 dests,
                 dests,
             )
             return balancer_id
-        rows = self.memory[first : first + len(listed) * DESTINATION_WIDTH].view(Destination.DTYPE)
+        rows = self.memory[first : first + len(listed) * DESTINATION_RECORD_WIDTH].view(
+            Destination.DTYPE
+        )
         rows["number"], rows["addr"], rows["next"] = np.arange(len(listed)), listed[:, 0], -1
         if scheduler == "rr" and len(listed) and (listed[:, 1] >= 0).all():
             self._link_all_destinations(service_id, first, rows, listed[:, 1])
         else:
-            _start_service(self.memory, service_id, first, listed[:, 1].copy())
+            _start_virtual_service(self.memory, service_id, first, listed[:, 1].copy())
         return balancer_id
 
     def _link_all_destinations(self, service_id: int, first: int, rows: Any, weights: Ints) -> None:
         """Link all destinations at once, for a scheduler that has no state."""
-        dest_count = first + np.arange(len(rows)) * DESTINATION_WIDTH
+        dest_count = first + np.arange(len(rows)) * DESTINATION_RECORD_WIDTH
         rows["next"][:-1], rows["prev"][1:], rows["prev"][0] = dest_count[1:], dest_count[:-1], -1
-        rows["flags"], rows["weight"], rows["last_weight"] = AVAILABLE, weights, weights
-        service = service_at(self.memory, service_id)
+        rows["flags"], rows["weight"], rows["last_weight"] = DEST_FLAG_AVAILABLE, weights, weights
+        service = virtual_service_at(self.memory, service_id)
         service.destinations.head, service.destinations.tail, service.num_dests = (
             int(dest_count[0]),
             int(dest_count[-1]),
@@ -341,7 +351,7 @@ class FlowTable:
         size, old = self.tables.mask + 1, self.tables.slots
         if 4 * self.record_count > size:
             self._rebuild_hash_table(2 * size)
-            self._add_records(size // FLOW_WIDTH, old)
+            self._add_records(size // FLOW_RECORD_WIDTH, old)
 
     def reserve_records(self, rows: int) -> None:
         """Grow the pool until it has the given number of free records."""
@@ -356,11 +366,11 @@ class FlowTable:
             np.atleast_1d(np.asarray(balancers, np.int64)),
             np.atleast_1d(np.asarray(due_ps, np.int64)),
         )
-        self.reserve_records(8 + (1 + steps.RECORDS_PER_LAZY_CHANGE) * len(lists))
-        _schedule_changes(self.memory, lists, dues, index, kind, weight)
+        self.reserve_records(8 + (1 + steps.RECORDS_PER_DESTINATION_CHANGE) * len(lists))
+        _schedule_destination_changes(self.memory, lists, dues, index, kind, weight)
 
     def clear_node(self, node: int, balancers: Sequence[int], now_ps: int) -> None:
         """Clear all connection state of a node and the templates of its balancers."""
-        _clear_node(
+        _clear_node_connections(
             self.memory, np.array(self._chunks), np.array(balancers, np.int64), node, now_ps
         )

@@ -10,47 +10,50 @@ from __future__ import annotations
 from netsim.core.jit.records import NO_ROW, QueueEnds
 from netsim.network.linux.conntrack.free_rows import free_record
 from netsim.network.linux.conntrack.keys import (
-    find_template,
+    find_persistence_template,
     insert_key,
-    make_client_key,
+    make_template_key,
     remove_key,
 )
 from netsim.network.linux.conntrack.layout import (
-    STALE_TEMPLATE,
-    TEMPLATE,
+    STATE_PERSISTENCE_TEMPLATE,
+    STATE_STALE_TEMPLATE,
     ConntrackState,
     balancer_at,
-    flow_at,
-    template_at,
-    timed_at,
+    persistence_template_at,
+    timed_record_at,
+    tracked_flow_at,
 )
-from netsim.network.linux.ipvs.layout import AVAILABLE, dest_at
+from netsim.network.linux.ipvs.layout import DEST_FLAG_AVAILABLE, dest_at
 from netsim.network.linux.linked_list import insert_after, remove_from_list
 
-EXTENSION_PS = 60_000_000_000_000
+TEMPLATE_LIFETIME_EXTENSION_PS = 60_000_000_000_000
 
 
 def insert_by_due_time(tables: ConntrackState, queue: QueueEnds, row_id: int, due_ps: int) -> None:
     """Insert a record into a list that is sorted by due time."""
-    timed_at(tables, row_id).due_ps = due_ps
+    timed_record_at(tables, row_id).due_ps = due_ps
     before_id = queue.tail
-    while before_id != NO_ROW and timed_at(tables, before_id).due_ps > due_ps:
-        before_id = timed_at(tables, before_id).prev
+    while before_id != NO_ROW and timed_record_at(tables, before_id).due_ps > due_ps:
+        before_id = timed_record_at(tables, before_id).prev
     insert_after(tables, queue, before_id, row_id)
 
 
 def expire_templates(tables: ConntrackState, balancer_id: int, now_ps: int) -> None:
     """Remove a balancer's expired templates, and extend those that are still in use."""
     templates = balancer_at(tables, balancer_id).templates
-    while templates.head != NO_ROW and template_at(tables, templates.head).due_ps <= now_ps:
+    while (
+        templates.head != NO_ROW
+        and persistence_template_at(tables, templates.head).due_ps <= now_ps
+    ):
         template_id = templates.head
-        template = template_at(tables, template_id)
+        template = persistence_template_at(tables, template_id)
         remove_from_list(tables, templates, template_id)
         held_until = now_ps + 1 if template.n_control else template.idle_since_ps
         due_ps = template.due_ps
         while due_ps <= now_ps and due_ps < held_until:
-            due_ps += EXTENSION_PS
-            template.timeout_ps = EXTENSION_PS
+            due_ps += TEMPLATE_LIFETIME_EXTENSION_PS
+            template.timeout_ps = TEMPLATE_LIFETIME_EXTENSION_PS
         if due_ps <= now_ps:
             _drop_template(tables, template_id)
         else:
@@ -66,17 +69,17 @@ def drop_all_templates(tables: ConntrackState, templates: QueueEnds) -> None:
 
 
 def _drop_template(tables: ConntrackState, template_id: int) -> None:
-    _mark_stale(tables, template_id)
-    dest_at(tables, template_at(tables, template_id).dest_id).persistconns -= 1
+    _mark_template_stale(tables, template_id)
+    dest_at(tables, persistence_template_at(tables, template_id).dest_id).persistconns -= 1
     free_record(tables, template_id)
 
 
-def _mark_stale(tables: ConntrackState, template_id: int) -> None:
+def _mark_template_stale(tables: ConntrackState, template_id: int) -> None:
     """Remove a template from the hash table, so that lookups no longer find it."""
-    template = template_at(tables, template_id)
-    if template.state == TEMPLATE:
-        remove_key(tables, make_client_key(template.balancer_id, template.client), template_id)
-        template.state = STALE_TEMPLATE
+    template = persistence_template_at(tables, template_id)
+    if template.state == STATE_PERSISTENCE_TEMPLATE:
+        remove_key(tables, make_template_key(template.balancer_id, template.client), template_id)
+        template.state = STATE_STALE_TEMPLATE
 
 
 def find_valid_template(tables: ConntrackState, balancer_id: int, source: int) -> int:
@@ -86,11 +89,13 @@ def find_valid_template(tables: ConntrackState, balancer_id: int, source: int) -
     weight 0.
     """
     balancer = balancer_at(tables, balancer_id)
-    template_id = find_template(tables, balancer_id, source & balancer.netmask)
+    template_id = find_persistence_template(tables, balancer_id, source & balancer.netmask)
     if template_id != NO_ROW:
-        dest = dest_at(tables, template_at(tables, template_id).dest_id)
-        if not dest.flags & AVAILABLE or (balancer.expire_quiescent_template and dest.weight == 0):
-            _mark_stale(tables, template_id)
+        dest = dest_at(tables, persistence_template_at(tables, template_id).dest_id)
+        if not dest.flags & DEST_FLAG_AVAILABLE or (
+            balancer.expire_quiescent_template and dest.weight == 0
+        ):
+            _mark_template_stale(tables, template_id)
             return NO_ROW
     return template_id
 
@@ -104,8 +109,11 @@ def init_template(
     now_ps: int,
 ) -> None:
     """Initialize a free record as the template that maps a client network to a destination."""
-    balancer, template = balancer_at(tables, balancer_id), template_at(tables, template_id)
-    template.state = TEMPLATE
+    balancer, template = (
+        balancer_at(tables, balancer_id),
+        persistence_template_at(tables, template_id),
+    )
+    template.state = STATE_PERSISTENCE_TEMPLATE
     template.client = source & balancer.netmask
     template.balancer_id = balancer_id
     template.dest_id = dest_id
@@ -115,15 +123,15 @@ def init_template(
     template.idle_since_ps = now_ps
     template.timeout_ps = balancer.timeout_ps
     dest_at(tables, dest_id).persistconns += 1
-    insert_key(tables, make_client_key(balancer_id, template.client), template_id)
+    insert_key(tables, make_template_key(balancer_id, template.client), template_id)
     insert_by_due_time(tables, balancer.templates, template_id, now_ps + balancer.timeout_ps)
 
 
 def attach_to_template(tables: ConntrackState, template_id: int, flow_id: int, now_ps: int) -> None:
     """Attach a connection to a template and restart the template's timeout."""
-    template = template_at(tables, template_id)
+    template = persistence_template_at(tables, template_id)
     templates = balancer_at(tables, template.balancer_id).templates
     template.n_control += 1
-    flow_at(tables, flow_id).template_id = template_id
+    tracked_flow_at(tables, flow_id).template_id = template_id
     remove_from_list(tables, templates, template_id)
     insert_by_due_time(tables, templates, template_id, now_ps + template.timeout_ps)

@@ -7,28 +7,28 @@ from __future__ import annotations
 
 from netsim.core.jit.records import NO_ROW
 from netsim.network.linux.conntrack.free_rows import free_record
-from netsim.network.linux.conntrack.keys import make_port_key, make_tuple_key, remove_key
+from netsim.network.linux.conntrack.keys import make_client_port_key, make_nat_tuple_key, remove_key
 from netsim.network.linux.conntrack.layout import (
-    CLOSE,
-    ESTABLISHED,
-    ESTABLISHED_UNTIMED,
     NOT_CLOSED,
-    SYN_CONNTRACK_ONLY,
-    SYN_RECV,
-    SYN_SENT,
-    TIME_WAIT,
+    STATE_CLOSE,
+    STATE_ESTABLISHED,
+    STATE_ESTABLISHED_NO_TIMEOUT,
+    STATE_SYN_CONNTRACK_ONLY,
+    STATE_SYN_RECV,
+    STATE_SYN_SENT,
+    STATE_TIME_WAIT,
+    STATE_UDP_ACTIVE,
+    STATE_UDP_IPVS_ONLY,
+    STATE_UNTRACKED,
     TIMED_STATE_COUNT,
-    UDP_ACTIVE,
-    UDP_IPVS_ONLY,
     UNASSURED_STATES,
-    UNTRACKED,
     ConntrackState,
     TrackedFlow,
-    flow_at,
-    template_at,
+    persistence_template_at,
     timer_list_at,
+    tracked_flow_at,
 )
-from netsim.network.linux.conntrack.namespaces import assure_entries, remove_entries
+from netsim.network.linux.conntrack.namespaces import mark_entries_assured, remove_conntrack_entries
 from netsim.network.linux.ipvs.layout import dest_at
 from netsim.network.linux.ipvs.service import set_connection_active, unbind_connection
 from netsim.network.linux.linked_list import insert_after, remove_from_list
@@ -36,10 +36,10 @@ from netsim.network.linux.linked_list import insert_after, remove_from_list
 
 def start_timer(tables: ConntrackState, flow_id: int, state: int, now_ps: int) -> None:
     """Put a flow in a state and start that state's timeout."""
-    flow, timer_list = flow_at(tables, flow_id), timer_list_at(tables, state)
+    flow, timer_list = tracked_flow_at(tables, flow_id), timer_list_at(tables, state)
     flow.state = state
     flow.due_ps = now_ps + timer_list.timeout_ps
-    if state == TIME_WAIT:
+    if state == STATE_TIME_WAIT:
         tables.port_free_epoch += 1
     if timer_list.flows.head == NO_ROW:
         tables.next_due_ps = min(tables.next_due_ps, flow.due_ps)
@@ -48,7 +48,7 @@ def start_timer(tables: ConntrackState, flow_id: int, state: int, now_ps: int) -
 
 def stop_timer(tables: ConntrackState, flow_id: int) -> None:
     """Remove a flow from the timer list of its state."""
-    state = flow_at(tables, flow_id).state
+    state = tracked_flow_at(tables, flow_id).state
     if state < TIMED_STATE_COUNT:
         remove_from_list(tables, timer_list_at(tables, state).flows, flow_id)
 
@@ -57,15 +57,15 @@ def expire_flows(tables: ConntrackState, now_ps: int) -> None:
     """Handle all flows whose timeout has passed."""
     for state in range(TIMED_STATE_COUNT):
         flows = timer_list_at(tables, state).flows
-        while flows.head != NO_ROW and flow_at(tables, flows.head).due_ps <= now_ps:
+        while flows.head != NO_ROW and tracked_flow_at(tables, flows.head).due_ps <= now_ps:
             flow_id = flows.head
-            tables.now_ps = flow_at(tables, flow_id).due_ps
-            if state == ESTABLISHED:
+            tables.now_ps = tracked_flow_at(tables, flow_id).due_ps
+            if state == STATE_ESTABLISHED:
                 tables.idle_timeouts += 1
                 drop_established_entry(tables, flow_id)
-            elif state == SYN_RECV:
+            elif state == STATE_SYN_RECV:
                 _expire_unanswered_syn(tables, flow_id)
-            elif state == UDP_ACTIVE:
+            elif state == STATE_UDP_ACTIVE:
                 _expire_udp_conntrack(tables, flow_id)
             else:
                 forget_flow(tables, flow_id)
@@ -78,7 +78,7 @@ def update_next_due_time(tables: ConntrackState) -> None:
     for state in range(TIMED_STATE_COUNT):
         flow_id = timer_list_at(tables, state).flows.head
         if flow_id != NO_ROW:
-            tables.next_due_ps = min(tables.next_due_ps, flow_at(tables, flow_id).due_ps)
+            tables.next_due_ps = min(tables.next_due_ps, tracked_flow_at(tables, flow_id).due_ps)
 
 
 def remove_ipvs_entry(tables: ConntrackState, flow: TrackedFlow) -> None:
@@ -87,7 +87,7 @@ def remove_ipvs_entry(tables: ConntrackState, flow: TrackedFlow) -> None:
         unbind_connection(dest_at(tables, flow.dest_id), flow.active)
         flow.dest_id = NO_ROW
         if flow.template_id != NO_ROW:
-            template = template_at(tables, flow.template_id)
+            template = persistence_template_at(tables, flow.template_id)
             template.n_control -= 1
             template.idle_since_ps = tables.now_ps
             flow.template_id = NO_ROW
@@ -95,42 +95,48 @@ def remove_ipvs_entry(tables: ConntrackState, flow: TrackedFlow) -> None:
 
 def free_nat_tuple(tables: ConntrackState, flow_id: int) -> None:
     """Free a flow's translated source port."""
-    flow = flow_at(tables, flow_id)
+    flow = tracked_flow_at(tables, flow_id)
     if flow.nat_port:
-        remove_key(tables, make_tuple_key(flow.nat_space, flow.nat_port), flow_id)
+        remove_key(tables, make_nat_tuple_key(flow.nat_space, flow.nat_port), flow_id)
         flow.nat_port = 0
 
 
 def _expire_unanswered_syn(tables: ConntrackState, flow_id: int) -> None:
     """Expire the IPVS entry of an unanswered SYN. Other namespaces keep theirs longer."""
-    flow = flow_at(tables, flow_id)
+    flow = tracked_flow_at(tables, flow_id)
     remove_ipvs_entry(tables, flow)
     free_nat_tuple(tables, flow_id)
-    remove_entries(tables, flow, unassured=1, only_ipvs_namespaces=True)
-    _move_or_forget(tables, flow_id, SYN_CONNTRACK_ONLY, has_entries=flow.entry_mask != 0)
+    remove_conntrack_entries(tables, flow, unassured=1, only_ipvs_namespaces=True)
+    _change_state_or_forget_flow(
+        tables, flow_id, STATE_SYN_CONNTRACK_ONLY, has_entries=flow.entry_mask != 0
+    )
 
 
 def _expire_udp_conntrack(tables: ConntrackState, flow_id: int) -> None:
     """Expire the conntrack entries of a UDP flow. IPVS keeps its entry longer."""
-    flow = flow_at(tables, flow_id)
+    flow = tracked_flow_at(tables, flow_id)
     free_nat_tuple(tables, flow_id)
-    remove_entries(tables, flow, unassured=1)
-    _move_or_forget(tables, flow_id, UDP_IPVS_ONLY, has_entries=flow.dest_id != NO_ROW)
+    remove_conntrack_entries(tables, flow, unassured=1)
+    _change_state_or_forget_flow(
+        tables, flow_id, STATE_UDP_IPVS_ONLY, has_entries=flow.dest_id != NO_ROW
+    )
 
 
-def _move_or_forget(tables: ConntrackState, flow_id: int, state: int, *, has_entries: bool) -> None:
+def _change_state_or_forget_flow(
+    tables: ConntrackState, flow_id: int, state: int, *, has_entries: bool
+) -> None:
     """Move a flow to another state if it still has entries, and otherwise forget it."""
     stop_timer(tables, flow_id)
     if has_entries:
         start_timer(tables, flow_id, state, tables.now_ps)
     else:
-        flow_at(tables, flow_id).state = UNTRACKED
+        tracked_flow_at(tables, flow_id).state = STATE_UNTRACKED
         forget_flow(tables, flow_id)
 
 
 def evict_flow(tables: ConntrackState, flow_id: int) -> None:
     """Evict a flow's unassured entries. A UDP flow keeps its IPVS entry."""
-    if flow_at(tables, flow_id).state == UDP_ACTIVE:
+    if tracked_flow_at(tables, flow_id).state == STATE_UDP_ACTIVE:
         _expire_udp_conntrack(tables, flow_id)
     else:
         forget_flow(tables, flow_id)
@@ -141,72 +147,82 @@ def drop_established_entry(tables: ConntrackState, flow_id: int) -> None:
 
     The conntrack entry and NAT tuple in the IPVS namespace go with it (ip_vs_conn_drop_conntrack).
     """
-    flow = flow_at(tables, flow_id)
+    flow = tracked_flow_at(tables, flow_id)
     stop_timer(tables, flow_id)
     remove_ipvs_entry(tables, flow)
     free_nat_tuple(tables, flow_id)
-    remove_entries(tables, flow, unassured=0, only_ipvs_namespaces=True)
-    flow.state = UNTRACKED
+    remove_conntrack_entries(tables, flow, unassured=0, only_ipvs_namespaces=True)
+    flow.state = STATE_UNTRACKED
 
 
 def forget_flow(tables: ConntrackState, flow_id: int) -> None:
     """Remove all entries of a flow, and free its record if the connection is closed."""
-    flow = flow_at(tables, flow_id)
+    flow = tracked_flow_at(tables, flow_id)
     stop_timer(tables, flow_id)
     remove_ipvs_entry(tables, flow)
     free_nat_tuple(tables, flow_id)
-    remove_entries(tables, flow, unassured=1 if flow.state in UNASSURED_STATES else 0)
-    flow.state = UNTRACKED
+    remove_conntrack_entries(tables, flow, unassured=1 if flow.state in UNASSURED_STATES else 0)
+    flow.state = STATE_UNTRACKED
     flow.in_pkts = 0
     flow.replaced_dest_id = 0
     if flow.close_state != NOT_CLOSED:
         tables.port_free_epoch += 1
         if flow.port:
-            remove_key(tables, make_port_key(flow.client, flow.server, flow.port), flow_id)
+            remove_key(tables, make_client_port_key(flow.client, flow.server, flow.port), flow_id)
             flow.port = 0
         free_record(tables, flow_id)
 
 
 def establish_connection(tables: ConntrackState, flow_id: int, now_ps: int) -> None:
     """Mark a connection as established. Its entries become assured."""
-    flow = flow_at(tables, flow_id)
-    if flow.state != SYN_RECV and flow.state != SYN_SENT and flow.state != SYN_CONNTRACK_ONLY:
+    flow = tracked_flow_at(tables, flow_id)
+    if (
+        flow.state != STATE_SYN_RECV
+        and flow.state != STATE_SYN_SENT
+        and flow.state != STATE_SYN_CONNTRACK_ONLY
+    ):
         return
     tables.now_ps = now_ps
     stop_timer(tables, flow_id)
-    assure_entries(tables, flow)
+    mark_entries_assured(tables, flow)
     if flow.dest_id != NO_ROW:
-        start_timer(tables, flow_id, ESTABLISHED, now_ps)
+        start_timer(tables, flow_id, STATE_ESTABLISHED, now_ps)
     else:
-        flow.state = ESTABLISHED_UNTIMED
+        flow.state = STATE_ESTABLISHED_NO_TIMEOUT
 
 
 def refuse_connection(tables: ConntrackState, flow_id: int, now_ps: int) -> None:
     """Handle an RST in reply to a SYN. Conntrack drops its entries, and IPVS enters CLOSE."""
-    flow = flow_at(tables, flow_id)
-    if flow.state != SYN_RECV and flow.state != SYN_SENT and flow.state != SYN_CONNTRACK_ONLY:
+    flow = tracked_flow_at(tables, flow_id)
+    if (
+        flow.state != STATE_SYN_RECV
+        and flow.state != STATE_SYN_SENT
+        and flow.state != STATE_SYN_CONNTRACK_ONLY
+    ):
         return
     tables.now_ps = now_ps
     free_nat_tuple(tables, flow_id)
-    remove_entries(tables, flow, unassured=1)
+    remove_conntrack_entries(tables, flow, unassured=1)
     if flow.dest_id != NO_ROW:
-        deactivate_flow(tables, flow_id, CLOSE, now_ps)
+        move_flow_to_inactive_state(tables, flow_id, STATE_CLOSE, now_ps)
     else:
         stop_timer(tables, flow_id)
-        flow.state = UNTRACKED
+        flow.state = STATE_UNTRACKED
 
 
 def reset_connection(tables: ConntrackState, flow_id: int, now_ps: int) -> None:
     """Handle an RST on an open connection. All entries enter CLOSE."""
-    state = flow_at(tables, flow_id).state
-    if state in (ESTABLISHED, ESTABLISHED_UNTIMED):
+    state = tracked_flow_at(tables, flow_id).state
+    if state in (STATE_ESTABLISHED, STATE_ESTABLISHED_NO_TIMEOUT):
         tables.now_ps = now_ps
-        deactivate_flow(tables, flow_id, CLOSE, now_ps)
+        move_flow_to_inactive_state(tables, flow_id, STATE_CLOSE, now_ps)
 
 
-def deactivate_flow(tables: ConntrackState, flow_id: int, state: int, now_ps: int) -> None:
+def move_flow_to_inactive_state(
+    tables: ConntrackState, flow_id: int, state: int, now_ps: int
+) -> None:
     """Move a flow to a state in which IPVS counts it as inactive."""
-    flow = flow_at(tables, flow_id)
+    flow = tracked_flow_at(tables, flow_id)
     stop_timer(tables, flow_id)
     if flow.dest_id != NO_ROW and flow.active == 1:
         flow.active = 0

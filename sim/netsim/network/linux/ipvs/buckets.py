@@ -5,14 +5,14 @@ from __future__ import annotations
 from netsim.core.jit.records import NO_ROW, RowMemory
 from netsim.network.linux.ipvs.hashing import MAGLEV_OFFSET_KEY, MASK_32, hash_32, hsiphash
 from netsim.network.linux.ipvs.layout import (
-    BY_PORT,
-    FALLBACK,
+    SCHEDULER_FLAG_FALLBACK,
+    SCHEDULER_FLAG_HASH_PORT,
     FirstPacket,
     VirtualService,
     dest_at,
-    sched_data,
+    view_scheduler_state,
 )
-from netsim.network.linux.ipvs.lists import is_eligible
+from netsim.network.linux.ipvs.lists import accepts_new_connections
 
 #: The table size of dh and sh.
 BUCKET_BITS = 8
@@ -21,7 +21,7 @@ BUCKET_COUNT = 1 << BUCKET_BITS
 
 def fill_buckets(tables: RowMemory, service: VirtualService, *, weighted: bool) -> None:
     """Assign the buckets to the destinations in turn, one each or as many as their weight."""
-    buckets, dest_id, filled = sched_data(tables, service), service.destinations.head, 0
+    buckets, dest_id, filled = view_scheduler_state(tables, service), service.destinations.head, 0
     for bucket in range(BUCKET_COUNT):
         buckets[bucket] = dest_id
         if dest_id != NO_ROW:
@@ -39,23 +39,29 @@ def hash_to_bucket(address: int, port: int, offset: int, count: int) -> int:
     return hsiphash((offset + port + address) & MASK_32, MAGLEV_OFFSET_KEY) % count
 
 
-def schedule_by_source(tables: RowMemory, service: VirtualService, packet: FirstPacket) -> int:
+def choose_destination_by_source_hash(
+    tables: RowMemory, service: VirtualService, packet: FirstPacket
+) -> int:
     """Return the destination in the source's bucket, or `NO_ROW` if it is unavailable.
 
     With the fallback flag, the other buckets are searched for an available destination.
     """
-    buckets, count, address = sched_data(tables, service), service.sched_data_size, packet.source
-    port = packet.source_port if service.flags & BY_PORT else 0
+    buckets, count, address = (
+        view_scheduler_state(tables, service),
+        service.sched_data_size,
+        packet.source,
+    )
+    port = packet.source_port if service.flags & SCHEDULER_FLAG_HASH_PORT else 0
     first = hash_to_bucket(address, port, 0, count)
     dest_id = buckets[first]
-    if dest_id == NO_ROW or is_eligible(dest_at(tables, dest_id)):
+    if dest_id == NO_ROW or accepts_new_connections(dest_at(tables, dest_id)):
         return dest_id
-    if service.flags & FALLBACK:
+    if service.flags & SCHEDULER_FLAG_FALLBACK:
         for offset in range(count):
             # As in the kernel, the first bucket is added to the offset.
             dest_id = buckets[hash_to_bucket(address, port, (offset + first) % count, count)]
             if dest_id == NO_ROW:
                 return NO_ROW
-            if is_eligible(dest_at(tables, dest_id)):
+            if accepts_new_connections(dest_at(tables, dest_id)):
                 return dest_id
     return NO_ROW

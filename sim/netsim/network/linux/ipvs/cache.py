@@ -8,14 +8,14 @@ from __future__ import annotations
 
 from netsim.core.jit.records import NO_ROW, IntView, Row, RowMemory, make_row_accessor
 from netsim.network.linux.ipvs.hashing import hash_32
-from netsim.network.linux.ipvs.layout import FirstPacket, VirtualService, sched_data
+from netsim.network.linux.ipvs.layout import FirstPacket, VirtualService, view_scheduler_state
 
 BUCKET_BITS = 10
 BUCKET_COUNT = 1 << BUCKET_BITS
-EXPIRATION_PS = 86_400 * 10**12  # net.ipv4.vs.lblc_expiration and lblcr_expiration
+CACHE_ENTRY_LIFETIME_PS = 86_400 * 10**12  # net.ipv4.vs.lblc_expiration and lblcr_expiration
 
 
-class LocalityEntry(Row, line=False):
+class LocalityCacheEntry(Row, line=False):
     """The cache entry of one address (struct ip_vs_lblcr_entry), followed by its servers."""
 
     next: int  # The next entry in the same bucket, or NO_ROW.
@@ -25,17 +25,17 @@ class LocalityEntry(Row, line=False):
     server_count: int
 
 
-entry_at = make_row_accessor(LocalityEntry)
+cache_entry_at = make_row_accessor(LocalityCacheEntry)
 
 
-def count_cache_cells(entry_count: int, servers: int) -> int:
+def count_cache_integers(entry_count: int, servers: int) -> int:
     """Return the number of integers needed for the buckets and for the given entries."""
-    return BUCKET_COUNT + entry_count * (LocalityEntry.WIDTH + servers)
+    return BUCKET_COUNT + entry_count * (LocalityCacheEntry.WIDTH + servers)
 
 
-def init_cache(tables: RowMemory, service: VirtualService, entry_count: int) -> None:
+def init_locality_cache(tables: RowMemory, service: VirtualService, entry_count: int) -> None:
     """Initialize an empty cache. All unused entries start in bucket 0."""
-    buckets = sched_data(tables, service)
+    buckets = view_scheduler_state(tables, service)
     for bucket in range(BUCKET_COUNT):
         buckets[bucket] = NO_ROW
     for row in range(entry_count):
@@ -44,29 +44,29 @@ def init_cache(tables: RowMemory, service: VirtualService, entry_count: int) -> 
             + BUCKET_COUNT
             + row * ((service.sched_data_size - BUCKET_COUNT) // entry_count)
         )
-        entry = entry_at(tables, entry_id)
-        entry.last_used_ps = -EXPIRATION_PS
+        entry = cache_entry_at(tables, entry_id)
+        entry.last_used_ps = -CACHE_ENTRY_LIFETIME_PS
         entry.next = buckets[0]
         buckets[0] = entry_id
 
 
-def get_or_create_entry(
+def get_or_create_cache_entry(
     tables: RowMemory, service: VirtualService, packet: FirstPacket
-) -> LocalityEntry:
+) -> LocalityCacheEntry:
     """Return the entry for a packet's target address, and mark it as used."""
-    buckets = sched_data(tables, service)
+    buckets = view_scheduler_state(tables, service)
     bucket = hash_32(packet.target, BUCKET_BITS)
     entry_id = buckets[bucket]
-    while entry_id != NO_ROW and entry_at(tables, entry_id).addr != packet.target:
-        entry_id = entry_at(tables, entry_id).next
+    while entry_id != NO_ROW and cache_entry_at(tables, entry_id).addr != packet.target:
+        entry_id = cache_entry_at(tables, entry_id).next
     if entry_id == NO_ROW:
         entry_id = _evict_oldest_entry(tables, buckets)
-        entry = entry_at(tables, entry_id)
+        entry = cache_entry_at(tables, entry_id)
         entry.addr, entry.server_count = packet.target, 0
         entry.next = buckets[bucket]
         buckets[bucket] = entry_id
-    entry = entry_at(tables, entry_id)
-    if packet.now_ps - entry.last_used_ps >= EXPIRATION_PS:
+    entry = cache_entry_at(tables, entry_id)
+    if packet.now_ps - entry.last_used_ps >= CACHE_ENTRY_LIFETIME_PS:
         entry.server_count = 0
     entry.last_used_ps = packet.now_ps
     return entry
@@ -78,13 +78,16 @@ def _evict_oldest_entry(tables: RowMemory, buckets: IntView) -> int:
     for bucket in range(BUCKET_COUNT):
         last_id, entry_id = NO_ROW, buckets[bucket]
         while entry_id != NO_ROW:
-            entry = entry_at(tables, entry_id)
-            if oldest_id == NO_ROW or entry.last_used_ps < entry_at(tables, oldest_id).last_used_ps:
+            entry = cache_entry_at(tables, entry_id)
+            if (
+                oldest_id == NO_ROW
+                or entry.last_used_ps < cache_entry_at(tables, oldest_id).last_used_ps
+            ):
                 oldest_id, before_id, oldest_bucket = entry_id, last_id, bucket
             last_id, entry_id = entry_id, entry.next
-    after_id = entry_at(tables, oldest_id).next
+    after_id = cache_entry_at(tables, oldest_id).next
     if before_id == NO_ROW:
         buckets[oldest_bucket] = after_id
     else:
-        entry_at(tables, before_id).next = after_id
+        cache_entry_at(tables, before_id).next = after_id
     return oldest_id

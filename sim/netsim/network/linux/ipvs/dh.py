@@ -6,13 +6,13 @@ from netsim.core.jit.records import NO_ROW, RowMemory
 from netsim.network.linux.ipvs.buckets import BUCKET_BITS, BUCKET_COUNT, fill_buckets
 from netsim.network.linux.ipvs.hashing import hash_32
 from netsim.network.linux.ipvs.layout import (
-    AVAILABLE,
+    DEST_FLAG_AVAILABLE,
     FirstPacket,
     VirtualService,
     dest_at,
-    sched_data,
+    view_scheduler_state,
 )
-from netsim.network.linux.ipvs.lists import is_eligible
+from netsim.network.linux.ipvs.lists import accepts_new_connections
 
 CELLS = BUCKET_COUNT
 
@@ -24,8 +24,8 @@ def changed(tables: RowMemory, service: VirtualService, dest_id: int, event: int
 
 def schedule(tables: RowMemory, service: VirtualService, packet: FirstPacket) -> int:
     """Return the destination in the target address's bucket, or `NO_ROW` if unavailable."""
-    dest_id = sched_data(tables, service)[hash_32(packet.target, BUCKET_BITS)]
+    dest_id = view_scheduler_state(tables, service)[hash_32(packet.target, BUCKET_BITS)]
     if dest_id == NO_ROW:
         return NO_ROW
     dest = dest_at(tables, dest_id)
-    return dest_id if is_eligible(dest) and dest.flags & AVAILABLE else NO_ROW
+    return dest_id if accepts_new_connections(dest) and dest.flags & DEST_FLAG_AVAILABLE else NO_ROW

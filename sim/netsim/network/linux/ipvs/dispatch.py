@@ -25,7 +25,7 @@ from netsim.network.linux.ipvs import (
     wlc,
     wrr,
 )
-from netsim.network.linux.ipvs.layout import packet_at, service_at
+from netsim.network.linux.ipvs.layout import first_packet_at, virtual_service_at
 
 BUILT_IN_SCHEDULERS = {
     module.__name__.rpartition(".")[2]: module
@@ -34,44 +34,46 @@ BUILT_IN_SCHEDULERS = {
 SCHEDULER_NAMES = tuple(BUILT_IN_SCHEDULERS)
 
 
-def schedule(tables: RowMemory, service_id: int, packet_id: int) -> int:
+def run_scheduler(tables: RowMemory, service_id: int, packet_id: int) -> int:
     """Return the destination for a new connection, or `NO_ROW` if none is available."""
-    service = service_at(tables, service_id)
+    service = virtual_service_at(tables, service_id)
     if service.schedule:
         return call_at(service.schedule, view_ints(tables), service_id, packet_id, 0)
-    return rr.schedule(tables, service, packet_at(tables, packet_id))
+    return rr.schedule(tables, service, first_packet_at(tables, packet_id))
 
 
 def notify_scheduler(tables: RowMemory, service_id: int, dest_id: int, event: int) -> None:
     """Notify the scheduler that a service has started or that its destinations changed."""
-    service = service_at(tables, service_id)
+    service = virtual_service_at(tables, service_id)
     if service.changed:
         call_at(service.changed, view_ints(tables), service_id, dest_id, event)
     elif not service.schedule:
         rr.changed(tables, service, dest_id, event)
 
 
-#: Stands for the scheduler's function in the two adapters below. See `make_adapter`.
+#: Stands for the scheduler's function in the two adapters below. See `make_scheduler_adapter`.
 function: Callable[..., int] = rr.schedule
 
 
 def _schedule_adapter(memory: RowMemory, service_id: int, packet_id: int, _unused: int) -> int:
-    return function(memory, service_at(memory, service_id), packet_at(memory, packet_id))
+    return function(
+        memory, virtual_service_at(memory, service_id), first_packet_at(memory, packet_id)
+    )
 
 
 def _changed_adapter(memory: RowMemory, service_id: int, dest_id: int, event: int) -> int:
-    function(memory, service_at(memory, service_id), dest_id, event)
+    function(memory, virtual_service_at(memory, service_id), dest_id, event)
     return 0
 
 
 #: Adapters from the calling convention of `call_at` to each function that a scheduler can have.
-ADAPTERS = {"schedule": _schedule_adapter, "changed": _changed_adapter}
+SCHEDULER_CALL_ADAPTERS = {"schedule": _schedule_adapter, "changed": _changed_adapter}
 
 
-def make_adapter(function_name: str, scheduler_function: Any) -> Callable[..., Any]:
+def make_scheduler_adapter(function_name: str, scheduler_function: Any) -> Callable[..., Any]:
     """Bind an adapter to a scheduler's function through a global, since closures do not compile."""
     adapter = FunctionType(
-        ADAPTERS[function_name].__code__,
+        SCHEDULER_CALL_ADAPTERS[function_name].__code__,
         {**globals(), "function": scheduler_function},
         function_name,
     )
@@ -84,14 +86,16 @@ def make_adapter(function_name: str, scheduler_function: Any) -> Callable[..., A
 
 
 @cache
-def get_scheduler_units(name: str) -> dict[str, LazyUnit]:
+def get_compiled_scheduler_functions(name: str) -> dict[str, LazyUnit]:
     """Return the lazily compiled functions of a built-in scheduler.
 
     rr has none, because it is the only scheduler that Docker uses and is compiled into the caller.
     """
     module = BUILT_IN_SCHEDULERS[name]
     return {
-        function_name: LazyUnit(make_adapter(function_name, getattr(module, function_name)))
-        for function_name in ADAPTERS
+        function_name: LazyUnit(
+            make_scheduler_adapter(function_name, getattr(module, function_name))
+        )
+        for function_name in SCHEDULER_CALL_ADAPTERS
         if name != "rr" and hasattr(module, function_name)
     }

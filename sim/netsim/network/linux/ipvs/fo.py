@@ -3,7 +3,12 @@
 from __future__ import annotations
 
 from netsim.core.jit.records import NO_ROW, RowMemory
-from netsim.network.linux.ipvs.layout import OVERLOADED, FirstPacket, VirtualService, dest_at
+from netsim.network.linux.ipvs.layout import (
+    DEST_FLAG_OVERLOADED,
+    FirstPacket,
+    VirtualService,
+    dest_at,
+)
 
 
 def schedule(tables: RowMemory, service: VirtualService, packet: FirstPacket) -> int:
@@ -12,7 +17,7 @@ def schedule(tables: RowMemory, service: VirtualService, packet: FirstPacket) ->
     dest_id = service.destinations.head
     while dest_id != NO_ROW:
         dest = dest_at(tables, dest_id)
-        if dest.weight > weight and not dest.flags & OVERLOADED:
+        if dest.weight > weight and not dest.flags & DEST_FLAG_OVERLOADED:
             best_id, weight = dest_id, dest.weight
         dest_id = dest.next
     return best_id

@@ -76,20 +76,25 @@ class FirstPacket(Row, line=False):
     random_2: int
 
 
-service_at = make_row_accessor(VirtualService)
+virtual_service_at = make_row_accessor(VirtualService)
 dest_at = make_row_accessor(Destination)
-packet_at = make_row_accessor(FirstPacket)
+first_packet_at = make_row_accessor(FirstPacket)
 
 
-def sched_data(tables: RowMemory, service: VirtualService) -> IntView:
+def view_scheduler_state(tables: RowMemory, service: VirtualService) -> IntView:
     """Return the private integers of a service's scheduler."""
     return view_ints_at(tables, service.sched_data)
 
 
 # Flags of a service. The kernel calls them SCHED1 and SCHED2.
-FALLBACK, BY_PORT = 1, 2
+SCHEDULER_FLAG_FALLBACK, SCHEDULER_FLAG_HASH_PORT = 1, 2
 # Flags of a destination.
-AVAILABLE, OVERLOADED, IN_REMOVED_LIST = 1, 2, 4
+DEST_FLAG_AVAILABLE, DEST_FLAG_OVERLOADED, DEST_FLAG_IN_REMOVED_LIST = 1, 2, 4
 
 # The events that a scheduler's `changed` function receives.
-STARTED, ADDED, REMOVED, CHANGED = range(4)
+(
+    EVENT_SERVICE_STARTED,
+    EVENT_DESTINATION_ADDED,
+    EVENT_DESTINATION_REMOVED,
+    EVENT_DESTINATION_CHANGED,
+) = range(4)

@@ -9,8 +9,13 @@ from __future__ import annotations
 
 from netsim.core.jit.records import NO_ROW, RowMemory, clear_row
 from netsim.network.linux.conntrack.free_rows import allocate_record
-from netsim.network.linux.conntrack.layout import tables_at
-from netsim.network.linux.ipvs.layout import AVAILABLE, IN_REMOVED_LIST, VirtualService, dest_at
+from netsim.network.linux.conntrack.layout import conntrack_state_at
+from netsim.network.linux.ipvs.layout import (
+    DEST_FLAG_AVAILABLE,
+    DEST_FLAG_IN_REMOVED_LIST,
+    VirtualService,
+    dest_at,
+)
 from netsim.network.linux.linked_list import insert_after
 
 
@@ -25,7 +30,7 @@ def allocate_destination(
         before_id: The record that precedes the unallocated run, or `NO_ROW` for the list head.
         skipped: The position of the destination in that run.
     """
-    dest_id = allocate_record(tables_at(tables))
+    dest_id = allocate_record(conntrack_state_at(tables))
     dest = dest_at(tables, dest_id)
     clear_row(dest)
     if before_id == NO_ROW:
@@ -37,7 +42,7 @@ def allocate_destination(
         dest.number = before.number + skipped + 1
         dest.unallocated_count = before.unallocated_count - skipped - 1
         before.unallocated_count = skipped
-    dest.flags = AVAILABLE
+    dest.flags = DEST_FLAG_AVAILABLE
     dest.weight = 1
     dest.last_weight = 1
     insert_after(tables, service.destinations, before_id, dest_id)
@@ -74,10 +79,10 @@ def allocate_next_destination(tables: RowMemory, service: VirtualService, dest_i
         allocate_destination(tables, service, dest_id, 0)
 
 
-def remember_removed(tables: RowMemory, service: VirtualService, dest_id: int) -> None:
+def remember_removed_destination(tables: RowMemory, service: VirtualService, dest_id: int) -> None:
     """Remember a removed destination, so that it can still be found by its number."""
     dest = dest_at(tables, dest_id)
-    if service.has_lazy_destinations and not dest.flags & IN_REMOVED_LIST:
-        dest.flags |= IN_REMOVED_LIST
+    if service.has_lazy_destinations and not dest.flags & DEST_FLAG_IN_REMOVED_LIST:
+        dest.flags |= DEST_FLAG_IN_REMOVED_LIST
         dest.next_removed = service.last_removed_id
         service.last_removed_id = dest_id

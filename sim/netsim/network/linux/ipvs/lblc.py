@@ -5,33 +5,40 @@ from __future__ import annotations
 from netsim.core.jit.records import NO_ROW, RowMemory, view_ints_after
 from netsim.network.linux.ipvs import cache
 from netsim.network.linux.ipvs.layout import (
-    AVAILABLE,
-    STARTED,
+    DEST_FLAG_AVAILABLE,
+    EVENT_SERVICE_STARTED,
     FirstPacket,
     VirtualService,
     dest_at,
 )
-from netsim.network.linux.ipvs.lists import find_least_loaded, is_imbalanced
+from netsim.network.linux.ipvs.lists import (
+    find_least_loaded_destination,
+    should_rebalance_from_destination,
+)
 
 MAX_CACHE_ENTRIES = 256
-CELLS = cache.count_cache_cells(MAX_CACHE_ENTRIES, 1)
+CELLS = cache.count_cache_integers(MAX_CACHE_ENTRIES, 1)
 
 
 def changed(tables: RowMemory, service: VirtualService, dest_id: int, event: int) -> None:
     """Initialize the cache when the service starts."""
-    if event == STARTED:
-        cache.init_cache(tables, service, MAX_CACHE_ENTRIES)
+    if event == EVENT_SERVICE_STARTED:
+        cache.init_locality_cache(tables, service, MAX_CACHE_ENTRIES)
 
 
 def schedule(tables: RowMemory, service: VirtualService, packet: FirstPacket) -> int:
     """Return the cached server, or the least loaded one if that is gone or overloaded."""
-    entry = cache.get_or_create_entry(tables, service, packet)
+    entry = cache.get_or_create_cache_entry(tables, service, packet)
     server = view_ints_after(entry)
     if entry.server_count:
         dest = dest_at(tables, server[0])
-        if dest.flags & AVAILABLE and dest.weight > 0 and not is_imbalanced(tables, service, dest):
+        if (
+            dest.flags & DEST_FLAG_AVAILABLE
+            and dest.weight > 0
+            and not should_rebalance_from_destination(tables, service, dest)
+        ):
             return server[0]
-    dest_id = find_least_loaded(tables, service)
+    dest_id = find_least_loaded_destination(tables, service)
     if dest_id != NO_ROW:
         server[0] = dest_id
         entry.server_count = 1

@@ -10,52 +10,56 @@ from functools import partial
 
 from netsim.core.jit.records import NO_ROW, RowMemory, view_ints_after
 from netsim.network.linux.ipvs import cache
-from netsim.network.linux.ipvs.cache import LocalityEntry
+from netsim.network.linux.ipvs.cache import LocalityCacheEntry
 from netsim.network.linux.ipvs.layout import (
-    AVAILABLE,
-    STARTED,
+    DEST_FLAG_AVAILABLE,
+    EVENT_SERVICE_STARTED,
     FirstPacket,
     VirtualService,
     dest_at,
 )
 from netsim.network.linux.ipvs.lists import (
-    compute_overhead,
-    find_least_loaded,
-    is_eligible,
-    is_imbalanced,
+    accepts_new_connections,
+    compute_connection_overhead,
+    find_least_loaded_destination,
     is_less_loaded,
+    should_rebalance_from_destination,
 )
 
 MAX_CACHE_ENTRIES = 16
-CELLS = partial(cache.count_cache_cells, MAX_CACHE_ENTRIES)  # Each set can hold all destinations.
+CELLS = partial(
+    cache.count_cache_integers, MAX_CACHE_ENTRIES
+)  # Each set can hold all destinations.
 
 
 def changed(tables: RowMemory, service: VirtualService, dest_id: int, event: int) -> None:
     """Initialize the cache when the service starts."""
-    if event == STARTED:
-        cache.init_cache(tables, service, MAX_CACHE_ENTRIES)
+    if event == EVENT_SERVICE_STARTED:
+        cache.init_locality_cache(tables, service, MAX_CACHE_ENTRIES)
 
 
-def _find_least_loaded(tables: RowMemory, entry: LocalityEntry) -> int:
+def _find_least_loaded(tables: RowMemory, entry: LocalityCacheEntry) -> int:
     """Return the least loaded available server of a set, or `NO_ROW`."""
     servers, best_id, lowest_load = view_ints_after(entry), NO_ROW, 0
     for index in range(entry.server_count - 1, -1, -1):
         dest = dest_at(tables, servers[index])
-        available = is_eligible(dest) and dest.flags & AVAILABLE
-        if available and is_less_loaded(tables, dest, compute_overhead(dest), best_id, lowest_load):
-            best_id, lowest_load = servers[index], compute_overhead(dest)
+        available = accepts_new_connections(dest) and dest.flags & DEST_FLAG_AVAILABLE
+        if available and is_less_loaded(
+            tables, dest, compute_connection_overhead(dest), best_id, lowest_load
+        ):
+            best_id, lowest_load = servers[index], compute_connection_overhead(dest)
     return best_id
 
 
-def _remove_most_loaded(tables: RowMemory, entry: LocalityEntry) -> None:
+def _remove_most_loaded(tables: RowMemory, entry: LocalityCacheEntry) -> None:
     """Remove the most loaded server with a positive weight from a set."""
     servers, worst, highest_load, weight = view_ints_after(entry), -1, 0, 0
     for index in range(entry.server_count - 1, -1, -1):
         dest = dest_at(tables, servers[index])
         if dest.weight > 0 and (
-            worst < 0 or highest_load * dest.weight < compute_overhead(dest) * weight
+            worst < 0 or highest_load * dest.weight < compute_connection_overhead(dest) * weight
         ):
-            worst, highest_load, weight = index, compute_overhead(dest), dest.weight
+            worst, highest_load, weight = index, compute_connection_overhead(dest), dest.weight
     if worst >= 0:
         entry.server_count -= 1
         for index in range(worst, entry.server_count):
@@ -63,7 +67,7 @@ def _remove_most_loaded(tables: RowMemory, entry: LocalityEntry) -> None:
         entry.last_modified_ps = entry.last_used_ps
 
 
-def _add_server(entry: LocalityEntry, dest_id: int) -> None:
+def _add_server(entry: LocalityCacheEntry, dest_id: int) -> None:
     servers = view_ints_after(entry)
     for index in range(entry.server_count):
         if servers[index] == dest_id:
@@ -75,13 +79,18 @@ def _add_server(entry: LocalityEntry, dest_id: int) -> None:
 
 def schedule(tables: RowMemory, service: VirtualService, packet: FirstPacket) -> int:
     """Return the least loaded server of the set, adding a server if that one is overloaded."""
-    entry = cache.get_or_create_entry(tables, service, packet)
+    entry = cache.get_or_create_cache_entry(tables, service, packet)
     dest_id = _find_least_loaded(tables, entry)
-    if entry.server_count > 1 and packet.now_ps - entry.last_modified_ps > cache.EXPIRATION_PS:
+    if (
+        entry.server_count > 1
+        and packet.now_ps - entry.last_modified_ps > cache.CACHE_ENTRY_LIFETIME_PS
+    ):
         _remove_most_loaded(tables, entry)
-    if dest_id != NO_ROW and not is_imbalanced(tables, service, dest_at(tables, dest_id)):
+    if dest_id != NO_ROW and not should_rebalance_from_destination(
+        tables, service, dest_at(tables, dest_id)
+    ):
         return dest_id
-    dest_id = find_least_loaded(tables, service)
+    dest_id = find_least_loaded_destination(tables, service)
     if dest_id != NO_ROW:
         _add_server(entry, dest_id)
     return dest_id

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from netsim.core.jit.records import NO_ROW, RowMemory
 from netsim.network.linux.ipvs.layout import FirstPacket, VirtualService, dest_at
-from netsim.network.linux.ipvs.lists import compute_overhead, is_eligible
+from netsim.network.linux.ipvs.lists import accepts_new_connections, compute_connection_overhead
 
 
 def schedule(tables: RowMemory, service: VirtualService, packet: FirstPacket) -> int:
@@ -13,7 +13,9 @@ def schedule(tables: RowMemory, service: VirtualService, packet: FirstPacket) ->
     dest_id = service.destinations.head
     while dest_id != NO_ROW:
         dest = dest_at(tables, dest_id)
-        if is_eligible(dest) and (best_id == NO_ROW or compute_overhead(dest) < lowest_load):
-            best_id, lowest_load = dest_id, compute_overhead(dest)
+        if accepts_new_connections(dest) and (
+            best_id == NO_ROW or compute_connection_overhead(dest) < lowest_load
+        ):
+            best_id, lowest_load = dest_id, compute_connection_overhead(dest)
         dest_id = dest.next
     return best_id

@@ -6,16 +6,21 @@ Source: net/netfilter/ipvs/ip_vs_ctl.c, include/net/ip_vs.h.
 from __future__ import annotations
 
 from netsim.core.jit.records import NO_ROW, RowMemory
-from netsim.network.linux.ipvs.layout import OVERLOADED, Destination, VirtualService, dest_at
+from netsim.network.linux.ipvs.layout import (
+    DEST_FLAG_OVERLOADED,
+    Destination,
+    VirtualService,
+    dest_at,
+)
 from netsim.network.linux.ipvs.lazy_destinations import allocate_destination
 
 
-def is_eligible(dest: Destination) -> bool:
+def accepts_new_connections(dest: Destination) -> bool:
     """Return whether a destination can receive new connections."""
-    return dest.weight > 0 and not dest.flags & OVERLOADED
+    return dest.weight > 0 and not dest.flags & DEST_FLAG_OVERLOADED
 
 
-def compute_overhead(dest: Destination) -> int:
+def compute_connection_overhead(dest: Destination) -> int:
     """Return ip_vs_dest_conn_overhead, in which an active connection counts 256 times."""
     return (dest.activeconns << 8) + dest.inactconns
 
@@ -59,21 +64,23 @@ def is_less_loaded(
     return best_id == NO_ROW or lowest_load * dest.weight > load * dest_at(tables, best_id).weight
 
 
-def find_least_loaded(tables: RowMemory, service: VirtualService) -> int:
+def find_least_loaded_destination(tables: RowMemory, service: VirtualService) -> int:
     """Return the first eligible destination with the lowest overhead per weight (wlc)."""
     best_id, lowest_load = NO_ROW, 0
     dest_id = service.destinations.head
     while dest_id != NO_ROW:
         dest = dest_at(tables, dest_id)
-        if is_eligible(dest) and is_less_loaded(
-            tables, dest, compute_overhead(dest), best_id, lowest_load
+        if accepts_new_connections(dest) and is_less_loaded(
+            tables, dest, compute_connection_overhead(dest), best_id, lowest_load
         ):
-            best_id, lowest_load = dest_id, compute_overhead(dest)
+            best_id, lowest_load = dest_id, compute_connection_overhead(dest)
         dest_id = dest.next
     return best_id
 
 
-def is_imbalanced(tables: RowMemory, service: VirtualService, dest: Destination) -> bool:
+def should_rebalance_from_destination(
+    tables: RowMemory, service: VirtualService, dest: Destination
+) -> bool:
     """Return whether a destination is above its weight while another is below half of its."""
     if dest.activeconns <= dest.weight:
         return False

@@ -8,9 +8,14 @@ cells.
 from __future__ import annotations
 
 from netsim.core.jit.records import NO_ROW, RowMemory
-from netsim.network.linux.ipvs.buckets import hash_to_bucket, schedule_by_source
+from netsim.network.linux.ipvs.buckets import choose_destination_by_source_hash, hash_to_bucket
 from netsim.network.linux.ipvs.hashing import MAGLEV_SKIP_KEY, MASK_32, hsiphash
-from netsim.network.linux.ipvs.layout import FirstPacket, VirtualService, dest_at, sched_data
+from netsim.network.linux.ipvs.layout import (
+    FirstPacket,
+    VirtualService,
+    dest_at,
+    view_scheduler_state,
+)
 from netsim.network.linux.ipvs.lists import compute_weight_gcd_and_max
 
 CELLS = 4093  # CONFIG_IP_VS_MH_TAB_INDEX=12, the default
@@ -19,7 +24,7 @@ MAX_WEIGHT_BITS = 6  # Half of that index. Weights are scaled down to this many 
 
 def changed(tables: RowMemory, service: VirtualService, dest_id: int, event: int) -> None:
     """Refill the lookup table after the list of destinations has changed."""
-    cells = sched_data(tables, service)
+    cells = view_scheduler_state(tables, service)
     for cell in range(CELLS):
         cells[cell] = NO_ROW
     divisor, greatest = compute_weight_gcd_and_max(tables, service, use_last_weight=True)
@@ -60,4 +65,4 @@ def _compute_permutations(
 
 def schedule(tables: RowMemory, service: VirtualService, packet: FirstPacket) -> int:
     """Return the destination in the source's cell, trying other cells if fallback is on."""
-    return schedule_by_source(tables, service, packet)
+    return choose_destination_by_source_hash(tables, service, packet)

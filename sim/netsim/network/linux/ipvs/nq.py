@@ -5,7 +5,7 @@ from __future__ import annotations
 from netsim.core.jit.records import NO_ROW, RowMemory
 from netsim.network.linux.ipvs import sed
 from netsim.network.linux.ipvs.layout import FirstPacket, VirtualService, dest_at
-from netsim.network.linux.ipvs.lists import is_eligible
+from netsim.network.linux.ipvs.lists import accepts_new_connections
 
 
 def schedule(tables: RowMemory, service: VirtualService, packet: FirstPacket) -> int:
@@ -13,7 +13,7 @@ def schedule(tables: RowMemory, service: VirtualService, packet: FirstPacket) ->
     dest_id = service.destinations.head
     while dest_id != NO_ROW:
         dest = dest_at(tables, dest_id)
-        if is_eligible(dest) and dest.activeconns == 0:
+        if accepts_new_connections(dest) and dest.activeconns == 0:
             return dest_id
         dest_id = dest.next
     return sed.schedule(tables, service, packet)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from netsim.core.jit.records import NO_ROW, RowMemory
 from netsim.network.linux.ipvs.layout import FirstPacket, VirtualService, dest_at
-from netsim.network.linux.ipvs.lists import is_eligible
+from netsim.network.linux.ipvs.lists import accepts_new_connections
 
 
 def schedule(tables: RowMemory, service: VirtualService, packet: FirstPacket) -> int:
@@ -13,7 +13,11 @@ def schedule(tables: RowMemory, service: VirtualService, packet: FirstPacket) ->
     dest_id = service.destinations.head
     while dest_id != NO_ROW:
         dest = dest_at(tables, dest_id)
-        if is_eligible(dest) and dest.activeconns <= dest.weight and dest.weight > weight:
+        if (
+            accepts_new_connections(dest)
+            and dest.activeconns <= dest.weight
+            and dest.weight > weight
+        ):
             best_id, weight = dest_id, dest.weight
         dest_id = dest.next
     return best_id

@@ -16,7 +16,7 @@ from netsim.core.jit.compiled import LazyUnit
 from netsim.core.jit.types import CompileError
 from netsim.core.messages import Message, message
 from netsim.network.linux.ipvs import dispatch
-from netsim.network.linux.ipvs.layout import service_at
+from netsim.network.linux.ipvs.layout import virtual_service_at
 from netsim.network.linux.ipvs.registry import load_installed_schedulers
 
 _CALLBACK_TYPE = ctypes.CFUNCTYPE(*[ctypes.c_int64] * 5)
@@ -37,17 +37,17 @@ class PluginScheduler(NamedTuple):
 
 
 #: The first exception of each scheduler. A ctypes callback cannot propagate it.
-PLUGIN_ERRORS: dict[str, BaseException] = {}
+FIRST_ERROR_BY_SCHEDULER: dict[str, BaseException] = {}
 
 
 @cache
 def load_plugin_scheduler(name: str) -> PluginScheduler:
     """Compile or wrap a plug-in scheduler. Raises `KeyError` if it is not installed."""
     module, compile_error, callables = load_installed_schedulers()[name], "", {}
-    for function_name in dispatch.ADAPTERS:
+    for function_name in dispatch.SCHEDULER_CALL_ADAPTERS:
         if hasattr(module, function_name):
             scheduler_function = getattr(module, function_name)
-            callables[function_name], reason = _compile_or_wrap(
+            callables[function_name], reason = _compile_or_make_callback(
                 name, function_name, getattr(scheduler_function, "__wrapped__", scheduler_function)
             )
             compile_error = compile_error or reason
@@ -58,7 +58,7 @@ def load_plugin_scheduler(name: str) -> PluginScheduler:
     )
 
 
-def count_scheduler_cells(scheduler: str, max_destinations: int) -> int:
+def count_scheduler_state_integers(scheduler: str, max_destinations: int) -> int:
     """Return how many private integers a scheduler needs for a number of destinations."""
     module = (
         dispatch.BUILT_IN_SCHEDULERS[scheduler]
@@ -72,8 +72,8 @@ def count_scheduler_cells(scheduler: str, max_destinations: int) -> int:
 def init_virtual_service(
     memory: Any, service_id: int, scheduler: str, flags: int, sched_data: int, cells: int
 ) -> None:
-    """Initialize a virtual service. The caller must then send its scheduler `STARTED`."""
-    service = service_at(memory, service_id)
+    """Initialize a virtual service. The caller must then send its scheduler `EVENT_SERVICE_STARTED`."""
+    service = virtual_service_at(memory, service_id)
     service.flags = flags
     service.destinations.head = service.destinations.tail = service.last_dest_id = (
         service.last_removed_id
@@ -82,7 +82,7 @@ def init_virtual_service(
     if scheduler in dispatch.BUILT_IN_SCHEDULERS:
         addresses = {
             function_name: unit.address
-            for function_name, unit in dispatch.get_scheduler_units(scheduler).items()
+            for function_name, unit in dispatch.get_compiled_scheduler_functions(scheduler).items()
         }
     else:
         addresses = load_plugin_scheduler(scheduler).addresses
@@ -94,14 +94,18 @@ def _get_code_address(call: Any) -> int:
     return int(ctypes.cast(call, ctypes.c_void_p).value or 0) if address is None else int(address)
 
 
-def _compile_or_wrap(name: str, function_name: str, function: FunctionType) -> tuple[Any, str]:
+def _compile_or_make_callback(
+    name: str, function_name: str, function: FunctionType
+) -> tuple[Any, str]:
     """Return a compiled function or a callback, with the compiler's error if any."""
-    unit = LazyUnit(dispatch.make_adapter(function_name, function))
+    unit = LazyUnit(dispatch.make_scheduler_adapter(function_name, function))
     try:
         _ = unit.address
         return unit, ""
     except CompileError as mistake:
-        call = _CALLBACK_TYPE(_catch_errors(name, dispatch.make_adapter(function_name, function)))
+        call = _CALLBACK_TYPE(
+            _catch_errors(name, dispatch.make_scheduler_adapter(function_name, function))
+        )
         return call, str(mistake)
 
 
@@ -110,7 +114,7 @@ def _catch_errors(name: str, function: Callable[..., Any]) -> Callable[..., int]
         try:
             return int(function(*numbers))
         except Exception as error:  # Reported after the run.
-            PLUGIN_ERRORS.setdefault(name, error)
+            FIRST_ERROR_BY_SCHEDULER.setdefault(name, error)
             return -1
 
     return call
@@ -125,7 +129,7 @@ def collect_plugin_warnings(names: set[str]) -> list[Message]:
             warnings.append(
                 message("run_warning.scheduler_interpreted", scheduler=name, reason=compile_error)
             )
-        error = PLUGIN_ERRORS.pop(name, None)
+        error = FIRST_ERROR_BY_SCHEDULER.pop(name, None)
         if error is not None:
             warnings.append(
                 message(

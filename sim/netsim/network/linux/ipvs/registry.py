@@ -10,7 +10,7 @@ a destination, or -1. `service` and `packet` are records of `netsim.network.linu
 `dest_at(tables, dest_id)` returns a destination.
 
 A scheduler with state sets `CELLS` to the number of integers it needs, reads them with
-`sched_data(tables, service)`, and can define `changed(tables, service, dest_id, event)`.
+`view_ints_at(tables, service.sched_data)`, and can define `changed(tables, service, dest_id, event)`.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ from typing import Any
 from netsim.core.errors import NetsimError
 from netsim.network.linux.ipvs import dispatch
 
-ENTRY_POINT_GROUP = "netsim.schedulers"
+SCHEDULER_ENTRY_POINT_GROUP = "netsim.schedulers"
 
 
 class SchedulerError(NetsimError, RuntimeError):
@@ -38,7 +38,7 @@ def load_installed_schedulers() -> dict[str, Any]:
         SchedulerError: A plug-in cannot be imported, has a built-in name or lacks `schedule`.
     """
     loaded: dict[str, Any] = {}
-    for entry_point in entry_points(group=ENTRY_POINT_GROUP):
+    for entry_point in entry_points(group=SCHEDULER_ENTRY_POINT_GROUP):
         if entry_point.name in dispatch.SCHEDULER_NAMES:
             raise SchedulerError(
                 f"the scheduler {entry_point.name} ({entry_point.value}) has a built-in name: "

@@ -3,13 +3,18 @@
 from __future__ import annotations
 
 from netsim.core.jit.records import NO_ROW, RowMemory
-from netsim.network.linux.ipvs.layout import REMOVED, FirstPacket, VirtualService, dest_at
-from netsim.network.linux.ipvs.lists import get_next_destination, is_eligible
+from netsim.network.linux.ipvs.layout import (
+    EVENT_DESTINATION_REMOVED,
+    FirstPacket,
+    VirtualService,
+    dest_at,
+)
+from netsim.network.linux.ipvs.lists import accepts_new_connections, get_next_destination
 
 
 def changed(tables: RowMemory, service: VirtualService, dest_id: int, event: int) -> None:
     """Step back to the previous destination when the one chosen last is removed."""
-    if event == REMOVED and service.last_dest_id == dest_id:
+    if event == EVENT_DESTINATION_REMOVED and service.last_dest_id == dest_id:
         service.last_dest_id = dest_at(tables, dest_id).prev
 
 
@@ -21,7 +26,7 @@ def schedule(tables: RowMemory, service: VirtualService, packet: FirstPacket) ->
         dest_id = get_next_destination(tables, service, dest_id)
         while dest_id != NO_ROW:
             dest = dest_at(tables, dest_id)
-            if is_eligible(dest):
+            if accepts_new_connections(dest):
                 service.last_dest_id = dest_id
                 return dest_id
             if dest_id == last:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from netsim.core.jit.records import NO_ROW, RowMemory
 from netsim.network.linux.ipvs.layout import FirstPacket, VirtualService, dest_at
-from netsim.network.linux.ipvs.lists import is_eligible, is_less_loaded
+from netsim.network.linux.ipvs.lists import accepts_new_connections, is_less_loaded
 
 
 def schedule(tables: RowMemory, service: VirtualService, packet: FirstPacket) -> int:
@@ -14,7 +14,9 @@ def schedule(tables: RowMemory, service: VirtualService, packet: FirstPacket) ->
     while dest_id != NO_ROW:
         dest = dest_at(tables, dest_id)
         load = dest.activeconns + 1
-        if is_eligible(dest) and is_less_loaded(tables, dest, load, best_id, lowest_load):
+        if accepts_new_connections(dest) and is_less_loaded(
+            tables, dest, load, best_id, lowest_load
+        ):
             best_id, lowest_load = dest_id, load
         dest_id = dest.next
     return best_id

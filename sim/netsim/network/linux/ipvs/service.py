@@ -8,16 +8,19 @@ from __future__ import annotations
 from netsim.core.jit.records import NO_ROW, RowMemory
 from netsim.network.linux.ipvs.dispatch import notify_scheduler
 from netsim.network.linux.ipvs.layout import (
-    ADDED,
-    AVAILABLE,
-    CHANGED,
-    OVERLOADED,
-    REMOVED,
+    DEST_FLAG_AVAILABLE,
+    DEST_FLAG_OVERLOADED,
+    EVENT_DESTINATION_ADDED,
+    EVENT_DESTINATION_CHANGED,
+    EVENT_DESTINATION_REMOVED,
     Destination,
     dest_at,
-    service_at,
+    virtual_service_at,
 )
-from netsim.network.linux.ipvs.lazy_destinations import allocate_next_destination, remember_removed
+from netsim.network.linux.ipvs.lazy_destinations import (
+    allocate_next_destination,
+    remember_removed_destination,
+)
 from netsim.network.linux.linked_list import insert_after, remove_from_list
 
 
@@ -33,12 +36,12 @@ def add_destination(
     dest = dest_at(tables, dest_id)
     _set_weight_and_thresholds(dest, weight, upper_threshold, lower_threshold)
     dest.last_weight = weight
-    dest.flags |= AVAILABLE
-    service = service_at(tables, service_id)
+    dest.flags |= DEST_FLAG_AVAILABLE
+    service = virtual_service_at(tables, service_id)
     allocate_next_destination(tables, service, NO_ROW)
     insert_after(tables, service.destinations, NO_ROW, dest_id)
     service.num_dests += 1
-    notify_scheduler(tables, service_id, dest_id, ADDED)
+    notify_scheduler(tables, service_id, dest_id, EVENT_DESTINATION_ADDED)
 
 
 def update_destination(
@@ -54,18 +57,18 @@ def update_destination(
     _set_weight_and_thresholds(dest, weight, upper_threshold, lower_threshold)
     if weight:
         dest.last_weight = weight
-    notify_scheduler(tables, service_id, dest_id, CHANGED)
+    notify_scheduler(tables, service_id, dest_id, EVENT_DESTINATION_CHANGED)
 
 
 def remove_destination(tables: RowMemory, service_id: int, dest_id: int) -> None:
     """Remove a destination from the list. Its open connections are still counted."""
-    dest_at(tables, dest_id).flags &= ~AVAILABLE
-    service = service_at(tables, service_id)
+    dest_at(tables, dest_id).flags &= ~DEST_FLAG_AVAILABLE
+    service = virtual_service_at(tables, service_id)
     allocate_next_destination(tables, service, dest_id)
-    remember_removed(tables, service, dest_id)
+    remember_removed_destination(tables, service, dest_id)
     remove_from_list(tables, service.destinations, dest_id)
     service.num_dests -= 1
-    notify_scheduler(tables, service_id, dest_id, REMOVED)
+    notify_scheduler(tables, service_id, dest_id, EVENT_DESTINATION_REMOVED)
 
 
 def _set_weight_and_thresholds(
@@ -73,7 +76,7 @@ def _set_weight_and_thresholds(
 ) -> None:
     dest.weight = weight
     if upper_threshold == 0 or upper_threshold > dest.u_threshold:
-        dest.flags &= ~OVERLOADED
+        dest.flags &= ~DEST_FLAG_OVERLOADED
     dest.u_threshold = upper_threshold
     dest.l_threshold = lower_threshold
 
@@ -82,7 +85,7 @@ def _count_connections(dest: Destination) -> int:
     return dest.activeconns + dest.inactconns + dest.persistconns
 
 
-def _adjust_counter(dest: Destination, active: int, delta: int) -> None:
+def _adjust_connection_count(dest: Destination, active: int, delta: int) -> None:
     if active:
         dest.activeconns += delta
     else:
@@ -91,9 +94,9 @@ def _adjust_counter(dest: Destination, active: int, delta: int) -> None:
 
 def bind_connection(dest: Destination, active: int) -> None:
     """Count a new connection, and mark the destination as overloaded at its upper threshold."""
-    _adjust_counter(dest, active, 1)
+    _adjust_connection_count(dest, active, 1)
     if dest.u_threshold and _count_connections(dest) >= dest.u_threshold:
-        dest.flags |= OVERLOADED
+        dest.flags |= DEST_FLAG_OVERLOADED
 
 
 def set_connection_active(dest: Destination, active: int) -> None:
@@ -104,7 +107,7 @@ def set_connection_active(dest: Destination, active: int) -> None:
 
 def unbind_connection(dest: Destination, active: int) -> None:
     """Stop counting an expired connection, and clear the overload flag if possible."""
-    _adjust_counter(dest, active, -1)
+    _adjust_connection_count(dest, active, -1)
     if dest.l_threshold:
         is_below_threshold = _count_connections(dest) < dest.l_threshold
     else:
@@ -112,4 +115,4 @@ def unbind_connection(dest: Destination, active: int) -> None:
             dest.u_threshold == 0 or _count_connections(dest) * 4 < dest.u_threshold * 3
         )
     if is_below_threshold:
-        dest.flags &= ~OVERLOADED
+        dest.flags &= ~DEST_FLAG_OVERLOADED

@@ -1,13 +1,17 @@
 """Source hashing (net/netfilter/ipvs/ip_vs_sh.c), with 256 buckets assigned by weight.
 
-With the flag `BY_PORT`, the source port is hashed too. With `FALLBACK`, other buckets are tried if
+With the flag `SCHEDULER_FLAG_HASH_PORT`, the source port is hashed too. With `SCHEDULER_FLAG_FALLBACK`, other buckets are tried if
 a destination is unavailable.
 """
 
 from __future__ import annotations
 
 from netsim.core.jit.records import RowMemory
-from netsim.network.linux.ipvs.buckets import BUCKET_COUNT, fill_buckets, schedule_by_source
+from netsim.network.linux.ipvs.buckets import (
+    BUCKET_COUNT,
+    choose_destination_by_source_hash,
+    fill_buckets,
+)
 from netsim.network.linux.ipvs.layout import FirstPacket, VirtualService
 
 CELLS = BUCKET_COUNT
@@ -20,4 +24,4 @@ def changed(tables: RowMemory, service: VirtualService, dest_id: int, event: int
 
 def schedule(tables: RowMemory, service: VirtualService, packet: FirstPacket) -> int:
     """Return the destination in the source's bucket, trying others if fallback is on."""
-    return schedule_by_source(tables, service, packet)
+    return choose_destination_by_source_hash(tables, service, packet)

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from netsim.core.jit.records import NO_ROW, RowMemory
 from netsim.network.linux.ipvs.layout import FirstPacket, VirtualService, dest_at
-from netsim.network.linux.ipvs.lists import compute_overhead, is_eligible
+from netsim.network.linux.ipvs.lists import accepts_new_connections, compute_connection_overhead
 
 
 def _pick_by_weight(tables: RowMemory, service: VirtualService, weight: int) -> int:
@@ -16,7 +16,7 @@ def _pick_by_weight(tables: RowMemory, service: VirtualService, weight: int) -> 
     dest_id = service.destinations.head
     while dest_id != NO_ROW:
         dest = dest_at(tables, dest_id)
-        if is_eligible(dest):
+        if accepts_new_connections(dest):
             weight -= dest.weight
             if weight <= 0:
                 return dest_id
@@ -30,7 +30,7 @@ def schedule(tables: RowMemory, service: VirtualService, packet: FirstPacket) ->
     dest_id = service.destinations.head
     while dest_id != NO_ROW:
         dest = dest_at(tables, dest_id)
-        if is_eligible(dest):
+        if accepts_new_connections(dest):
             total += dest.weight
         dest_id = dest.next
     if total == 0:
@@ -40,6 +40,7 @@ def schedule(tables: RowMemory, service: VirtualService, packet: FirstPacket) ->
     first, second = dest_at(tables, first_id), dest_at(tables, second_id)
     return (
         second_id
-        if second.weight * compute_overhead(first) > first.weight * compute_overhead(second)
+        if second.weight * compute_connection_overhead(first)
+        > first.weight * compute_connection_overhead(second)
         else first_id
     )

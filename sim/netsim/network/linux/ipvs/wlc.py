@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from netsim.core.jit.records import RowMemory
 from netsim.network.linux.ipvs.layout import FirstPacket, VirtualService
-from netsim.network.linux.ipvs.lists import find_least_loaded
+from netsim.network.linux.ipvs.lists import find_least_loaded_destination
 
 
 def schedule(tables: RowMemory, service: VirtualService, packet: FirstPacket) -> int:
     """Return the first eligible destination with the lowest overhead per weight."""
-    return find_least_loaded(tables, service)
+    return find_least_loaded_destination(tables, service)

@@ -7,11 +7,16 @@ decreases by one step.
 from __future__ import annotations
 
 from netsim.core.jit.records import NO_ROW, Row, RowMemory, make_row_accessor
-from netsim.network.linux.ipvs.layout import OVERLOADED, FirstPacket, VirtualService, dest_at
+from netsim.network.linux.ipvs.layout import (
+    DEST_FLAG_OVERLOADED,
+    FirstPacket,
+    VirtualService,
+    dest_at,
+)
 from netsim.network.linux.ipvs.lists import compute_weight_gcd_and_max, get_next_destination
 
 
-class WrrMark(Row, line=False):
+class WrrCyclePosition(Row, line=False):
     """The position of weighted round robin in its cycle (struct ip_vs_wrr_mark)."""
 
     current_weight: int  # The weight that a destination needs in this pass.
@@ -19,15 +24,15 @@ class WrrMark(Row, line=False):
     weight_step: int  # The greatest common divisor of all weights.
 
 
-CELLS = WrrMark.WIDTH
-mark_at = make_row_accessor(WrrMark)
+CELLS = WrrCyclePosition.WIDTH
+cycle_position_at = make_row_accessor(WrrCyclePosition)
 #: Matches neither a destination nor the list head.
-_NO_STOP = -2
+_NO_STOP_DESTINATION = -2
 
 
 def changed(tables: RowMemory, service: VirtualService, dest_id: int, event: int) -> None:
     """Restart at the head of the list and align the current weight with the new weights."""
-    mark = mark_at(tables, service.sched_data)
+    mark = cycle_position_at(tables, service.sched_data)
     divisor, greatest = compute_weight_gcd_and_max(tables, service, use_last_weight=False)
     service.last_dest_id = NO_ROW
     mark.weight_step = max(1, divisor)
@@ -40,15 +45,15 @@ def changed(tables: RowMemory, service: VirtualService, dest_id: int, event: int
 
 def schedule(tables: RowMemory, service: VirtualService, packet: FirstPacket) -> int:
     """Return the next destination that has at least the current weight."""
-    mark, last = mark_at(tables, service.sched_data), service.last_dest_id
+    mark, last = cycle_position_at(tables, service.sched_data), service.last_dest_id
     if mark.max_weight == 0:
         return NO_ROW
-    dest_id, stop, last_pass, has_wrapped = last, _NO_STOP, False, False
+    dest_id, stop, last_pass, has_wrapped = last, _NO_STOP_DESTINATION, False, False
     while True:
         dest_id = get_next_destination(tables, service, dest_id)
         while dest_id != NO_ROW:
             dest = dest_at(tables, dest_id)
-            if dest.weight >= mark.current_weight and not dest.flags & OVERLOADED:
+            if dest.weight >= mark.current_weight and not dest.flags & DEST_FLAG_OVERLOADED:
                 service.last_dest_id = dest_id
                 return dest_id
             if dest_id == stop:

@@ -12,7 +12,7 @@ from typing import Protocol
 import simpy
 
 from netsim.core.messages import Message
-from netsim.network.model.entities import DEFAULT_BRIDGE
+from netsim.network.model.entities import DEFAULT_BRIDGE_NAME
 from netsim.scenario.schema.services import ContainerSpec
 from netsim.simulation.controlplane.agents.memory import ContainerProcess, OomKiller
 from netsim.simulation.controlplane.agents.node_cpus import NodeCpus
@@ -79,7 +79,7 @@ class StandaloneContainers(SwarmComponent):
         self.overlays = {
             name
             for name, network in self.model.networks.items()
-            if network.driver.scope == "swarm" and name != DEFAULT_BRIDGE
+            if network.driver.scope == "swarm" and name != DEFAULT_BRIDGE_NAME
         }
         self.by_name: dict[str, StandaloneContainer] = {}
         for task in self.model.containers.values():

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 
 from netsim.network.model.entities import Model
-from netsim.network.model.swarm_constants import swarm_table
+from netsim.network.model.swarm_constants import load_swarm_constants
 from netsim.scenario.schema.ingress import LoadBalancerHealthcheck
 from netsim.simulation.dataplane.commands import NEVER_PS, CommandKind, DataPlaneCommand
 from netsim.simulation.dataplane.engine import MAX_DRAIN_PS
@@ -110,7 +110,7 @@ def _find_outages(commands: list[DataPlaneCommand]) -> Iterator[tuple[int, int]]
         if command.kind in (CommandKind.NODE_DOWN, CommandKind.NODE_UP):
             is_broken["power"] = command.kind == CommandKind.NODE_DOWN
         elif command.kind == CommandKind.CPU_STEAL:
-            is_broken["cpu"] = swarm_table().stands_still(command.value / 1e6)
+            is_broken["cpu"] = load_swarm_constants().stands_still(command.value / 1e6)
         elif command.kind == CommandKind.LINK_STATE and command.link is not None:
             is_broken[command.link.direction] = not command.link.up
         is_down = any(is_broken.values())

@@ -12,7 +12,7 @@ import numpy as np
 from netsim.core.arrays import Floats, Ints
 from netsim.core.jit.compiled import entry_point
 from netsim.network.model.gossip_load import push_pull_interval_ps
-from netsim.network.model.swarm_constants import SwarmTable
+from netsim.network.model.swarm_constants import SwarmConstants
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
 from netsim.simulation.controlplane.gossip import broadcasts, probes, push_pull, suspicion, views
 from netsim.simulation.controlplane.gossip.draws import draw_is_datagram_delivered
@@ -131,7 +131,7 @@ def is_quiescent(state):
 
 @cache
 def _build_config(
-    constants: SwarmTable, count: int
+    constants: SwarmConstants, count: int
 ) -> tuple[views.MemberlistConfig, Ints, Ints, Ints]:
     """Return the configuration and the three lookup tables of `MemberlistState`."""
     fields = views.MemberlistConfig.FIELDS

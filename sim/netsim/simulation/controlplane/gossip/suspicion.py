@@ -13,7 +13,7 @@ import math
 import numpy as np
 
 from netsim.core.arrays import Ints
-from netsim.network.model.swarm_constants import SwarmTable
+from netsim.network.model.swarm_constants import SwarmConstants
 from netsim.simulation.controlplane.gossip.broadcasts import (
     add_delayed_message,
     count_sent_packet,
@@ -56,7 +56,7 @@ def compute_timeout_ps(min_ps: int, max_ps: int, confirmations: int, max_confirm
     return max(min_ps, round(max_ps - progress * (max_ps - min_ps)))
 
 
-def build_timeout_tables(constants: SwarmTable, member_count: int) -> tuple[Ints, Ints]:
+def build_timeout_tables(constants: SwarmConstants, member_count: int) -> tuple[Ints, Ints]:
     """Return `max_confirmations` and `suspicion_timeouts_ps` of a `MemberlistState`."""
     multipliers = constants.suspicion_multiplier, constants.suspicion_max_multiplier
     expected = constants.suspicion_multiplier - 2

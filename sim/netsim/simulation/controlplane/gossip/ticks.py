@@ -16,7 +16,7 @@ import numpy as np
 import simpy
 
 from netsim.core.arrays import Ints
-from netsim.network.model.swarm_constants import SwarmTable
+from netsim.network.model.swarm_constants import SwarmConstants
 from netsim.simulation.controlplane.environment import PicosecondEnvironment
 
 
@@ -28,7 +28,7 @@ class GossipTicks:
         env: PicosecondEnvironment,
         rng: np.random.Generator,
         node_count: int,
-        constants: SwarmTable,
+        constants: SwarmConstants,
     ) -> None:
         self.env = env
         self.step_ps, self.interval_ps = constants.gossip_step_ps, constants.gossip_interval_ps

@@ -15,7 +15,7 @@ from netsim.core.arrays import Floats
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
 from netsim.network.model.gossip_load import BITS_PER_BYTE, NetworkDbSizes, steady_gossip_bps
-from netsim.network.model.swarm_constants import SwarmTable
+from netsim.network.model.swarm_constants import SwarmConstants
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
 from netsim.simulation.controlplane.environment import ProcessSteps
 from netsim.simulation.controlplane.transmitters import TransmitterGroups
@@ -23,7 +23,7 @@ from netsim.simulation.dataplane.commands import DataPlaneCommand
 
 
 def build_idle_gossip_commands(
-    model: Model, transmitters: TransmitterGroups, constants: SwarmTable, at_ps: int
+    model: Model, transmitters: TransmitterGroups, constants: SwarmConstants, at_ps: int
 ) -> Iterator[DataPlaneCommand]:
     """Yield the commands that set the gossip traffic of a swarm in which nothing changes."""
     node_bps = steady_gossip_bps(model, constants)

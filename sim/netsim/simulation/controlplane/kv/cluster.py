@@ -15,7 +15,7 @@ from netsim.core.arrays import Ints
 from netsim.core.cause import Cause
 from netsim.core.messages import message
 from netsim.network.model.entities import Model
-from netsim.network.model.swarm_constants import swarm_table
+from netsim.network.model.swarm_constants import load_swarm_constants
 from netsim.simulation.controlplane.agents.standalone import StandaloneContainer
 from netsim.simulation.controlplane.environment import ProcessSteps
 from netsim.simulation.controlplane.failover_timeline import FailoverRecord
@@ -34,7 +34,7 @@ class KvCluster(SwarmCluster):
         self.store_spec = model.scenario.cluster_store
         kv = self.kv_constants = load_kv_constants(self.store_spec.kind)
         constants = replace(
-            swarm_table(),
+            load_swarm_constants(),
             raft_tick_ps=kv.raft_tick_ps,
             election_ticks=kv.election_ticks,
             election_spread=kv.election_spread,

@@ -12,11 +12,11 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable, Sequence
 
-from netsim.network.build import task_networks
+from netsim.network.build import find_new_task_networks
 from netsim.network.drivers.ipam import AddressPool, address_to_int, int_to_address
-from netsim.network.drivers.registry import GWBRIDGE
+from netsim.network.drivers.registry import GWBRIDGE_NAME
 from netsim.network.model.addresses import create_address_pool
-from netsim.network.model.entities import NetworkPlan
+from netsim.network.model.entities import DeployedNetwork
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
 from netsim.simulation.controlplane.managers.store import StoredTask
 
@@ -52,7 +52,7 @@ class AddressAllocator(SwarmComponent):
         self._pools: dict[AddressPoolKey, AddressPool] = {}
         self._balancer_users: Counter[LoadBalancerKey] = Counter()
         self._scheduled_tasks: set[StoredTask] = set()
-        self._networks_by_version: dict[tuple[str, int], list[NetworkPlan]] = {}
+        self._networks_by_version: dict[tuple[str, int], list[DeployedNetwork]] = {}
         for task in model.containers.values():
             self._balancer_users.update((name, task.node.index) for name in task.addresses)
         if any(port.mode == "ingress" for port in model.ports):
@@ -175,11 +175,11 @@ class AddressAllocator(SwarmComponent):
             pool = self._pools[key] = (
                 create_address_pool(network) if initial is None else initial.copy()
             )
-            if initial is None and network_name == GWBRIDGE:
+            if initial is None and network_name == GWBRIDGE_NAME:
                 pool.allocate()  # The ingress sandbox has the first address on each node.
         return self._pools[key]
 
-    def _get_pool_key(self, network: NetworkPlan, task: StoredTask) -> AddressPoolKey:
+    def _get_pool_key(self, network: DeployedNetwork, task: StoredTask) -> AddressPoolKey:
         assert task.node is not None
         return network.name, self.underlay.names[
             task.node
@@ -207,9 +207,9 @@ class AddressAllocator(SwarmComponent):
             if net.driver.has_load_balancer
         ]
 
-    def _get_networks(self, task: StoredTask) -> list[NetworkPlan]:
+    def _get_networks(self, task: StoredTask) -> list[DeployedNetwork]:
         key = task.service, task.version
         if key not in self._networks_by_version:
-            names, _ = task_networks(self.model, task.service, task.spec)
+            names, _ = find_new_task_networks(self.model, task.service, task.spec)
             self._networks_by_version[key] = [self.model.networks[name] for name in names]
         return self._networks_by_version[key]

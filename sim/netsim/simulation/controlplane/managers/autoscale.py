@@ -14,7 +14,7 @@ from typing import NamedTuple
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
-from netsim.network.model.swarm_constants import swarm_table
+from netsim.network.model.swarm_constants import load_swarm_constants
 from netsim.scenario.schema.services import Autoscale
 from netsim.simulation.controlplane.agents.memory import (
     ContainerProcess,
@@ -49,7 +49,7 @@ def compute_desired_replicas(rule: Autoscale, metric_total: float, replicas: int
         replicas: The current number, which is kept if the mean is close enough to the target.
     """
     target = rule.target.per_task
-    if abs(metric_total / (replicas * target) - 1) > swarm_table().autoscale_tolerance:
+    if abs(metric_total / (replicas * target) - 1) > load_swarm_constants().autoscale_tolerance:
         replicas = math.ceil(metric_total / target - 1e-9)
     return min(max(replicas, rule.min), rule.max)
 

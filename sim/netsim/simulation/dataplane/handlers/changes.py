@@ -6,8 +6,8 @@ requests returns False when memory runs short, and is then called again.
 
 from netsim.core.jit.compiled import entry_point
 from netsim.core.jit.records import NO_ROW
-from netsim.network.linux.conntrack.boot import is_established_through
-from netsim.network.linux.conntrack.layout import tables_at
+from netsim.network.linux.conntrack.boot import is_established_through_node
+from netsim.network.linux.conntrack.layout import conntrack_state_at
 from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers import primitives
 from netsim.simulation.dataplane.handlers.attempt import get_server_id
@@ -248,8 +248,8 @@ def break_connections_through_node(run: RunState, conntrack_node_id: int) -> Non
             or conn.flow_id < 0
         ):
             continue
-        if conn.peer_state < PeerState.RESET and is_established_through(
-            tables_at(run.flow_tables_address), conn.flow_id, conntrack_node_id
+        if conn.peer_state < PeerState.RESET and is_established_through_node(
+            conntrack_state_at(run.flow_tables_address), conn.flow_id, conntrack_node_id
         ):
             conn.peer_state = (
                 PeerState.RESET if conn.server_phase == ServerPhase.IDLE else PeerState.SILENT

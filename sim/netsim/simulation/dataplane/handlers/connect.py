@@ -2,7 +2,7 @@
 
 from netsim.core.jit.records import NO_ROW
 from netsim.network.linux.conntrack import steps
-from netsim.network.linux.conntrack.layout import tables_at
+from netsim.network.linux.conntrack.layout import conntrack_state_at
 from netsim.network.linux.conntrack.names import count_dns_records, find_nth_dns_record
 from netsim.results.records.latency_components import LatencyComponent
 from netsim.results.records.run_record import RequestOutcome
@@ -50,7 +50,7 @@ def choose_ingress_node(
     """
     if dns_address_list_id == NO_ROW and run.out_of_rotation_count == 0:
         return apply_external_lb_policy(run, count, machine_index)
-    tables = tables_at(run.flow_tables_address)
+    tables = conntrack_state_at(run.flow_tables_address)
     available_count, listed_count = (
         0,
         count
@@ -124,7 +124,9 @@ def use_pool_slot(run: RunState, attempt_id: int, slot_id: int) -> bool:
         conn = run.connections[conn_id]
         conn.attempt_id = attempt_id
         conn.reference_count += 1
-        if steps.use_connection(tables_at(run.flow_tables_address), conn.flow_id, now_ps):
+        if steps.send_request_on_connection(
+            conntrack_state_at(run.flow_tables_address), conn.flow_id, now_ps
+        ):
             push_operation(run, Opcode.SEND_REQUEST, attempt_id)
         else:
             key = derive_key(attempt.entity_key, ChildKeyKind.RESET, 0)
@@ -270,7 +272,7 @@ def reselect_ingress_node(run: RunState, attempt_id: int, conn_id: int, client: 
     if route_set_id == NO_ROW:
         return False
     run.external_lb_choice_count += 1
-    steps.end_connection(tables_at(run.flow_tables_address), conn.flow_id, run.now_ps, 0)
+    steps.end_connection(conntrack_state_at(run.flow_tables_address), conn.flow_id, run.now_ps, 0)
     conn.route_set_id = route_set_id
     conn.ingress_node_index = ingress_node_index
     conn.last_conntrack_verdict = 0
@@ -284,7 +286,7 @@ def allocate_flow(
     """Reserve an ephemeral source port for a new connection.
 
     Returns:
-        The ID of the connection's record in the conntrack and IPVS tables, or `NO_PORT` if all
+        The ID of the connection's record in the conntrack and IPVS tables, or `RESULT_NO_EPHEMERAL_PORT` if all
         ports are in use.
     """
     owner_key, balancer_id, destination_key = (
@@ -299,7 +301,7 @@ def allocate_flow(
     if client.ipvs_mode:
         balancer_id = run.int_lists[client.ipvs_service_list_offset + ingress_node_index]
         destination_key = run.int_lists[client.destination_key_list_offset + ingress_node_index]
-    tables = tables_at(run.flow_tables_address)
+    tables = conntrack_state_at(run.flow_tables_address)
     return steps.begin_connection(
         tables,
         owner_key,

@@ -13,9 +13,9 @@ stale.
 from netsim.core.jit.compiled import always_inline, entry_point
 from netsim.core.jit.records import NO_ROW
 from netsim.network.linux.cpu_speed import (
+    CPU_QUOTA_PERIOD_PS,
+    CPU_QUOTA_SLICE_PS,
     MILLION,
-    QUOTA_PERIOD_PS,
-    QUOTA_SLICE_PS,
     compute_smt_slowdown_ppm,
 )
 from netsim.simulation.dataplane.handlers import eevdf, primitives, run_queue
@@ -334,17 +334,17 @@ def run_next_thread(run: RunState, core_id: int, thread_id: int = NO_ROW) -> Non
         if core.runnable_count > 1:
             turn_length_ps = min(turn_length_ps, thread.deadline_ps - thread.vruntime_ps)
         if thread.quota_id != NO_ROW:
-            quota, period = run.cpu_quotas[thread.quota_id], now_ps // QUOTA_PERIOD_PS
+            quota, period = run.cpu_quotas[thread.quota_id], now_ps // CPU_QUOTA_PERIOD_PS
             if period != quota.period_index:
                 quota.period_index = period
                 quota.remaining_ps = quota.budget_ps
-            turn_length_ps = min(turn_length_ps, quota.remaining_ps, QUOTA_SLICE_PS)
+            turn_length_ps = min(turn_length_ps, quota.remaining_ps, CPU_QUOTA_SLICE_PS)
             if turn_length_ps <= 0:
                 eevdf.put_to_sleep(core, thread)
                 key = derive_key(thread.entity_key, ChildKeyKind.THROTTLE, thread.core_index)
                 primitives.schedule_event(
                     run,
-                    (period + 1) * QUOTA_PERIOD_PS,
+                    (period + 1) * CPU_QUOTA_PERIOD_PS,
                     EventPhase.FINISH,
                     key,
                     Opcode.UNTHROTTLE_THREAD,

@@ -2,7 +2,7 @@
 
 from netsim.core.jit.compiled import call_at
 from netsim.core.jit.records import NO_ROW
-from netsim.network.linux.conntrack.layout import tables_at
+from netsim.network.linux.conntrack.layout import conntrack_state_at
 from netsim.network.linux.conntrack.names import (
     count_dns_records,
     find_nth_dns_record,
@@ -48,10 +48,10 @@ def count_addresses(run: RunState, requester: ClientRow) -> int:
         )
     if client.dns_mode == DNS_MODE_VIP:
         return has_vip_record(
-            tables_at(run.flow_tables_address), client.dns_address_list_id, run.now_ps
+            conntrack_state_at(run.flow_tables_address), client.dns_address_list_id, run.now_ps
         )
     return count_dns_records(
-        tables_at(run.flow_tables_address),
+        conntrack_state_at(run.flow_tables_address),
         client.dns_address_list_id,
         client.backend_count,
         run.now_ps,
@@ -182,7 +182,7 @@ def pick_dns_address(run: RunState, attempt_id: int) -> bool:
                     index,
                 )
             index = find_nth_dns_record(
-                tables_at(run.flow_tables_address),
+                conntrack_state_at(run.flow_tables_address),
                 network_row.dns_address_list_id,
                 network_row.backend_count,
                 index,

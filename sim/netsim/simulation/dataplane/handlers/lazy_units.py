@@ -114,7 +114,7 @@ MAX_NODES_WITHOUT_PREFETCH = 32
 IPVS_SCHEDULER_UNITS = tuple(
     unit
     for name in dispatch.SCHEDULER_NAMES
-    for unit in dispatch.get_scheduler_units(name).values()
+    for unit in dispatch.get_compiled_scheduler_functions(name).values()
 )
 ALL_LAZY_UNITS = (
     run_message_queue_op,
@@ -160,5 +160,5 @@ def list_needed_lazy_units(scenario: Scenario) -> list[LazyUnit]:
     for scheduler in {service.ipvs.scheduler for service in scenario.services.values()} & set(
         dispatch.SCHEDULER_NAMES
     ):
-        units += dispatch.get_scheduler_units(scheduler).values()
+        units += dispatch.get_compiled_scheduler_functions(scheduler).values()
     return units

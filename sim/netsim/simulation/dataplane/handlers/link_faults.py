@@ -1,7 +1,7 @@
 """Applies link faults, partitions, lossy external clients and VIP failover to skbs in transit."""
 
 from netsim.core.jit.records import NO_ROW
-from netsim.network.linux.conntrack.layout import flow_at, tables_at
+from netsim.network.linux.conntrack.layout import conntrack_state_at, tracked_flow_at
 from netsim.network.path.stage import StageContext
 from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers.nic_tx import dequeue_departed, select_link_id, transmit
@@ -143,7 +143,7 @@ def reset_on_late_duplicate(run: RunState, skb_id: int, node_id: int) -> None:
     if (
         conn.is_closed
         or conn.flow_id < 0
-        or flow_at(tables_at(run.flow_tables_address), conn.flow_id).nat_space == 0
+        or tracked_flow_at(conntrack_state_at(run.flow_tables_address), conn.flow_id).nat_space == 0
     ):
         return
     key = derive_key(

@@ -4,7 +4,11 @@ from __future__ import annotations
 
 from netsim.core.jit.compiled import call_at, entry_point
 from netsim.core.jit.records import NO_ROW
-from netsim.network.linux.conntrack.layout import ACCEPTED, NO_DESTINATION, tables_at
+from netsim.network.linux.conntrack.layout import (
+    RESULT_ACCEPTED,
+    RESULT_NO_DESTINATION,
+    conntrack_state_at,
+)
 from netsim.results.records.latency_components import LatencyComponent
 from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.events.queue import peek_next_event, pop_event, tune_bucket_width
@@ -345,7 +349,7 @@ def handle_ring_arrival(run: RunState, skb_id: int, hop_id: int) -> bool:
         False if the packet route to the backend has not been built yet. The event loop then has
         Python build it and repeats the operation.
     """
-    skb, hop, verdict = run.skbs[skb_id], run.hops[hop_id], ACCEPTED
+    skb, hop, verdict = run.skbs[skb_id], run.hops[hop_id], RESULT_ACCEPTED
     if run.nodes[hop.link_or_node_id].is_down:
         messages.handle_dropped_skb(run, skb_id, DropCause.SILENT)
         return True
@@ -359,7 +363,7 @@ def handle_ring_arrival(run: RunState, skb_id: int, hop_id: int) -> bool:
         hop = get_next_hop(run, skb)
     run.event_count += 1
     if verdict < 0:
-        cause = DropCause.NO_BACKEND if verdict == NO_DESTINATION else DropCause.FLOW_TABLES
+        cause = DropCause.NO_BACKEND if verdict == RESULT_NO_DESTINATION else DropCause.FLOW_TABLES
         messages.handle_dropped_skb(run, skb_id, cause)
     elif not receive_skb(run, skb_id, hop):
         messages.handle_dropped_skb(run, skb_id, DropCause.RESOURCE)
@@ -452,7 +456,7 @@ def count_min_free_rows(run: RunState) -> int:
         request_rows,
         run.threads.left,
         run.workers.left,
-        tables_at(run.flow_tables_address).free_count,
+        conntrack_state_at(run.flow_tables_address).free_count,
     )
 
 

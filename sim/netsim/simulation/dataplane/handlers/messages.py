@@ -2,8 +2,8 @@
 
 from netsim.core.jit.compiled import call_at
 from netsim.core.jit.records import NO_ROW
-from netsim.network.linux.conntrack.layout import tables_at
-from netsim.network.linux.conntrack.steps import use_connection
+from netsim.network.linux.conntrack.layout import conntrack_state_at
+from netsim.network.linux.conntrack.steps import send_request_on_connection
 from netsim.network.linux.conntrack.timers import reset_connection
 from netsim.results.records.latency_components import LatencyComponent
 from netsim.results.records.run_record import RequestOutcome
@@ -172,7 +172,9 @@ def handle_complete_message(run: RunState, transfer_id: int, skb_id: int) -> Non
     elif kind == MessageKind.RESPONSE:
         conn.last_used_ps = run.now_ps
         if not conn.is_closed:
-            use_connection(tables_at(run.flow_tables_address), conn.flow_id, run.now_ps)
+            send_request_on_connection(
+                conntrack_state_at(run.flow_tables_address), conn.flow_id, run.now_ps
+            )
         thread_id = get_client_thread_id(run, attempt_id)
         if thread_id == NO_ROW:
             push_operation(run, Opcode.END_ATTEMPT, attempt_id, attempt.response_outcome, 1)
@@ -236,7 +238,7 @@ def track_server_reset(run: RunState, conn_id: int) -> None:
     """Update conntrack and IPVS for an RST from the server."""
     flow_id = run.connections[conn_id].flow_id
     if flow_id >= 0 and not run.connections[conn_id].is_closed:
-        reset_connection(tables_at(run.flow_tables_address), flow_id, run.now_ps)
+        reset_connection(conntrack_state_at(run.flow_tables_address), flow_id, run.now_ps)
 
 
 def send_reset(run: RunState, conn_id: int, key: int) -> None:

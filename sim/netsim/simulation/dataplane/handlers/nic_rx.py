@@ -1,7 +1,7 @@
 """The receive path: skbs wait in a NIC ring or an RPS backlog until softirq processes them."""
 
 from netsim.core.jit.records import NO_ROW
-from netsim.network.linux.gro import count_merged_packets, get_interleave_slot
+from netsim.network.linux.gro import count_merged_packets, hash_flow_to_interleave_slot
 from netsim.network.path.stage import select_rps_core
 from netsim.results.records.latency_components import LatencyComponent
 from netsim.simulation.dataplane.handlers.cpu import add_softirq_work, apply_steal_and_smt_ps
@@ -94,7 +94,7 @@ def raise_interrupt(
 def count_flows_in_next_poll(run: RunState, ring: ReceiveRing, flow_hash: int) -> int:
     """Count the flows with packets in the next NAPI poll, including this one."""
     flow_mask, remaining_budget, entry_id = (
-        1 << get_interleave_slot(flow_hash),
+        1 << hash_flow_to_interleave_slot(flow_hash),
         run.napi_budget_packets,
         ring.waiting_skbs.head,
     )
@@ -191,7 +191,11 @@ def receive_skb(run: RunState, skb_id: int, hop: HopRow) -> bool:
     cost_ps = apply_steal_and_smt_ps(run, node_id, cost_ps)
     start_ps = add_softirq_work(run, node_id, core_index, cost_ps)
     append_entry(
-        run, ring.waiting_skbs, start_ps + cost_ps, ring_slots, get_interleave_slot(skb.flow_hash)
+        run,
+        ring.waiting_skbs,
+        start_ps + cost_ps,
+        ring_slots,
+        hash_flow_to_interleave_slot(skb.flow_hash),
     )
     ring.backlog_packets += ring_slots
     record_busy_time(run, counters_id, start_ps, start_ps + cost_ps)

@@ -8,7 +8,7 @@ packet has arrived. All packets but the last are full.
 from netsim.core.jit.compiled import always_inline
 from netsim.core.jit.records import NO_ROW, view_ints
 from netsim.network.linux import shaping
-from netsim.network.linux.gro import INTERLEAVE_SLOTS, get_interleave_slot
+from netsim.network.linux.gro import INTERLEAVED_FLOW_HASH_SLOTS, hash_flow_to_interleave_slot
 from netsim.network.linux.qdisc import select_flow_queue
 from netsim.network.path.stage import select_link
 from netsim.results.records.latency_components import LatencyComponent
@@ -99,14 +99,14 @@ def is_ring_full(link: Transmitter, packets: int) -> bool:
 
 def spend_burst_credit(link: Transmitter, start_ps: int, wire_bytes: int) -> int:
     """Spend burst credit for an skb, and return how long the skb must wait for it."""
-    credit, updated_at_ps = shaping.refill_credit(
+    credit, updated_at_ps = shaping.refill_burst_credit(
         link.credit_microbytes,
         link.credit_updated_at_ps,
         start_ps,
         link.baseline_bytes_per_s,
         link.max_credit_microbytes,
     )
-    credit, updated_at_ps, wait_ps = shaping.spend_credit(
+    credit, updated_at_ps, wait_ps = shaping.spend_burst_credit(
         credit, updated_at_ps, wire_bytes, link.baseline_bytes_per_s
     )
     if wait_ps > 0 and link.credit_exhausted_at_ps == tables.NEVER:
@@ -143,7 +143,7 @@ def drop_tail_packets(run: RunState, skb: Skb, link: Transmitter, overhead_bytes
     """
     packets, mss_bytes = skb.packet_count, run.routes[skb.route_id].mss_bytes
     free_bytes = link.buffer_bytes - link.backlog_bytes
-    fitting_packets = shaping.count_fitting_packets(
+    fitting_packets = shaping.count_packets_fitting_in_queue(
         free_bytes,
         mss_bytes + overhead_bytes,
         packets,
@@ -169,8 +169,8 @@ def record_flow_interleaving(
 ) -> None:
     """Note in an skb how many flows share the link with it, which limits GRO at the receiver."""
     departures_ps, flows = run.flow_departures_ps[link.flow_departure_times_id], 0
-    departures_ps[get_interleave_slot(skb.flow_hash)] = until_ps
-    for slot in range(INTERLEAVE_SLOTS):
+    departures_ps[hash_flow_to_interleave_slot(skb.flow_hash)] = until_ps
+    for slot in range(INTERLEAVED_FLOW_HASH_SLOTS):
         flows += departures_ps[slot] > run.now_ps
     flows = min(flows, link.max_interleaved_flows)
     skb.interleaving = max(

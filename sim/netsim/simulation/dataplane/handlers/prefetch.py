@@ -8,7 +8,7 @@ Gibbons and Mowry, ICDE 2004). Nothing here affects the simulation's results.
 
 from netsim.core.jit.compiled import always_inline, find_lowest_set_bit, prefetch
 from netsim.core.jit.records import CELLS_PER_CACHE_LINE, NO_ROW, Row, view_ints, view_ints_after
-from netsim.network.linux.conntrack.layout import balancer_at, flow_at, tables_at
+from netsim.network.linux.conntrack.layout import balancer_at, conntrack_state_at, tracked_flow_at
 from netsim.network.linux.ipvs.layout import dest_at
 from netsim.simulation.dataplane.handlers.opcodes import FIRST_ATTEMPT_OP, Opcode, PacketKind
 from netsim.simulation.dataplane.handlers.run_queue import get_core_id
@@ -247,7 +247,7 @@ def prefetch_connection(run: RunState, conn_id: int, op: int) -> None:
 
 def prefetch_connection_rows(run: RunState, step: int, row_id: int, op: int) -> None:
     """Prefetch the connection, route and server rows that an upcoming request will use."""
-    tables = tables_at(run.flow_tables_address)
+    tables = conntrack_state_at(run.flow_tables_address)
     if step == PrefetchRowKind.CLIENT:
         prefetch_row(
             run,
@@ -273,7 +273,7 @@ def prefetch_connection_rows(run: RunState, step: int, row_id: int, op: int) -> 
         )
         prefetch_row(
             run,
-            flow_at(tables, conn.flow_id),
+            tracked_flow_at(tables, conn.flow_id),
             2,
             PrefetchRowKind.FLOW,
             conn.flow_id if is_client_side and not conn.is_closed else NO_ROW,
@@ -287,8 +287,8 @@ def prefetch_connection_rows(run: RunState, step: int, row_id: int, op: int) -> 
             op,
         )
     elif step == PrefetchRowKind.FLOW:
-        prefetch(balancer_at(tables, flow_at(tables, row_id).balancer_id), 3)
-        prefetch(dest_at(tables, flow_at(tables, row_id).dest_id), 1)
+        prefetch(balancer_at(tables, tracked_flow_at(tables, row_id).balancer_id), 3)
+        prefetch(dest_at(tables, tracked_flow_at(tables, row_id).dest_id), 1)
     elif step == PrefetchRowKind.ROUTE_SET:
         is_request_direction = op in (
             Opcode.SEND_REQUEST,

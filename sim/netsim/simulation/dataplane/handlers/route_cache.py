@@ -15,7 +15,11 @@ from netsim.core.jit.compiled import entry_point
 from netsim.core.jit.records import NO_ROW, Table, clear_row, view_ints, view_ints_at
 from netsim.network.linux.conntrack.free_rows import allocate_record
 from netsim.network.linux.conntrack.keys import hash_pair
-from netsim.network.linux.conntrack.layout import MAX_NAMESPACES, namespace_at, tables_at
+from netsim.network.linux.conntrack.layout import (
+    MAX_NAMESPACES_PER_FLOW,
+    conntrack_state_at,
+    namespace_at,
+)
 from netsim.simulation.dataplane.handlers.primitives import copy_ints
 from netsim.simulation.dataplane.tables import (
     NAT_SPACE_OF_FIRST_NODE_ROLE,
@@ -360,10 +364,10 @@ def create_namespace_set(
     run: RunState, template: RouteTemplate, source_node_id: int, entry_node_id: int, target: int
 ) -> int:
     """Store the network namespaces whose conntrack tables a SYN passes, and return the ID."""
-    tables = tables_at(run.flow_tables_address)
+    tables = conntrack_state_at(run.flow_tables_address)
     set_id, template_cells = allocate_record(tables), view_ints(template)
     ids = view_ints_at(tables, set_id)
-    for i in range(MAX_NAMESPACES):
+    for i in range(MAX_NAMESPACES_PER_FLOW):
         kind = template_cells[NAMESPACE_PAIRS_FIELD_OFFSET + 2 * i]
         ids[i] = 0
         if kind:
@@ -385,7 +389,7 @@ def get_namespace_id(run: RunState, kind: int, node_id: int, target: int) -> int
     )
     namespace_id = cache_get(run, key_high, key_low)
     if namespace_id == NO_ROW:
-        tables, node = tables_at(run.flow_tables_address), run.nodes[node_id]
+        tables, node = conntrack_state_at(run.flow_tables_address), run.nodes[node_id]
         namespace_id = allocate_record(tables)
         row = namespace_at(tables, namespace_id)
         clear_row(row)

@@ -5,9 +5,9 @@ module is compiled only for scenarios that need it; see `lazy_units`.
 """
 
 from netsim.core.jit.records import NO_ROW
-from netsim.network.linux.conntrack.layout import balancer_at, tables_at
+from netsim.network.linux.conntrack.layout import balancer_at, conntrack_state_at
 from netsim.network.linux.conntrack.names import (
-    DESTINATION_WIDTH,
+    DESTINATION_RECORD_WIDTH,
     count_dns_records,
     find_nth_dns_record,
     has_dns_record,
@@ -65,7 +65,7 @@ def select_discovered_backend(run: RunState, request_id: int) -> int:
         The ID of the client row that connects to that backend, or `NO_ROW` if none is available.
     """
     request = run.requests[request_id]
-    client, tables = run.clients[request.client_id], tables_at(run.flow_tables_address)
+    client, tables = run.clients[request.client_id], conntrack_state_at(run.flow_tables_address)
     if (
         client.backend_policy_id != NO_ROW
         and request.attempt_count > 1
@@ -139,7 +139,7 @@ def evaluate_retry_policy(run: RunState, attempt_id: int, outcome: int) -> int:
         return 0
     return (
         count_dns_records(
-            tables_at(run.flow_tables_address),
+            conntrack_state_at(run.flow_tables_address),
             client.dns_address_list_id,
             client.backend_count,
             run.now_ps,
@@ -158,7 +158,7 @@ def select_nearest_address(run: RunState, attempt_id: int, default_index: int) -
     client = run.clients[attempt.client_id]
     network_row, tables = (
         run.clients[client.current_network_client_id],
-        tables_at(run.flow_tables_address),
+        conntrack_state_at(run.flow_tables_address),
     )
     if (
         not get_backend_policy(run, client).prefers_nearest_address
@@ -182,7 +182,7 @@ def select_nearest_address(run: RunState, attempt_id: int, default_index: int) -
             if not has_dns_record(tables, first_dest_id, backend_index):
                 continue
             bits = (
-                dest_at(tables, first_dest_id + backend_index * DESTINATION_WIDTH).addr
+                dest_at(tables, first_dest_id + backend_index * DESTINATION_RECORD_WIDTH).addr
                 ^ network_row.source_address
             ).bit_length()
             if scan == 0:

@@ -2,8 +2,8 @@
 
 from netsim.core.jit.compiled import entry_point
 from netsim.core.jit.records import view_ints_after
-from netsim.network.linux.conntrack.layout import node_at as tracked_at
-from netsim.network.linux.conntrack.layout import tables_at
+from netsim.network.linux.conntrack.layout import conntrack_node_at as tracked_at
+from netsim.network.linux.conntrack.layout import conntrack_state_at
 from netsim.network.linux.contention import add_contention_ps
 from netsim.network.path.stage import StageContext
 from netsim.simulation.dataplane.handlers.opcodes import Opcode, PacketKind
@@ -181,7 +181,7 @@ def compute_contended_stage_ps(
 ) -> int:
     """Return a stage's time, slowed by other cores and by a full conntrack table."""
     node, stage = run.nodes[node_id], run.stages[stage_id]
-    entries = tracked_at(tables_at(run.flow_tables_address), node.conntrack_node_id).count
+    entries = tracked_at(conntrack_state_at(run.flow_tables_address), node.conntrack_node_id).count
     return add_contention_ps(
         cost_ps,
         stage.per_core_ppt,

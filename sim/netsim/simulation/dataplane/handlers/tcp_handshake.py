@@ -3,12 +3,12 @@
 from netsim.core.jit.records import NO_ROW
 from netsim.network.linux.conntrack import steps, timers
 from netsim.network.linux.conntrack.layout import (
-    ACCEPTED,
-    DESTINATION_REMOVED,
-    NO_DESTINATION,
-    NO_NAT_PORT,
-    TABLE_FULL,
-    tables_at,
+    RESULT_ACCEPTED,
+    RESULT_DESTINATION_REMOVED,
+    RESULT_NO_DESTINATION,
+    RESULT_NO_NAT_PORT,
+    RESULT_TABLE_FULL,
+    conntrack_state_at,
 )
 from netsim.results.records.latency_components import COMPONENT_COUNT, LatencyComponent
 from netsim.results.records.run_record import RequestOutcome
@@ -48,15 +48,15 @@ VERDICT_ROUTES_NOT_CACHED = (
 
 
 def track_syn(run: RunState, conn_id: int) -> int:
-    """Pass a SYN through IPVS and conntrack. Return `ACCEPTED`, or a negative drop reason."""
+    """Pass a SYN through IPVS and conntrack. Return `RESULT_ACCEPTED`, or a negative drop reason."""
     if run.connections[conn_id].is_closed:
-        return ACCEPTED
+        return RESULT_ACCEPTED
     verdict = select_backend(run, conn_id)
-    if verdict != ACCEPTED:
+    if verdict != RESULT_ACCEPTED:
         return verdict
     conn, route_set = run.connections[conn_id], get_route_set(run, conn_id)
     conn.last_conntrack_verdict = steps.track_connection(
-        tables_at(run.flow_tables_address),
+        conntrack_state_at(run.flow_tables_address),
         conn.flow_id,
         route_set.namespace_set_id,
         route_set.nat_space,
@@ -66,12 +66,12 @@ def track_syn(run: RunState, conn_id: int) -> int:
 
 
 def select_backend(run: RunState, conn_id: int) -> int:
-    """Let IPVS choose a connection's backend. Return `ACCEPTED`, or a negative drop reason."""
+    """Let IPVS choose a connection's backend. Return `RESULT_ACCEPTED`, or a negative drop reason."""
     conn = run.connections[conn_id]
     client = run.clients[conn.client_id]
     if client.ipvs_mode:
         backend_index = steps.choose_destination(
-            tables_at(run.flow_tables_address), conn.flow_id, run.now_ps
+            conntrack_state_at(run.flow_tables_address), conn.flow_id, run.now_ps
         )
         if backend_index < 0:
             conn.last_conntrack_verdict = backend_index
@@ -82,7 +82,7 @@ def select_backend(run: RunState, conn_id: int) -> int:
         conn.route_set_id = route_set_id
         # With IPsec, NICs can hash only the node addresses.
         conn.flow_hash = run.route_sets[route_set_id].esp_flow_hash or conn.flow_hash
-    return ACCEPTED
+    return RESULT_ACCEPTED
 
 
 def choose_syn_backend(run: RunState, skb: Skb) -> int:
@@ -93,7 +93,7 @@ def choose_syn_backend(run: RunState, skb: Skb) -> int:
     """
     conn_id = run.attempts[skb.owner_id].connection_id
     if run.clients[run.connections[conn_id].client_id].is_backend_chosen_by_sender:
-        return ACCEPTED
+        return RESULT_ACCEPTED
     verdict = track_syn(run, conn_id)
     if verdict >= 0:
         skb.route_id = get_route_set(run, conn_id).syn_route_id
@@ -103,11 +103,11 @@ def choose_syn_backend(run: RunState, skb: Skb) -> int:
 def get_connect_failure(conn: ConnectionRow) -> int:
     """Return the `RequestOutcome` that explains why a connection could not be opened."""
     verdict = conn.last_conntrack_verdict
-    if verdict in (NO_DESTINATION, DESTINATION_REMOVED):
+    if verdict in (RESULT_NO_DESTINATION, RESULT_DESTINATION_REMOVED):
         return RequestOutcome.NO_BACKEND
-    if verdict == TABLE_FULL:
+    if verdict == RESULT_TABLE_FULL:
         return RequestOutcome.CONNTRACK_FULL
-    if verdict == NO_NAT_PORT:
+    if verdict == RESULT_NO_NAT_PORT:
         return RequestOutcome.SNAT_EXHAUSTED
     return RequestOutcome.BACKLOG_FULL if conn.hit_full_backlog else RequestOutcome.TIMEOUT
 
@@ -135,7 +135,7 @@ def start_syn(run: RunState, attempt_id: int, retry_count: int) -> bool:
         verdict = track_syn(run, conn_id)
         if verdict == VERDICT_ROUTES_NOT_CACHED:
             return False
-        if verdict == NO_DESTINATION:
+        if verdict == RESULT_NO_DESTINATION:
             push_operation(run, Opcode.END_ATTEMPT, attempt_id, RequestOutcome.NO_BACKEND)
             return True
         if verdict < 0:
@@ -259,7 +259,9 @@ def handle_syn(run: RunState, attempt_id: int, retry_count: int, skb_id: int) ->
     if server_id != NO_ROW:
         server = run.servers[server_id]
         if is_port_closed(run, attempt_id, conn, server) or is_at_connection_limit(run, server):
-            timers.refuse_connection(tables_at(run.flow_tables_address), conn.flow_id, run.now_ps)
+            timers.refuse_connection(
+                conntrack_state_at(run.flow_tables_address), conn.flow_id, run.now_ps
+            )
             rst = create_skb(
                 run,
                 route_set.syn_ack_route_id,
@@ -282,7 +284,9 @@ def handle_syn(run: RunState, attempt_id: int, retry_count: int, skb_id: int) ->
         conn.server_process_epoch = server.process_epoch
     conn.server_id = server_id
     conn.peer_state = PeerState.ALIVE
-    timers.establish_connection(tables_at(run.flow_tables_address), conn.flow_id, run.now_ps)
+    timers.establish_connection(
+        conntrack_state_at(run.flow_tables_address), conn.flow_id, run.now_ps
+    )
     syn_ack = create_skb(
         run,
         route_set.syn_ack_route_id,

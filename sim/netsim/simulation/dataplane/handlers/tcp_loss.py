@@ -6,8 +6,8 @@ loss probe, and finally falls back to the retransmission timeout.
 
 from netsim.core.jit.records import NO_ROW
 from netsim.network.linux.congestion import steps
-from netsim.network.linux.conntrack.layout import tables_at
-from netsim.network.linux.conntrack.steps import use_connection
+from netsim.network.linux.conntrack.layout import conntrack_state_at
+from netsim.network.linux.conntrack.steps import send_request_on_connection
 from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers.opcodes import Opcode
 from netsim.simulation.dataplane.handlers.primitives import (
@@ -199,8 +199,8 @@ def reset_if_backend_removed(run: RunState, transfer_id: int) -> bool:
     """
     transfer = run.transfers[transfer_id]
     conn = run.connections[transfer.connection_id]
-    if conn.flow_id < 0 or use_connection(
-        tables_at(run.flow_tables_address), conn.flow_id, run.now_ps
+    if conn.flow_id < 0 or send_request_on_connection(
+        conntrack_state_at(run.flow_tables_address), conn.flow_id, run.now_ps
     ):
         return False
     key = derive_key(transfer.entity_key, ChildKeyKind.RESET, transfer.timer_generation)

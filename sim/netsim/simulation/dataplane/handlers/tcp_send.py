@@ -8,9 +8,9 @@ because the next message carries the final ones.
 from netsim.core.jit.records import NO_ROW, clear_row
 from netsim.network.linux.congestion import steps
 from netsim.network.linux.congestion.window import CongestionState
-from netsim.network.linux.conntrack.layout import CLOSED_BY_SERVER, tables_at
+from netsim.network.linux.conntrack.layout import CLOSED_BY_SERVER, conntrack_state_at
 from netsim.network.linux.conntrack.steps import end_connection as end_flow
-from netsim.network.linux.segmentation import compute_skb_bytes, is_split_write_tail
+from netsim.network.linux.segmentation import compute_skb_bytes, starts_split_end_of_write
 from netsim.simulation.dataplane.handlers.cpu import start_cpu_work
 from netsim.simulation.dataplane.handlers.opcodes import (
     CLIENT_FIN,
@@ -185,7 +185,7 @@ def send_pending_data(run: RunState, transfer_id: int, *, is_new_write: bool) ->
         elif transfer.sent_bytes < transfer.size_bytes and not transfer.is_writing:
             max_skb_bytes = compute_max_skb_bytes(run, transfer, window, mss_bytes)
             if is_new_write:
-                is_split_tail = is_split_write_tail(
+                is_split_tail = starts_split_end_of_write(
                     transfer.sent_bytes, transfer.write_bytes, max_skb_bytes, mss_bytes
                 )
                 max_skb_bytes = compute_skb_bytes(
@@ -532,7 +532,7 @@ def close_connection(run: RunState, conn_id: int) -> None:
             conn.peer_state == PeerState.CLOSING or conn.peer_state == PeerState.RESET
         )
         end_flow(
-            tables_at(run.flow_tables_address),
+            conntrack_state_at(run.flow_tables_address),
             conn.flow_id,
             run.now_ps,
             CLOSED_BY_SERVER if is_closed_by_server else 0,

@@ -12,13 +12,13 @@ socket starts a new flow through another node, as a proxy in front of a swarm wo
 from netsim.core.jit.records import NO_ROW
 from netsim.network.linux.conntrack.datagrams import match_datagram, track_datagram
 from netsim.network.linux.conntrack.layout import (
-    ACCEPTED,
-    NO_DESTINATION,
-    NO_ENTRY,
-    UDP_ACTIVE,
-    flow_at,
-    tables_at,
+    RESULT_ACCEPTED,
+    RESULT_NO_CONNTRACK_ENTRY,
+    RESULT_NO_DESTINATION,
+    STATE_UDP_ACTIVE,
+    conntrack_state_at,
     timer_list_at,
+    tracked_flow_at,
 )
 from netsim.network.linux.conntrack.names import has_vip_record, is_destination_available
 from netsim.network.linux.udp import can_buffer_accept
@@ -116,7 +116,7 @@ def has_flow_node_left_rotation(run: RunState, conn_id: int) -> bool:
     if not client.uses_host_port:
         return False
     if client.dns_address_list_id != NO_ROW and not is_destination_available(
-        tables_at(run.flow_tables_address),
+        conntrack_state_at(run.flow_tables_address),
         client.dns_address_list_id,
         conn.backend_index,
         run.now_ps,
@@ -129,20 +129,22 @@ def track_udp_flow(run: RunState, conn_id: int) -> int:
     """Pass a datagram through conntrack and IPVS, and create the entries for a new flow.
 
     Returns:
-        `ACCEPTED` for a known flow, `NO_ENTRY` for a new one, or a negative code for the reason why
-        the datagram cannot continue.
+        `RESULT_ACCEPTED` for a known flow, `RESULT_NO_CONNTRACK_ENTRY` for a new one, or a negative
+        code for the reason why the datagram cannot continue.
     """
-    conn, tables = run.connections[conn_id], tables_at(run.flow_tables_address)
+    conn, tables = run.connections[conn_id], conntrack_state_at(run.flow_tables_address)
     if conn.is_closed:
-        return ACCEPTED
+        return RESULT_ACCEPTED
     entry_verdict = match_datagram(tables, conn.flow_id, run.now_ps)
-    if entry_verdict == NO_ENTRY:
+    if entry_verdict == RESULT_NO_CONNTRACK_ENTRY:
         if run.now_ps < conn.bypasses_nat_until_ps:
-            conn.bypasses_nat_until_ps = run.now_ps + timer_list_at(tables, UDP_ACTIVE).timeout_ps
-            return NO_DESTINATION
+            conn.bypasses_nat_until_ps = (
+                run.now_ps + timer_list_at(tables, STATE_UDP_ACTIVE).timeout_ps
+            )
+            return RESULT_NO_DESTINATION
         verdict = select_backend(run, conn_id)
-        if verdict != ACCEPTED:
-            if verdict == NO_DESTINATION and conn.server_phase == ServerPhase.IDLE:
+        if verdict != RESULT_ACCEPTED:
+            if verdict == RESULT_NO_DESTINATION and conn.server_phase == ServerPhase.IDLE:
                 add_conntrack_entry_without_nat(run, conn)
             return verdict
         route_set = get_route_set(run, conn_id)
@@ -150,7 +152,7 @@ def track_udp_flow(run: RunState, conn_id: int) -> int:
             tables, conn.flow_id, route_set.namespace_set_id, route_set.nat_space, run.now_ps
         )
         conn.last_conntrack_verdict = verdict
-        return NO_ENTRY if verdict == ACCEPTED else verdict
+        return RESULT_NO_CONNTRACK_ENTRY if verdict == RESULT_ACCEPTED else verdict
     conn.last_conntrack_verdict = entry_verdict
     return entry_verdict
 
@@ -161,12 +163,12 @@ def add_conntrack_entry_without_nat(run: RunState, conn: ConnectionRow) -> None:
     NAT rules apply only to new entries, so the flow misses the service for as long as it keeps
     sending (moby#35135).
     """
-    tables = tables_at(run.flow_tables_address)
-    balancer_id = flow_at(tables, conn.flow_id).balancer_id
+    tables = conntrack_state_at(run.flow_tables_address)
+    balancer_id = tracked_flow_at(tables, conn.flow_id).balancer_id
     if run.clients[conn.client_id].ipvs_mode == IPVS_MODE_ROUTING_MESH and not has_vip_record(
         tables, balancer_id, run.now_ps
     ):
-        conn.bypasses_nat_until_ps = run.now_ps + timer_list_at(tables, UDP_ACTIVE).timeout_ps
+        conn.bypasses_nat_until_ps = run.now_ps + timer_list_at(tables, STATE_UDP_ACTIVE).timeout_ps
 
 
 def choose_datagram_backend(run: RunState, skb_id: int) -> int:
@@ -179,14 +181,18 @@ def choose_datagram_backend(run: RunState, skb_id: int) -> int:
     attempt = run.attempts[skb.owner_id]
     conn = run.connections[attempt.connection_id]
     if run.clients[conn.client_id].is_backend_chosen_by_sender:
-        return ACCEPTED
+        return RESULT_ACCEPTED
     verdict = track_udp_flow(run, attempt.connection_id)
     if verdict < 0:
         return verdict
     conn.server_phase = ServerPhase.PROCESSING
     attempt.route_set_id = conn.route_set_id
     route_set = get_route_set(run, attempt.connection_id)
-    skb.route_id = route_set.syn_route_id if verdict == NO_ENTRY else route_set.request_route_id
+    skb.route_id = (
+        route_set.syn_route_id
+        if verdict == RESULT_NO_CONNTRACK_ENTRY
+        else route_set.request_route_id
+    )
     return verdict
 
 
@@ -251,7 +257,7 @@ def start_datagram_send(run: RunState, attempt_id: int) -> bool:
             end_attempt(run, attempt_id, get_connect_failure(conn))
             return True
         conn.server_phase = ServerPhase.PROCESSING
-        is_first_datagram = verdict == NO_ENTRY
+        is_first_datagram = verdict == RESULT_NO_CONNTRACK_ENTRY
     attempt.route_set_id = conn.route_set_id
     route_set = get_route_set(run, conn_id)
     start_send_syscall(

@@ -10,9 +10,14 @@ from weakref import proxy
 
 from netsim.core.jit.records import NO_ROW
 from netsim.network.linux.congestion.dispatch import ALGORITHM_NAMES as CONGESTION_NAMES
-from netsim.network.linux.udp import must_datagram_fit
-from netsim.network.model.entities import OUTSIDE
-from netsim.network.path.dns import UNLIMITED_RECORDS, DnsLookup, dns_table, lookup_cost
+from netsim.network.linux.udp import requires_whole_datagram_to_fit
+from netsim.network.model.entities import OUTSIDE_ENDPOINT
+from netsim.network.path.dns import (
+    UNLIMITED_RECORD_COUNT,
+    DnsLookup,
+    compute_dns_lookup_cost,
+    load_dns_constants,
+)
 from netsim.network.path.reachability import uses_node_address
 from netsim.results.records.latency_components import COMPONENT_INDEX
 from netsim.scenario.call_graph import (
@@ -234,7 +239,7 @@ class TableBuilder:
                 udp_buffer_bytes=int(kernel["rmem_default"])
                 if buffer_bytes is None
                 else buffer_bytes,
-                must_datagram_fit=must_datagram_fit(kernel["version"]),
+                must_datagram_fit=requires_whole_datagram_to_fit(kernel["version"]),
             )
         return self.server_templates[template_key]
 
@@ -333,7 +338,7 @@ class TableBuilder:
             client.dns_lookup,
         )
         first_port, ports = topology.flow_tables.get_ephemeral_ports(client.node)
-        source, outside = topology.servers.get(client.source), client.source == OUTSIDE
+        source, outside = topology.servers.get(client.source), client.source == OUTSIDE_ENDPOINT
         self.floats.append(settings.retries.jitter)
         if (
             source is not None
@@ -459,7 +464,7 @@ class TableBuilder:
                     client.source, settings.target, reach, settings.discovery_interval_ps, first
                 ),
             )
-        if client.source == OUTSIDE:
+        if client.source == OUTSIDE_ENDPOINT:
             names = flow_tables.get_host_port_backend_list_id(settings.target, reach)
         is_mesh = balanced and reach.network == topology.model.ingress_network
         return {
@@ -504,10 +509,12 @@ class TableBuilder:
     def _add_dns_cost(self, lookup: DnsLookup) -> int:
         """Return the ID of the cost row for a DNS lookup. Equal rows are shared."""
         empty_cost, single_cost, truncated_cost = (
-            lookup_cost(self.topology.model, replace(lookup, max_udp_records=1), n)
+            compute_dns_lookup_cost(self.topology.model, replace(lookup, max_udp_records=1), n)
             for n in range(3)
         )
-        max_udp_records = lookup.max_udp_records if lookup.uses_embedded_dns else UNLIMITED_RECORDS
+        max_udp_records = (
+            lookup.max_udp_records if lookup.uses_embedded_dns else UNLIMITED_RECORD_COUNT
+        )
         key = (empty_cost, single_cost, truncated_cost, max_udp_records)
         if key not in self.dns_cost_ids:
             self.dns_cost_ids[key] = self.dns_costs.add(
@@ -520,9 +527,9 @@ class TableBuilder:
                 nxdomain_delay_ps=empty_cost.upstream_ps,
                 max_udp_records=max_udp_records,
                 race_loss_ppb=single_cost.race_ppb,
-                max_forwarded_queries=dns_table().max_forwarded_queries
+                max_forwarded_queries=load_dns_constants().max_forwarded_queries
                 if lookup.uses_embedded_dns
                 else 0,
-                forward_wait_limit_ps=dns_table().forward_timeout_ps,
+                forward_wait_limit_ps=load_dns_constants().forward_timeout_ps,
             )
         return self.dns_cost_ids[key]

@@ -6,8 +6,8 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 from weakref import proxy
 
-from netsim.network.path.dns import DnsLookup, plan_lookup
-from netsim.network.path.network_choices import candidate_networks
+from netsim.network.path.dns import DnsLookup, plan_dns_lookup
+from netsim.network.path.network_choices import list_networks_reaching_target
 from netsim.network.path.reachability import Reachability
 from netsim.scenario.schema.work import DnsSpec
 
@@ -43,7 +43,7 @@ class SimulatedClient:
     Args:
         topology: The run that the client registers with.
         name: A unique name, which keys its random stream.
-        source: The task or node that sends, or `OUTSIDE`.
+        source: The task or node that sends, or `OUTSIDE_ENDPOINT`.
         settings: What it sends.
         pool: The largest number of connections.
         count: How often the call is made for each request of its server.
@@ -77,13 +77,13 @@ class SimulatedClient:
         self.flow_hash_key = topology.make_stream_key(name, "flow")
         self.dns_lookup: DnsLookup | None = None
         if settings.discovery_interval_ps is None:
-            self.dns_lookup = plan_lookup(
+            self.dns_lookup = plan_dns_lookup(
                 topology.model,
                 topology.resolve_target(source, settings.target, None),
                 source,
                 settings.target,
             )
-        self.networks = candidate_networks(topology.model, source, settings.target)
+        self.networks = list_networks_reaching_target(topology.model, source, settings.target)
         topology.clients.append(self)
 
     def get_reachability(self, network: str) -> Reachability:

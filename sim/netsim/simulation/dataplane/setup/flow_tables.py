@@ -14,9 +14,9 @@ from netsim.network.drivers.ipam import address_to_int
 from netsim.network.linux import sysctl as sysctls
 from netsim.network.linux.conntrack import layout
 from netsim.network.linux.conntrack.table import FlowTable, PersistenceSettings
-from netsim.network.linux.ipvs.layout import BY_PORT, FALLBACK
+from netsim.network.linux.ipvs.layout import SCHEDULER_FLAG_FALLBACK, SCHEDULER_FLAG_HASH_PORT
 from netsim.network.linux.ipvs.plugin_abi import collect_plugin_warnings
-from netsim.network.model.entities import OUTSIDE, Model
+from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model
 from netsim.network.path.reachability import Reachability, strip_tasks_prefix
 from netsim.network.path.stage import PacketPath
 from netsim.scenario.schema.services import ServiceSpec
@@ -28,17 +28,17 @@ from netsim.simulation.dataplane.keys import hash_name
 FIRST_EXTERNAL_ADDRESS = address_to_int("198.18.0.0")
 HOST_NETNS, SANDBOX_NETNS, TASK_NETNS = "host", "sandbox", "task"
 BACKEND_LIST_OPERATION_BY_COMMAND = {
-    CommandKind.BACKEND_ADD: layout.ADD,
-    CommandKind.BACKEND_WEIGHT: layout.SET_WEIGHT,
-    CommandKind.BACKEND_REMOVE: layout.REMOVE,
-    CommandKind.HOST_PORT_ADD: layout.ADD,
-    CommandKind.HOST_PORT_REMOVE: layout.REMOVE,
-    CommandKind.DISCOVERED_BACKEND_ADD: layout.ADD,
-    CommandKind.DISCOVERED_BACKEND_REMOVE: layout.REMOVE,
+    CommandKind.BACKEND_ADD: layout.CHANGE_ADD_DESTINATION,
+    CommandKind.BACKEND_WEIGHT: layout.CHANGE_SET_WEIGHT,
+    CommandKind.BACKEND_REMOVE: layout.CHANGE_REMOVE_DESTINATION,
+    CommandKind.HOST_PORT_ADD: layout.CHANGE_ADD_DESTINATION,
+    CommandKind.HOST_PORT_REMOVE: layout.CHANGE_REMOVE_DESTINATION,
+    CommandKind.DISCOVERED_BACKEND_ADD: layout.CHANGE_ADD_DESTINATION,
+    CommandKind.DISCOVERED_BACKEND_REMOVE: layout.CHANGE_REMOVE_DESTINATION,
 }
 HOST_PORT_COMMANDS = (CommandKind.HOST_PORT_ADD, CommandKind.HOST_PORT_REMOVE)
 DISCOVERY_COMMANDS = (CommandKind.DISCOVERED_BACKEND_ADD, CommandKind.DISCOVERED_BACKEND_REMOVE)
-_IPVS_FLAGS = {"fallback": FALLBACK, "port": BY_PORT}
+_IPVS_FLAGS = {"fallback": SCHEDULER_FLAG_FALLBACK, "port": SCHEDULER_FLAG_HASH_PORT}
 
 
 #: Identifies a backend list: its owner, the target, and the network if it is not the default.
@@ -129,7 +129,7 @@ class FlowTableRegistry:
 
     def get_source_address(self, source: str, network: str) -> int:
         """Return a task's IPv4 address on a network, or the first external client's."""
-        if source == OUTSIDE:
+        if source == OUTSIDE_ENDPOINT:
             return FIRST_EXTERNAL_ADDRESS
         task = self.model.tasks.get(source)
         address = task.addresses.get(network, "") if task is not None else ""
@@ -159,12 +159,13 @@ class FlowTableRegistry:
                 address_to_int(vip) if vip else 0,
                 len(reach.candidates) if scheduler == "rr" else self._get_backend_array(reach),
                 reuse_mode=int(self.get_kernel_setting(owner, "conn_reuse_mode")),
-                drops_reused_syn=sysctls.drops_reused_syn(
+                drops_reused_syn=sysctls.drops_syn_on_port_reuse(
                     self.get_kernel_setting(owner, "version")
                 ),
                 expire_nodest=bool(self.get_kernel_setting(owner, "expire_nodest_conn")),
                 persistence=self._build_persistence_settings(owner, service),
-                random_drop=self.get_kernel_setting(owner, "drop_entry") == sysctls.DROP_ALWAYS,
+                random_drop=self.get_kernel_setting(owner, "drop_entry")
+                == sysctls.IPVS_DROP_ENTRY_ALWAYS,
                 node=self.node_ids[owner],
                 keeps_orphaned_entries=sysctls.keeps_orphaned_ipvs_entries(
                     self.get_kernel_setting(owner, "version")
@@ -199,7 +200,7 @@ class FlowTableRegistry:
         """Return the ID of the list of tasks that publish a port in host mode, or `NO_ROW`."""
         if reach.kind != "host" or target.partition(":")[0] not in self.model.services:
             return NO_ROW
-        return self._get_address_list_id(OUTSIDE, target, reach)
+        return self._get_address_list_id(OUTSIDE_ENDPOINT, target, reach)
 
     def get_discovery_list_id(
         self, source: str, target: str, reach: Reachability, every_ps: int, first_ps: int
@@ -312,7 +313,7 @@ class FlowTableRegistry:
         """Return whether a command is for this kind of list: IPVS, host ports or discovery."""
         if key in self._poll_schedules or command.kind in DISCOVERY_COMMANDS:
             return key in self._poll_schedules and command.kind in DISCOVERY_COMMANDS
-        return (key[0] == OUTSIDE) == (command.kind in HOST_PORT_COMMANDS)
+        return (key[0] == OUTSIDE_ENDPOINT) == (command.kind in HOST_PORT_COMMANDS)
 
     def _schedule_backend_change(
         self,
@@ -363,13 +364,14 @@ class FlowTableRegistry:
 
     def get_conntrack_size(self, node: str) -> tuple[int, int]:
         """Return a node's conntrack entry count in all namespaces, and its bucket count."""
-        entries = layout.node_at(self.table.memory, self.node_ids[node]).count
+        entries = layout.conntrack_node_at(self.table.memory, self.node_ids[node]).count
         return entries, int(self.get_kernel_setting(node, "nf_conntrack_buckets"))
 
     def get_conntrack_peaks(self) -> dict[str, int]:
         """Return the highest conntrack entry count of each node that had any."""
         peaks = {
-            name: layout.node_at(self.table.memory, row).peak for name, row in self.node_ids.items()
+            name: layout.conntrack_node_at(self.table.memory, row).peak
+            for name, row in self.node_ids.items()
         }
         return {name: peak for name, peak in sorted(peaks.items()) if peak}
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from netsim.core.jit.records import NO_ROW
-from netsim.network.linux.gro import INTERLEAVE_SLOTS
+from netsim.network.linux.gro import INTERLEAVED_FLOW_HASH_SLOTS
 from netsim.network.linux.shaping import MILLION
 from netsim.network.linux.sysctl import rejects_late_packets
 from netsim.network.model.entities import parallel_link_names
@@ -89,12 +89,16 @@ def _build_link_features(
             if resource.kind == "nic_tx"
             else None
         )
-        flows = INTERLEAVE_SLOTS if cpus is None else min(INTERLEAVE_SLOTS, len(cpus.cores))
+        flows = (
+            INTERLEAVED_FLOW_HASH_SLOTS
+            if cpus is None
+            else min(INTERLEAVED_FLOW_HASH_SLOTS, len(cpus.cores))
+        )
         columns |= {
             "flow_departure_times_id": len(builder.flow_departures_ps),
             "max_interleaved_flows": flows,
         }
-        builder.flow_departures_ps.append(pack_cells([-tables.NEVER] * INTERLEAVE_SLOTS))
+        builder.flow_departures_ps.append(pack_cells([-tables.NEVER] * INTERLEAVED_FLOW_HASH_SLOTS))
         features |= tables.LINK_TRACKS_FLOW_INTERLEAVING
     if spec.baseline_bps is not None:
         columns |= {

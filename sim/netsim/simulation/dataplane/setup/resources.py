@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from netsim.network.model.entities import Model, SwarmNode
-from netsim.network.model.fabric import parallel_link_groups, shared_buffers
+from netsim.network.model.fabric import find_shared_switch_buffers, parallel_link_groups
 from netsim.network.path.routes import link_specs
 
 
@@ -86,7 +86,7 @@ class ResourceInventory:
                 name, "switch" if is_switch_port else "nic_tx", name.split("/")[is_switch_port]
             )
         self.switch_buffers = [
-            SwitchBufferSpec(*values) for values in shared_buffers(model).values()
+            SwitchBufferSpec(*values) for values in find_shared_switch_buffers(model).values()
         ]
         #: For groups of parallel links that use only some of them: the indexes in use.
         self.active_lanes = {

@@ -11,8 +11,16 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from netsim.core.jit.records import NO_ROW
-from netsim.network.model.entities import OUTSIDE, SwarmNode, nic_tx_resource
-from netsim.network.model.fabric import BACKPLANE, DOWN, UP, WAN, fabric_port_name, rack_of, site_of
+from netsim.network.model.entities import OUTSIDE_ENDPOINT, SwarmNode, nic_tx_resource
+from netsim.network.model.fabric import (
+    BACKPLANE_RESOURCE_NAME,
+    DIRECTION_DOWNLINK,
+    DIRECTION_UPLINK,
+    DIRECTION_WAN,
+    fabric_port_name,
+    rack_of,
+    site_of,
+)
 from netsim.network.path.reachability import Reachability
 from netsim.network.path.stage import StageContext
 from netsim.simulation.dataplane.handlers import route_cache
@@ -105,9 +113,9 @@ class RouteTemplateBuilder:
         """Return the names that each of a node's links can have, in the order of `LINK_FIELDS`."""
         model = self.builder.topology.model
         ports = (
-            (rack_of(model, node), UP),
-            (rack_of(model, node), DOWN),
-            (site_of(model, node), WAN),
+            (rack_of(model, node), DIRECTION_UPLINK),
+            (rack_of(model, node), DIRECTION_DOWNLINK),
+            (site_of(model, node), DIRECTION_WAN),
         )
         hypervisor_links: tuple[tuple[str, ...], ...] = ((), ())
         if node.hypervisor_nic is not None:
@@ -212,9 +220,9 @@ class RouteTemplateBuilder:
         model = self.builder.topology.model
         locations = {
             name: (route_cache.HOP_LOCATION_FIXED, self.builder.link_ids.get(name, NO_ROW))
-            for name in (f"switch/{OUTSIDE}", BACKPLANE)
+            for name in (f"switch/{OUTSIDE_ENDPOINT}", BACKPLANE_RESOURCE_NAME)
         }
-        locations[OUTSIDE] = (route_cache.HOP_LOCATION_FIXED, NO_ROW)
+        locations[OUTSIDE_ENDPOINT] = (route_cache.HOP_LOCATION_FIXED, NO_ROW)
         for role, name in enumerate(nodes):
             if name in model.nodes:
                 node = model.nodes[name]

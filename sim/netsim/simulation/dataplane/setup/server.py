@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from netsim.network.linux.cpu_speed import QUOTA_PERIOD_PS
+from netsim.network.linux.cpu_speed import CPU_QUOTA_PERIOD_PS
 from netsim.simulation.dataplane.commands import NEVER_PS
 from netsim.simulation.dataplane.keys import hash_name
 from netsim.simulation.dataplane.setup.resources import ResourceInventory
@@ -33,7 +33,7 @@ class SimulatedServer:
         self.entity_key = hash_name(task.name)
         cpus = task.spec.resources.limits.cpus
         #: The CPU time that it may use in each 100 ms period, or None without a limit.
-        self.quota_ps = None if cpus is None else max(1, round(cpus * QUOTA_PERIOD_PS))
+        self.quota_ps = None if cpus is None else max(1, round(cpus * CPU_QUOTA_PERIOD_PS))
         self.worker_pool = resources.add(
             f"{task.name}/workers", "workers", self.node, self.work.workers
         )
@@ -49,5 +49,5 @@ class SimulatedServer:
 
         Its old threads could still be throttled. Docker waits at least 100 ms before a restart.
         """
-        if (since_ps := now_ps - self.exited_at_ps) < QUOTA_PERIOD_PS:
+        if (since_ps := now_ps - self.exited_at_ps) < CPU_QUOTA_PERIOD_PS:
             raise ValueError(f"{self.name} exited {since_ps} ps ago, but a restart takes 100 ms")

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from netsim.core.jit.records import NO_ROW
 from netsim.network.linux.udp import compute_truesize_bytes
-from netsim.network.model.entities import OUTSIDE
+from netsim.network.model.entities import OUTSIDE_ENDPOINT
 from netsim.scenario.call_graph import list_workload_routes
 from netsim.simulation.dataplane.arrival_process import PiecewiseLinearRate
 from netsim.simulation.dataplane.keys import hash_name
@@ -125,7 +125,7 @@ class WorkloadSources:
             route=load.route,
             connect_timeout_ps=load.connect_timeout,
         )
-        name = workload if source == OUTSIDE else f"{workload}@{source}"
+        name = workload if source == OUTSIDE_ENDPOINT else f"{workload}@{source}"
         client = SimulatedClient(self.topology, name, source, settings, pool=pool_size)
         if source in self.topology.servers:
             self.topology.servers[source].other_clients.append(client)

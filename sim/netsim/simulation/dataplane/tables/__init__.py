@@ -24,7 +24,7 @@ from netsim.core.jit.records import (
     make_root_accessor,
 )
 from netsim.network.linux.congestion.window import CongestionState as CongestionState
-from netsim.network.linux.gro import INTERLEAVE_SLOTS
+from netsim.network.linux.gro import INTERLEAVED_FLOW_HASH_SLOTS
 from netsim.results.records.latency_components import COMPONENT_COUNT
 from netsim.simulation.dataplane.request_stats import REQUEST_ROW_CELLS
 from netsim.simulation.dataplane.tables.applications import (
@@ -266,7 +266,7 @@ class RunState(Row):
     udp_sockets: Table[UdpSocket]
     switch_buffers: Table[SwitchBufferRow]
     # For each link and flow slot, when the flow's last packet leaves.
-    flow_departures_ps: Table[Annotated[IntView, INTERLEAVE_SLOTS]]
+    flow_departures_ps: Table[Annotated[IntView, INTERLEAVED_FLOW_HASH_SLOTS]]
     fq_departures_ps: Table[Annotated[IntView, 1]]  # The same for each fq_codel flow queue.
     skbs: Table[Skb]
     skb_breakdowns: Table[Annotated[IntView, LATENCY_BREAKDOWN_CELLS]]
