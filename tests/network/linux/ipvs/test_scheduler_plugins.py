@@ -14,7 +14,7 @@ from tests.helpers import NETSIM_IMPORT_DIR
 
 COMPILABLE_PLUGIN = '''
 """Send every third connection to the newest destination and the others to the oldest."""
-from netsim.network.linux.ipvs.layout import STARTED, dest_at
+from netsim.network.linux.ipvs.layout import EVENT_SERVICE_STARTED, dest_at
 from netsim.core.jit.records import Row, make_row_accessor
 
 
@@ -29,7 +29,7 @@ counters_at = make_row_accessor(Counters)
 
 def changed(tables, service, dest_id, event):
     counters = counters_at(tables, service.sched_data)
-    counters.changes = 100 if event == STARTED else counters.changes + 1
+    counters.changes = 100 if event == EVENT_SERVICE_STARTED else counters.changes + 1
 
 
 def schedule(tables, service, packet):

@@ -188,14 +188,8 @@ STATE_STALE_TEMPLATE = 12  # A template that lookups no longer find.
 UNASSURED_STATES = (STATE_SYN_RECV, STATE_SYN_SENT, STATE_SYN_CONNTRACK_ONLY, STATE_UDP_ACTIVE)
 
 #: The results of the steps for a SYN.
-(
-    RESULT_ACCEPTED,
-    RESULT_NO_DESTINATION,
-    RESULT_TABLE_FULL,
-    RESULT_NO_NAT_PORT,
-    RESULT_NO_EPHEMERAL_PORT,
-    RESULT_SYN_DELAYED,
-) = 0, -1, -2, -3, -4, -5
+RESULT_ACCEPTED, RESULT_NO_DESTINATION, RESULT_TABLE_FULL = 0, -1, -2
+RESULT_NO_NAT_PORT, RESULT_NO_EPHEMERAL_PORT, RESULT_SYN_DELAYED = -3, -4, -5
 #: Further results for a datagram.
 RESULT_DESTINATION_REMOVED, RESULT_NO_CONNTRACK_ENTRY = -6, 1
 #: The value of `nat_space` that selects the tuples of the flow's IPVS destination.
