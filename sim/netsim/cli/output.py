@@ -81,7 +81,10 @@ def print_result(
     quiet: bool,
     file: Path | None = None,
 ) -> None:
-    """Print a result in the requested format. `quiet` suppresses only text on standard output."""
+    """Print a result as text or JSON, to standard output or to `file`.
+
+    `quiet` suppresses text on standard output, but not JSON or output to a file.
+    """
     if output_format is OutputFormat.JSON:
         write_output(to_json(), file)
     elif file is not None or not quiet:

@@ -126,7 +126,7 @@ def show_progress(*, quiet: bool) -> Iterator[ProgressCallbacks]:
 
 
 class SearchProgress:
-    """Describes how far the bisection of a plan has come.
+    """Builds the status line that shows the progress of the binary search in `netsim plan`.
 
     Args:
         tolerance: The relative precision at which the search stops.
@@ -139,7 +139,7 @@ class SearchProgress:
         self._status_by_value: dict[float, str] = {}
 
     def add_point(self, point: PlanPoint) -> str:
-        """Record an evaluated point and return the status line."""
+        """Record the result for one load or node count, and return the new status line."""
         if point.at is None:
             return "Simulating node failures"
         self._status_by_value[point.at] = point.status

@@ -53,7 +53,7 @@ def resolve_aliases(scenario: Scenario, tree: YamlNode) -> tuple[Scenario, list[
 
 
 class _AliasResolver:
-    """An index of a scenario's aliases.
+    """An index of the network aliases (additional DNS names) of services and containers.
 
     Attributes:
         networks: The networks that each endpoint is on at any time during the run.
@@ -128,7 +128,10 @@ class _AliasResolver:
                     )
 
     def rewrite(self, path: PathTuple, source: str, client: _Client) -> _Client:
-        """Return the call or workload at `path` with the real name as its target."""
+        """Return the call or workload with a network alias in its target replaced.
+
+        The new target is the service or container that has the alias.
+        """
         name, colon, port = client.to.partition(":")
         alias = name if name in self.owners else name.removeprefix(TASKS_PREFIX)
         caller = source if source in self.networks else source.rpartition(".")[0]
@@ -141,7 +144,10 @@ class _AliasResolver:
         return client.model_copy(update={"to": f"{prefix}{owner}{colon}{port}"})
 
     def _find_owner(self, path: PathTuple, caller: str, alias: str) -> str | None:
-        """Return the endpoint that an alias means to a caller, or report why there is none."""
+        """Return the service or container that a network alias resolves to for a caller.
+
+        Reports a problem if the alias does not resolve for that caller.
+        """
         visible = [pair for pair in self.owners[alias] if pair[0] in self.networks[caller]]
         network, owner = (visible or self.owners[alias])[0]
         shared = self.networks[caller] & self.networks.get(owner, set())

@@ -31,7 +31,7 @@ HandlerKey = tuple[str, int]
 
 
 def resolve_endpoint(scenario: Scenario, target: str, source: str = "") -> str:
-    """Return the name of the endpoint that a target refers to.
+    """Return the service or container that the `to` value of a call or workload refers to.
 
     Args:
         scenario: The scenario that defines the endpoints.
@@ -57,7 +57,7 @@ def resolve_endpoint(scenario: Scenario, target: str, source: str = "") -> str:
 
 
 def list_port_publishers(scenario: Scenario, port: str) -> list[str]:
-    """Return the services, then the containers, that publish a port number."""
+    """Return the names of the services and standalone containers that publish a port number."""
     return [
         name
         for name, spec in scenario.endpoints.items()
@@ -130,7 +130,10 @@ class RouteHandler:
 
 
 def list_route_handlers(spec: EndpointSpec) -> tuple[RouteHandler, ...]:
-    """Return one handler for each route of an endpoint, or a single one if it has no routes."""
+    """Return the CPU time, I/O wait and calls for each URL route of a service or container.
+
+    The result has a single item if the service or container defines no routes.
+    """
     work, routes = spec.work, getattr(spec, "routes", None)
     if not routes:
         return (RouteHandler("", 1.0, work.cpu, work.io_wait, 0, spec.calls),)
@@ -147,7 +150,10 @@ def list_route_handlers(spec: EndpointSpec) -> tuple[RouteHandler, ...]:
 
 
 def iter_calls(spec: EndpointSpec) -> Iterator[tuple[PathTuple, CallSpec]]:
-    """Yield an endpoint's calls, then those of its routes, each with its relative key path."""
+    """Yield every outgoing call of a service or container, with the call's relative key path.
+
+    The top-level calls come first, followed by the calls of each URL route.
+    """
     for index, call in enumerate(spec.calls):
         yield ("calls", index), call
     for name, route in getattr(spec, "routes", {}).items():
@@ -184,7 +190,10 @@ def map_endpoints(
 
 
 def count_calls_per_request(spec: EndpointSpec, call: CallSpec) -> float:
-    """Return how often an endpoint makes one of its calls, averaged over its mix of routes."""
+    """Return the mean number of times that a service makes a call per request that it handles.
+
+    The mean is weighted by the fraction of requests that each URL route receives.
+    """
     return call.per_request * sum(
         handler.share
         for handler in list_route_handlers(spec)
@@ -198,13 +207,19 @@ def list_broker_queues(scenario: Scenario, broker: str) -> list[str]:
 
 
 def list_consumers(scenario: Scenario, queue: str | None) -> list[str]:
-    """Return the names of the services that consume a queue; none if `queue` is None."""
+    """Return the names of the services that consume messages from a queue.
+
+    The result is empty if `queue` is None.
+    """
     services = scenario.services.items() if queue is not None else ()
     return [name for name, service in services if service.consume == queue]
 
 
 def list_workload_routes(scenario: Scenario, name: str) -> list[str]:
-    """Return the routes over which a workload spreads its requests; none if there is no choice."""
+    """Return the URL routes of the target service over which a workload spreads its requests.
+
+    The result is empty if the workload has no choice between routes.
+    """
     workload = scenario.load[name]
     service = scenario.services.get(resolve_endpoint(scenario, workload.to, workload.from_))
     if service is None or workload.bulk or workload.datagram or workload.route:
@@ -222,7 +237,11 @@ def has_task_discovery(scenario: Scenario) -> bool:
 
 
 def has_conditional_calls(scenario: Scenario) -> bool:
-    """Return whether there are routes, optional or unawaited calls, or backend policies."""
+    """Return whether the calls that a request causes, or their backends, can vary by request.
+
+    This is the case with URL routes, calls that are optional or not awaited, task discovery, and
+    non-default rules for choosing a backend.
+    """
     calls = [call for spec in scenario.endpoints.values() for _, call in iter_calls(spec)]
     return (
         any(service.routes for service in scenario.services.values())
@@ -232,7 +251,10 @@ def has_conditional_calls(scenario: Scenario) -> bool:
 
 
 def has_backend_policy(client: Any) -> bool:
-    """Return whether a call or workload departs from the default choice of backends or retries."""
+    """Return whether a call or workload has non-default rules for choosing a backend.
+
+    These rules are DNS address selection, passive health checks, and when and where to retry.
+    """
     retries = client.retries
     return (
         client.dns.address_selection != "any"
@@ -322,7 +344,10 @@ class RequestFanOut:
         return [name for name in reversed(postorder) if name in self._handlers]
 
     def _iter_callees(self, name: str) -> Iterator[str]:
-        """Record an endpoint's handlers, and yield its callees and its messages' consumers."""
+        """Yield the services that an endpoint calls or that consume the messages it publishes.
+
+        Also stores the endpoint's route handlers for later steps.
+        """
         spec = get_endpoint_spec(self.scenario, name)
         if spec is not None:
             self._handlers[name] = list_route_handlers(spec)
@@ -333,7 +358,7 @@ class RequestFanOut:
     def _split_over_routes(
         self, name: str, route: str | None
     ) -> Iterator[tuple[HandlerKey, float]]:
-        """Yield the handlers that a request to an endpoint can reach, with their probabilities."""
+        """Yield each URL route handler that a request can reach, with its probability."""
         for index, handler in enumerate(self._handlers.get(name, ())):
             share = handler.share if route is None else float(handler.route in ("", route))
             if share:
@@ -342,7 +367,11 @@ class RequestFanOut:
     def _expand_levels(
         self, level: dict[HandlerKey, float], unawaited_depth_limit: int = MAX_CALL_DEPTH + 1
     ) -> list[dict[HandlerKey, float]]:
-        """Return the expected requests to each handler at each call depth, until they die out."""
+        """Follow the call graph breadth-first, and return the expected requests at each depth.
+
+        Each item maps route handlers to request counts. The search ends when the counts become
+        negligible.
+        """
         levels: list[dict[HandlerKey, float]] = []
         while level and len(levels) <= MAX_CALL_DEPTH:
             levels.append(level)
@@ -355,7 +384,11 @@ class RequestFanOut:
         return levels
 
     def _add_callees(self, level: dict[HandlerKey, float], call: CallSpec, count: float) -> None:
-        """Count calls at their target. Each published message also goes to one consumer."""
+        """Add `count` requests to the totals in `level` for the target of a call.
+
+        If the call publishes to a queue, the same count is also split between the queue's
+        consumers.
+        """
         consumers = list_consumers(self.scenario, call.publish)
         callees = [(resolve_endpoint(self.scenario, call.to), count)]
         callees += [(consumer, count / len(consumers)) for consumer in consumers]

@@ -53,7 +53,7 @@ class EngineBehavior(NamedTuple):
     harmful_value: Any = None
 
     def get_step(self, release: str) -> EngineBehaviorStep:
-        """Return the behavior in the given version."""
+        """Return how this aspect of Docker Engine behaves in the given release."""
         return next(
             step
             for step in reversed(self.steps)
@@ -61,7 +61,7 @@ class EngineBehavior(NamedTuple):
         )
 
     def get_next_step(self, release: str) -> EngineBehaviorStep | None:
-        """Return the next change after the given version, or None if there is none."""
+        """Return the first change of this behavior after a Docker Engine release, or None."""
         return next(
             (step for step in self.steps if _get_sort_key(step.since) > _get_sort_key(release)),
             None,
@@ -91,14 +91,14 @@ def load_engine_behaviors() -> dict[str, EngineBehavior]:
 
 @cache
 def load_measured_releases() -> dict[str, str]:
-    """Map each release series that was measured to the exact version that was used."""
+    """Map each benchmarked Docker Engine release series to the exact version that was measured."""
     return {
         str(name): str(exact) for name, exact in load_data_table("engines.yaml")["measured"].items()
     }
 
 
 def get_default_release() -> str:
-    """Return the newest released version that was measured."""
+    """Return the default Docker Engine version: the newest release for which measurements exist."""
     return [name for name in load_measured_releases() if name != list_releases()[-1]][-1]
 
 
@@ -113,7 +113,10 @@ def restore_release(value: Any) -> Any:
 
 
 def restore_release_at(path: str, value: Any) -> Any:
-    """Apply `restore_release` to a value, or a list of them, if the path ends in `engine`."""
+    """Convert Docker Engine versions that YAML read as floats back to strings.
+
+    The value, which can be a list, is converted only if its key path ends in `engine`.
+    """
     if path.rpartition(".")[2] != "engine":
         return value
     return (
@@ -147,7 +150,10 @@ def parse_release(value: Any) -> str:
 
 
 def _suggest_known_release(value: str) -> str | None:
-    """Suggest the newest known series that is not newer than a version, or else the oldest."""
+    """Suggest a known Docker Engine release series in place of an unknown version.
+
+    This is the newest series that is not newer than the version, or else the oldest series.
+    """
     parts = value.split(".")
     if not all(part.isascii() and part.isdigit() for part in parts):
         return None

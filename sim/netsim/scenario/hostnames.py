@@ -22,7 +22,11 @@ _NODE_REFERENCES = (
 
 
 def resolve_hostnames(tree: YamlNode) -> None:
-    """Replace hostnames in the tree, except those that are also the name of a node or group."""
+    """Replace references to nodes by hostname with generated node names such as `worker-1`.
+
+    The scenario's YAML tree is changed in place. A hostname that is also the name of a node or node
+    group is left as it is.
+    """
     node_names = {
         str(hostname.value): f"{group}-{index + 1}"
         for (_, group, _, index), hostname in tree.find_all("nodes", "*", "hostnames", "*")

@@ -11,7 +11,7 @@ from netsim.core.data_files import load_data_table
 
 @cache
 def image_facts() -> Any:
-    """Return the contents of `data/images.yaml`."""
+    """Return the catalog of well-known Docker images and their properties (`data/images.yaml`)."""
     return load_data_table("images.yaml")
 
 
@@ -40,7 +40,10 @@ def known_image(image: str) -> str:
 
 
 def raised_open_files(image: str) -> int | None:
-    """Return the open file limit that a program sets for itself, or None if it is not known to."""
+    """Return the open file limit (`RLIMIT_NOFILE`) that an image's program sets at startup.
+
+    Returns None if the program is not known to raise its limit.
+    """
     raisers, name = image_facts()["raise_open_files"], _repository_name(image).rpartition("/")[2]
     return int(raisers["most"]) if name.startswith(tuple(raisers["part"])) else None
 

@@ -40,7 +40,10 @@ def load_machine_catalog() -> dict[str, dict[str, MachineProperty]]:
 
 
 def apply_machine_defaults(group: dict[str, Any]) -> dict[str, Any]:
-    """Fill in the keys that a node group's YAML omits from its `machine`, if that is known."""
+    """Fill in a node group's omitted settings from the instance type that `machine` names.
+
+    Nothing is added if the instance type is unknown.
+    """
     name = group.get("machine")
     if not isinstance(name, str) or name not in load_machine_catalog():
         return group

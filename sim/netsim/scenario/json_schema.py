@@ -31,7 +31,10 @@ def read_shipped_schema() -> str:
 
 
 def _convert_to_draft07(value: Any) -> Any:
-    """Convert Pydantic's draft 2020-12, and drop the defaults, which are in internal units."""
+    """Convert a JSON Schema from draft 2020-12, which Pydantic generates, to draft 7.
+
+    Default values are dropped, because they are in internal units such as picoseconds.
+    """
     if isinstance(value, list):
         return [_convert_to_draft07(item) for item in value]
     if not isinstance(value, dict):

@@ -27,7 +27,7 @@ MAX_SUGGESTION_CANDIDATES = 20_000
 
 
 def filter_path_problems(error: ScenarioError) -> list[Problem]:
-    """Return the problems in which the path of an override is wrong, rather than its value."""
+    """Return only the problems that are caused by a wrong key path in `--set` or `--add`."""
     return [
         problem
         for problem in error.problems
@@ -62,7 +62,7 @@ class _OverrideWriter:
 
     @property
     def origin(self) -> str:
-        """The name that problems and new nodes show in place of a file name."""
+        """The command-line option, which error messages show in place of a file name."""
         return f"{self.option} {self.path}"
 
     def write(self, text: str) -> None:
@@ -119,7 +119,10 @@ class _OverrideWriter:
     def _resolve_key(
         self, parent: PathTuple, entries: dict[str, YamlEntry], parts: list[str]
     ) -> tuple[str | int, int]:
-        """Return the key that the parts start with, and the number of parts that it spans."""
+        """Match the leading parts of a dotted path to a mapping key, which can contain dots.
+
+        Returns the key and the number of parts that it consists of.
+        """
         key = get_current_name(parent, parts[0])
         self.renamer.warn(parts[0], key, self.origin, 0)
         for count in range(len(parts), 0, -1):  # A key can contain dots: net.core.somaxconn.

@@ -65,7 +65,10 @@ def _is_csv_reference(node: YamlNode) -> bool:
 
 
 def _inline_file(node: YamlNode) -> str:
-    """Replace a reference with the points of its file, and return the file's contents."""
+    """Replace a YAML node that names a CSV file with the file's `[time, rate]` points.
+
+    Returns the text of the file.
+    """
     value = node.to_python()
     options: dict[str, Any] = value if isinstance(value, dict) else {"series": value}
     name, speed = options.pop("series"), options.pop("speed", 1)
@@ -88,7 +91,10 @@ def _inline_file(node: YamlNode) -> str:
 
 
 def _parse_csv(text: str, file: str) -> Iterator[tuple[int, float]]:
-    """Yield the time since the first line in picoseconds and the rate per second of each line."""
+    """Yield a (time, rate) pair for each line of a CSV load profile.
+
+    The time is in picoseconds since the first line, and the rate is in requests per second.
+    """
     first_ps = previous_ps = None
     for number, row in enumerate(csv.reader(text.splitlines()), 1):
         cells = [cell.strip() for cell in row]

@@ -53,7 +53,7 @@ class IncludedStack(Protocol):
         """The values in the scenario that are marked as assumptions."""
 
     def update_assumptions(self, tree: YamlNode) -> IncludedStack:
-        """Return a copy without the assumptions that overrides in the tree have replaced."""
+        """Return a copy without the assumed values that `--set` options have replaced."""
 
 
 #: Merges stack files into a tree, given the tree, the scenario's text, its path and the problems.
@@ -131,7 +131,10 @@ def _restore_version_strings(tree: YamlNode) -> None:
 def _build_scenario(
     tree: YamlNode, driver_checks: DriverChecks, problems: list[Problem]
 ) -> Scenario | None:
-    """Validate the tree and resolve its names. The result is usable only if no problem is added."""
+    """Validate a YAML tree and convert it to a `Scenario` with all references resolved.
+
+    Errors are appended to `problems`. The result must not be used if there are any.
+    """
     if not isinstance(tree.value, dict):
         text = f"expected a mapping of keys, got {format_yaml_value(tree.to_python())}"
         help = 'a scenario starts with "netsim: 1"; run "netsim init" to create one'

@@ -42,7 +42,10 @@ class Overrides:
         return replace(self, set={**self.set, **values})
 
     def filter_by_top_key(self, keys: Collection[str], *, invert: bool = False) -> Overrides:
-        """Keep the paths that start with one of the keys or, with `invert`, all the others."""
+        """Return a copy with only the overrides whose path starts with one of `keys`.
+
+        With `invert`, the copy has all the other overrides instead.
+        """
         to_set, to_add = (
             {
                 path: value

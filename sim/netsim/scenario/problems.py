@@ -75,7 +75,7 @@ class ScenarioError(NetsimError, ValueError):
 
 
 def describe_mismatch(expected: str, found: str) -> str:
-    """Word the message for a wrong value. Use a free sentence for every other problem."""
+    """Return the error message for a wrong value, in the form "expected X, got Y"."""
     return f"expected {expected}, got {found}"
 
 

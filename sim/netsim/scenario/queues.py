@@ -9,7 +9,7 @@ from netsim.scenario.schema.work import CallSpec
 
 
 def resolve_brokers(scenario: Scenario) -> Scenario:
-    """Return the scenario with the queue's broker as the target of each call that publishes."""
+    """Return a copy of a scenario in which calls that publish to a queue target its broker."""
     if not scenario.queues:
         return scenario
 

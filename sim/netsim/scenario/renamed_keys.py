@@ -91,13 +91,16 @@ class KeyRenamer:
     warnings: dict[tuple[str, str], Message] = field(default_factory=dict)
 
     def warn(self, old: str, new: str, file: str, line: int) -> None:
-        """Record that a file or option uses the spelling `old` instead of `new`."""
+        """Record a deprecation warning that `old` is used where the current name is `new`."""
         if old != new:
             warning = message("scenario.renamed", file=file, line=line, old=old, new=new)
             self.warnings.setdefault((old, new), warning)
 
     def translate(self, node: YamlNode, path: PathTuple = (), *, is_override: bool = False) -> None:
-        """Translate the subtree at `path` in place. Keys keep their order and their positions."""
+        """Replace deprecated key names with the current ones in a YAML subtree, in place.
+
+        The keys keep their order and their positions in the file.
+        """
         if isinstance(node.value, str):
             new_value = (
                 get_current_name(path, node.value) if path[-1:] == ("retry_on",) else node.value

@@ -51,7 +51,7 @@ def _read_preset_file(name: str) -> str:
 
 @cache
 def load_preset(name: str) -> dict[str, Any]:
-    """Return the contents of a preset's file, as described in the module docstring."""
+    """Load a software preset: the default settings for a known program such as nginx."""
     loader = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
     return dict(yaml.load(_read_preset_file(name), loader))
 
@@ -85,7 +85,10 @@ def apply_presets(scenario: Scenario) -> Scenario:
 def _apply_preset(
     scenario: Scenario, name: str, spec: EndpointSpec, applied: list[AppliedPreset]
 ) -> EndpointSpec:
-    """Apply the preset of one endpoint, and append what it supplied to `applied`."""
+    """Fill in a service's or container's omitted settings from its software preset.
+
+    A record of the values that were filled in is appended to `applied`.
+    """
     preset_name = spec.software or find_preset_for_image(spec.image.name)
     if preset_name is None or preset_name == NO_PRESET:
         return spec
@@ -124,7 +127,7 @@ def _select_section(entries: _Entries, section: str) -> _Entries:
 
 
 def _has_explicit_pools(scenario: Scenario, callee: str) -> bool:
-    """Return whether every call to an endpoint sets `connection`."""
+    """Return whether every call to a service has an explicit `connection` setting."""
     return all(
         "connection" in call.model_fields_set
         for caller in scenario.endpoints.values()
@@ -162,7 +165,10 @@ def _resolve_value(
 def _apply_to_call(
     scenario: Scenario, call: CallSpec, entries: _Entries, used_keys: set[str]
 ) -> CallSpec:
-    """Fill in the omitted keys of one call, and add them to `used_keys`."""
+    """Fill in a call's omitted settings from a software preset.
+
+    The keys that were filled in are added to `used_keys`.
+    """
     if call.publish is not None:
         return call
     service = scenario.services.get(call.to.partition(":")[0])
@@ -184,6 +190,6 @@ def _apply_to_call(
 
 
 def _needs_many_addresses(key: str, value: Any) -> bool:
-    """Return whether a setting has an effect only if the target resolves to several addresses."""
+    """Return whether a call setting matters only if the target resolves to several IP addresses."""
     is_retry_on_all = key == "retries" and "try_all_backends" in value
     return is_retry_on_all or key in ("discovery", "passive_check", "dns")

@@ -53,7 +53,7 @@ _PERCENT_CHANGE = re.compile(r"\+?\s*([0-9]{1,9}(?:\.[0-9]{1,9})?)\s*%")
 
 @dataclass(frozen=True, slots=True)
 class Threshold:
-    """A parsed threshold.
+    """A parsed pass/fail condition on a metric, such as `users.latency.p99 < 200ms`.
 
     Attributes:
         text: The threshold as it was written.
@@ -79,7 +79,11 @@ class Threshold:
     renamed: tuple[tuple[str, str], ...] = field(default=(), compare=False)
 
     def filter_matching_names(self, names: Iterable[str]) -> list[str]:
-        """Return the names that the threshold's pattern matches, or its own name if it is none."""
+        """Return the workload, resource or node names to which this threshold applies.
+
+        If the threshold's name has wildcards, these are the matching `names`. Otherwise, the result
+        is only the threshold's own name.
+        """
         if not is_pattern(self.name):
             return [self.name]
         return [name for name in names if fnmatchcase(name, self.name)]
@@ -187,7 +191,7 @@ class _MetricNameParser:
         self.renamed: list[tuple[str, str]] = []
 
     def parse(self, workloads: list[str], nodes: list[str]) -> tuple[str, str, str, str]:
-        """Return the kind, name, metric and detail of the threshold."""
+        """Split the metric name into the `kind`, `name`, `metric` and `detail` of a `Threshold`."""
         head, detail = self.parts[0], ".".join(self.parts[2:])
         if any(fnmatchcase(workload, head) for workload in workloads):
             metric = self._read_metric(1, "workload", WORKLOAD_METRIC_NAMES)

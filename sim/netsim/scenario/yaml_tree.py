@@ -58,7 +58,7 @@ Position = tuple[int, int]
 
 
 class YamlDialect(NamedTuple):
-    """The rules in which scenario files and stack files differ.
+    """The YAML parsing rules that differ between scenario files and Docker stack files.
 
     Attributes:
         convert_scalar: Converts a scalar event to a Python value.
@@ -279,7 +279,11 @@ def parse_without_libyaml(
 
 
 def _iter_libyaml_events(text: str) -> Iterator[yaml.Event]:
-    """Yield libyaml's events. Raise at an empty value, which PyYAML positions differently."""
+    """Yield the YAML parser events of a document, using the fast libyaml parser.
+
+    Raises an error at an empty value, because libyaml and pure-Python PyYAML report different
+    positions for it.
+    """
     for event in yaml.parse(text, yaml.CSafeLoader):
         if isinstance(event, yaml.ScalarEvent) and not event.value and not event.style:
             raise yaml.YAMLError
@@ -371,7 +375,7 @@ class _TreeBuilder:
         self._attach(node, (node.line, node.col))
 
     def _attach(self, node: YamlNode, position: Position) -> None:
-        """Add a complete node to the innermost open collection, or make it the root."""
+        """Add a finished YAML node to the enclosing list or mapping, or make it the root."""
         self.value_count += 1
         if self.value_count > MAX_VALUES:
             _abort(self.file, "TOO_LARGE", f"the file has more than {MAX_VALUES} values", position)

@@ -17,10 +17,13 @@ _LABEL_CONSTRAINT = re.compile(r"(node|engine)\.labels\.([^\s=!]+)(?:\s*([=!]=)\
 
 
 class _Placeholders(dict[tuple[str, str], str]):
-    """Generates placeholders such as `node-1`, the same one for each kind and name."""
+    """Replaces user-chosen names with numbered placeholders such as `node-1`.
+
+    The same name of the same kind (node, service, network) always gets the same placeholder.
+    """
 
     def get_placeholder(self, kind: str, name: str) -> str:
-        """Return the placeholder for a name."""
+        """Return the anonymous replacement, such as `node-1`, for a name of the given kind."""
         count = sum(item == kind for item, _ in self)
         return self.setdefault((kind, name), f"{kind}-{count + 1}")
 

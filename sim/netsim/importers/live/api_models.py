@@ -158,7 +158,7 @@ def read_networks(response: Iterable[Mapping[str, Any]]) -> dict[str, tuple[str,
 def read_services(
     response: Sequence[Mapping[str, Any]], networks: Mapping[str, tuple[str, Mapping[str, Any]]]
 ) -> dict[str, dict[str, Any]]:
-    """Parse `GET /services` to the stack file settings of each service."""
+    """Convert the Docker API's `GET /services` response to stack file settings by service name."""
     names = {item["Spec"]["Name"].lower() for item in response}
     for item in response:
         names |= {
@@ -376,7 +376,10 @@ def _format_docker_duration(nanoseconds: int | None) -> str | None:
 
 
 def _drop_empty(settings: Mapping[str, Any]) -> dict[str, Any]:
-    """Drop empty values, but keep 0 for `replicas` and `parallelism`."""
+    """Return the settings without those whose value is empty or zero.
+
+    A zero is kept for `replicas` and `parallelism`, where it differs from the default.
+    """
     return {
         key: item
         for key, item in settings.items()

@@ -27,7 +27,10 @@ def strip_stack_prefixes(swarm: RecordedSwarm, names: list[str]) -> dict[str, st
 
 
 def convert_to_stack(swarm: RecordedSwarm) -> Stack:
-    """Return a swarm's services and networks as a stack, without stack prefixes."""
+    """Convert a recorded swarm's services and networks to the form of a parsed stack file.
+
+    The stack's name is removed from the start of each name, so `shop_web` becomes `web`.
+    """
     services = strip_stack_prefixes(swarm, list(swarm.services))
     networks = strip_stack_prefixes(swarm, list(swarm.networks))
     away = [

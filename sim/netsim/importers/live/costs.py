@@ -78,7 +78,10 @@ def fit_cpu_time(containers: Sequence[RecordedContainer], traffic: Traffic) -> C
 
 
 def compute_request_rates(draft: ScenarioDraft) -> dict[str, float]:
-    """Return the request rate of each service in req/s. Routes share requests equally."""
+    """Return the request rate that each service of a draft scenario receives, in req/s.
+
+    A proxy is assumed to split its requests equally between its URL routes.
+    """
     calls: dict[str, dict[str, float]] = {
         name: {call.to: 1.0 for call in calls} for name, calls in draft.calls.items()
     }
@@ -180,7 +183,10 @@ def apply_cpu_times(
 
 
 def compute_recorded_rps(swarm: RecordedSwarm, traffic: Traffic | None) -> float | None:
-    """Return the req/s during the recording, or None if the log does not cover it."""
+    """Return the request rate, in req/s, during the period in which the swarm was recorded.
+
+    Returns None if the access log does not cover that period.
+    """
     samples = [sample.time_s for container in swarm.containers for sample in container.samples]
     if (
         traffic is None
@@ -194,5 +200,8 @@ def compute_recorded_rps(swarm: RecordedSwarm, traffic: Traffic | None) -> float
 
 
 def format_seconds(seconds: float) -> str:
-    """Format seconds as a scenario duration with three digits, at least 1 ns."""
+    """Format seconds as a duration for a scenario file, with three significant digits.
+
+    The result is never less than 1 ns.
+    """
     return format_exact_duration(max(1000, int(float(f"{seconds * PS_PER_S:.3g}"))))

@@ -192,7 +192,10 @@ def _sample_containers(engine: DaemonConnection) -> None:
 
 
 def _run_request(engine: DaemonConnection, request: Callable[[], None]) -> None:
-    """Run a request and record its failure, after which the daemon is not queried again."""
+    """Run an API request against a Docker daemon, and store the error if the request fails.
+
+    A daemon that has failed once is not queried again.
+    """
     from requests.exceptions import RequestException
 
     try:
@@ -208,7 +211,10 @@ def _run_request(engine: DaemonConnection, request: Callable[[], None]) -> None:
 
 
 def describe_connection_error(error: BaseException) -> str:
-    """Return the root cause of an error in a few words. Libraries wrap it several times."""
+    """Describe the root cause of a connection error in a few words.
+
+    The HTTP and Docker libraries wrap the original exception in several others.
+    """
     chain = list(_iter_causes(error))
     for item in chain:
         if "Timeout" in type(item).__name__ or isinstance(item, TimeoutError):

@@ -33,7 +33,10 @@ class ImportedSwarm(ImportedStack):
     missing: tuple[str, ...] = ()
 
     def to_dict(self, render: Renderer | None = None) -> dict[str, Any]:
-        """Return what `netsim import --format json` prints. `render` adds the text of findings."""
+        """Return the data that `netsim import --format json` prints.
+
+        `render` converts the message of each finding to English text.
+        """
         services, nodes = (
             {name: usage.to_dict() for name, usage in usages.items()} for usages in self.usages
         )

@@ -12,7 +12,10 @@ from netsim.scenario.schema.nodes import parse_kernel_version
 
 
 def group_nodes(swarm: RecordedSwarm) -> tuple[dict[str, dict[str, object]], list[str]]:
-    """Return the node groups of a swarm and remarks about them, omitting down nodes."""
+    """Combine similar nodes of a recorded swarm into the node groups of a scenario.
+
+    Returns the groups and remarks about them for the user. Nodes that are down are omitted.
+    """
     remarks = []
     calls = set(re.findall(r"engine\.labels\.([\w.-]+)", json.dumps(swarm.services)))
     groups: dict[tuple[object, ...], list[RecordedNode]] = {}
@@ -97,7 +100,10 @@ def _format_letter_suffix(number: int) -> str:
 
 
 def _merge_labels(nodes: list[dict[str, str]]) -> dict[str, object]:
-    """Return each label as one value if all nodes agree, otherwise as a list."""
+    """Combine the labels of several nodes into the labels of one node group.
+
+    A label has a single value if all nodes agree, and otherwise a list of the nodes' values.
+    """
     common: dict[str, object] = {}
     for key in sorted({key for labels in nodes for key in labels}):
         values = [labels.get(key, "") for labels in nodes]

@@ -156,7 +156,10 @@ def read_request_counter(
 def _query_container_metric(
     url: str, metric: str, duration_s: float, timeout_s: float, labels: dict[str, dict[str, str]]
 ) -> SamplesByContainer:
-    """Return each container's samples by time, summed over its CPUs or interfaces."""
+    """Query Prometheus for a cAdvisor metric, and return each container's values by timestamp.
+
+    The series of a container's individual CPUs or network interfaces are added up.
+    """
     samples: SamplesByContainer = {}
     for series in _query_series(
         url, f'{metric}{{{_SWARM_LABEL_PREFIX}service_name!=""}}', duration_s, timeout_s

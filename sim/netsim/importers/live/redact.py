@@ -30,7 +30,7 @@ def drop_secret_labels(labels: Mapping[str, str] | None) -> dict[str, str]:
 
 
 def select_routing_labels(labels: Mapping[str, str] | None) -> dict[str, str]:
-    """Return Traefik's routing labels. Its other labels can hold credentials."""
+    """Keep only the Traefik labels that define routing, since other labels can hold passwords."""
     return {
         name: value
         for name, value in sorted((labels or {}).items())

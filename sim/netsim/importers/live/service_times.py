@@ -145,7 +145,10 @@ def compute_throttled_time(work: Any, start_s: Any, cores: float) -> Any:
 
 
 def _move_comments_to_lognormal(draft: ScenarioDraft, path: str) -> None:
-    """Move the comments about an exponential mean to the lognormal mean that replaces it."""
+    """Update a draft's YAML comments after a CPU time changes from exponential to lognormal.
+
+    Comments are stored by key path, and the mean has a different path in each distribution.
+    """
     old, new = f"{path}exponential.mean", f"{path}lognormal.mean"
     draft.assumptions = [
         item._replace(path=tuple(new.split("."))) if ".".join(map(str, item.path)) == old else item

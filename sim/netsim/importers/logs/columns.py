@@ -79,7 +79,10 @@ class _TimestampCache(dict[bytes, float]):
 
 
 class RouteIndex(dict[bytes, int]):
-    """Numbers request paths by route. Path segments that look like IDs become `*`."""
+    """Assigns a number to each URL route in an access log, and maps request paths to it.
+
+    Path segments that look like IDs become `*`, so `/users/1` and `/users/2` are one route.
+    """
 
     def __init__(self) -> None:
         super().__init__()
@@ -100,7 +103,7 @@ class RouteIndex(dict[bytes, int]):
 
 
 class FieldParser:
-    """Converts the text fields of one log format to columns."""
+    """Converts the text fields extracted from access log lines to numeric arrays."""
 
     def __init__(self, log_format: LogFormat) -> None:
         self.log_format, self.program_info = log_format, log_format.program_info
@@ -110,7 +113,10 @@ class FieldParser:
         self.aborted_flags = re.compile(left["flags"].encode()) if "flags" in left else None
 
     def read(self, fields: dict[str, Sequence[bytes]]) -> RequestColumns:
-        """Convert the fields to columns, skipping lines for connections without a request."""
+        """Convert the text fields of many log lines to one array per request property.
+
+        Lines that record a connection without an HTTP request are skipped.
+        """
         count = len(next(iter(fields.values())))
         total, backend = (
             self._parse_durations(fields, "total", count),

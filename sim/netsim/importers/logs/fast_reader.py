@@ -26,7 +26,10 @@ _PATH, _REQUEST_LINE = re.compile(rb'[^ ?"\n]*'), re.compile(rb'[A-Z]+ ([^ ?"\n]
 
 @dataclass(frozen=True, slots=True)
 class EncodedTexts(Sequence[bytes]):
-    """A dictionary-encoded column: the distinct `texts`, and an index into them per line."""
+    """A column of log fields that stores each distinct text only once.
+
+    `texts` holds the distinct values, and `codes` holds an index into `texts` for each line.
+    """
 
     texts: list[bytes]
     codes: Any
@@ -50,7 +53,10 @@ def parse_each(texts: Sequence[bytes], read: Callable[[bytes], Any], kind: Any) 
 
 @cache
 def _locate_columns(program: str, text: str) -> tuple[int, dict[str, int]] | None:
-    """Return a format's column count and each field's column, or None if not splittable."""
+    """Return the number of columns in a log format and the column index of each field.
+
+    Returns None if lines in this format cannot be split into columns reliably.
+    """
     program_info = load_log_programs()[program]
     token = re.compile(program_info["token"])
     count, places = 0, dict[str, int]()
@@ -67,7 +73,10 @@ def _locate_columns(program: str, text: str) -> tuple[int, dict[str, int]] | Non
 
 
 def split_block(block: bytes, log_format: LogFormat) -> dict[str, Any] | None:
-    """Split a block into fields. Return None unless the result must equal that of the regex."""
+    """Split a block of access log lines into fields with pandas, which is faster than a regex.
+
+    Returns None if the result could differ from that of the log format's regex.
+    """
     known = (
         None if log_format.pattern is None else _locate_columns(log_format.program, log_format.name)
     )
@@ -118,7 +127,10 @@ def split_block(block: bytes, log_format: LogFormat) -> dict[str, Any] | None:
 
 
 def _read_columns(block: bytes, count: int, types: dict[int, Any]) -> Any:
-    """Read the needed columns. Return None if a number is invalid, as in a truncated line."""
+    """Read the selected columns from a block of access log lines with pandas.
+
+    Returns None if a numeric column holds an invalid number, as in a truncated line.
+    """
     import pandas as pd
 
     names = " ".join(map(str, range(count)))
@@ -144,7 +156,7 @@ def _read_columns(block: bytes, count: int, types: dict[int, Any]) -> Any:
 
 
 def _decode_categories(column: Any) -> EncodedTexts:
-    """Convert a categorical column. A missing value becomes an empty text."""
+    """Convert a pandas categorical column to `EncodedTexts`, with missing values as empty text."""
     texts, codes = (
         [item.encode("latin-1") for item in column.cat.categories],
         column.cat.codes.to_numpy(np.int64),

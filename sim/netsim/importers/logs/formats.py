@@ -33,7 +33,7 @@ class LogError(NetsimError, ValueError):
 
 @dataclass(frozen=True, slots=True)
 class LogFormat:
-    """A log format.
+    """The layout of an access log's lines, compiled for parsing.
 
     Attributes:
         program: The program that writes the log, as named in `data/access_logs.yaml`.
@@ -119,14 +119,20 @@ def compile_log_format(program: str, text: str) -> LogFormat:
 
 
 def _build_skip_pattern(literal: str) -> str:
-    """Return a regex that skips to a literal without backtracking, so bad lines are cheap."""
+    """Return a regex that skips over text up to the given literal.
+
+    The regex never backtracks, so a malformed log line is rejected quickly.
+    """
     if literal == " +":
         return r"[^ \n]*+ +"
     return f"(?>[^\\n]*?{literal})" if literal else ""
 
 
 def _select_fields(kinds: list[str]) -> list[str]:
-    """Keep one occurrence of each field, the most precise or else the first. Blank the rest."""
+    """Choose which occurrence to read of each field that a log format contains more than once.
+
+    The most precise occurrence wins, or else the first. The others become empty strings.
+    """
     order = {unit: k for k, unit in enumerate(("ns", "us", "ms", "s", "list"))}
     chosen: dict[str, int] = {}
     for k, kind in enumerate(kinds):

@@ -11,7 +11,10 @@ from netsim.importers.logs.formats import LogFormat
 def extract_json_fields(
     objects: Iterable[Any], log_format: LogFormat
 ) -> tuple[dict[str, Sequence[bytes]], int]:
-    """Return one sequence per field, and the number of records that are not requests."""
+    """Extract the request fields from the records of a JSON access log.
+
+    Returns one sequence of values per field, and the number of records that are not requests.
+    """
     field_paths = [
         (path.split("."), kind.partition(" ")[0]) for path, kind in log_format.paths.items()
     ]

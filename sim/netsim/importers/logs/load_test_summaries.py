@@ -62,7 +62,10 @@ def _get_k6_metrics(data: Mapping[str, Any]) -> dict[str, dict[str, Any]]:
 
 
 def _count_failed(rate: Mapping[str, Any]) -> int:
-    """Return the number of failed requests, which k6 calls "passes" or "matches" of a rate."""
+    """Return the number of failed requests from k6's failure rate metric.
+
+    k6 counts the true values of a rate as "passes" or "matches", which here means failures.
+    """
     return int(rate.get("passes", rate.get("matches", 0)))
 
 
@@ -106,7 +109,10 @@ def read_locust_tables(path: Path) -> Traffic:
 def _summarize_locust_routes(
     rows: Sequence[Mapping[str, str]], names: Mapping[str, Sequence[str]], count: int
 ) -> dict[str, dict[str, Any]]:
-    """Group table rows by route. A route that merges several rows has no latency."""
+    """Summarize the rows of Locust's statistics table by URL route.
+
+    If several rows belong to one route, its latency is omitted: percentiles cannot be merged.
+    """
     routes, requested = RouteIndex(), [int(item["Request Count"]) for item in rows]
     numbers = [routes[item["Name"].partition("?")[0].encode()] for item in rows]
     values = mask_rare_segments(
@@ -149,7 +155,10 @@ def _read_csv_rows(path: Path) -> list[dict[str, str]]:
 def _count_arrivals_per_second(
     values: Sequence[Mapping[str, str]],
 ) -> tuple[float, float, list[int]]:
-    """Convert cumulative counts to a start time, a step of 1 s and arrivals per step."""
+    """Convert the cumulative request counts in Locust's history to requests per second.
+
+    Returns the start time, the step length of 1 s, and the number of arrivals in each step.
+    """
     times, sums = (
         np.array([float(item[name]) for item in values])
         for name in ("Timestamp", "Total Request Count")
@@ -161,7 +170,7 @@ def _count_arrivals_per_second(
 def _make_test_traffic(
     program: str, count: int, failed: int, seconds: float, latency: dict[str, float] | None
 ) -> Traffic:
-    """Create the traffic of a test whose duration is known but whose start time is not."""
+    """Create the `Traffic` summary of a load test that has a duration but no start time."""
     return Traffic(
         program,
         count,

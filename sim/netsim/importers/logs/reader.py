@@ -121,7 +121,10 @@ def read_log(path: str | os.PathLike[str], log_format: str | None = None) -> Acc
 def _parse_blocks(
     blocks: Iterable[bytes], log_format: LogFormat, cores: int
 ) -> Iterator[_ParsedBlock]:
-    """Parse the blocks in order, a few ahead in worker processes if there are several CPUs."""
+    """Parse blocks of access log lines, and yield the results in their original order.
+
+    With several CPUs, worker processes parse the next few blocks in parallel.
+    """
     if cores == 1:
         for block in blocks:
             yield _parse_block(block, log_format)
@@ -167,7 +170,11 @@ def detect_log_format(text: bytes, name: str = "the log") -> LogFormat:
 
 
 def _resolve_log_format(log_format: str, first: bytes) -> LogFormat:
-    """Compile a `--log-format`. For a bare program name, pick its best matching format."""
+    """Compile the value of the `--log-format` option.
+
+    If the value is only a program name, such as `nginx`, use the default format of that program
+    that best matches the start of the log.
+    """
     program, _, text = log_format.partition("=")
     program_info = load_log_programs().get(program) or {}
     if text or not program_info.get("formats"):

@@ -28,7 +28,10 @@ DETECTION_BYTES = 4096
 
 @dataclass(frozen=True, slots=True)
 class TrafficFileKind:
-    """A kind of file, with a pattern that matches its start and a function that reads it."""
+    """A supported type of traffic file, such as a k6 summary or a HAR file.
+
+    `signature` recognizes the type from the first bytes of a file, and `read` parses the file.
+    """
 
     name: str
     signature: re.Pattern[bytes]
@@ -92,7 +95,7 @@ def _is_cached(entry: Any) -> bool:
 
 
 def _fill_body_size(entry: Any) -> Any:
-    """Fill in a body size of -1, which browsers write if they did not measure it."""
+    """Fill in a HAR entry's response body size if the browser did not measure it (size -1)."""
     response = entry["response"]
     if response.get("bodySize", -1) < 0:
         size = response.get("_transferSize") or (response.get("content") or {}).get("size")
@@ -117,7 +120,10 @@ def _read_k6_csv(path: Path) -> Traffic:
 
 
 def _summarize_records(program: str, objects: Iterable[Any], count: int | None = None) -> Traffic:
-    """Summarize requests given as records. `count` is their total number, if known."""
+    """Build a `Traffic` summary from one JSON-like record per request.
+
+    `count` is the total number of requests, if it is known.
+    """
     log_format = build_json_format(program)
     fields, _ = extract_json_fields(objects, log_format)
     if not fields:

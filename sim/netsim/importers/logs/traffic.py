@@ -94,7 +94,10 @@ class Traffic:
         )
 
     def find_peak_rate(self) -> tuple[float, str]:
-        """Return the req/s of the busiest hour, or of all of a short log, and name that period."""
+        """Return the request rate of the busiest hour in req/s, and a phrase naming that hour.
+
+        For a short log, the rate is the average over the whole log.
+        """
         if self.duration_s < 2 * SECONDS_PER_HOUR:
             return (
                 self.requests / self.duration_s if self.counts else 0.0,
@@ -112,7 +115,10 @@ class Traffic:
         return np.interp(times, edges, np.concatenate([[0], np.cumsum(self.counts)]))
 
     def covers(self, begin: float, end: float) -> bool:
-        """Return whether the log spans a period. It may end early, since servers buffer logs."""
+        """Return whether the log spans the period between two Unix times.
+
+        The log may start up to 5 s late and end up to 15 s early, since servers buffer logs.
+        """
         return (
             bool(self.counts)
             and self.start_s <= begin + 5
@@ -120,7 +126,7 @@ class Traffic:
         )
 
     def to_dict(self) -> dict[str, Any]:
-        """Return the fields under their keys in a recording."""
+        """Return the summary as plain data, with the JSON keys that `netsim record` writes."""
         return dict(TypeAdapter(Traffic).dump_python(self, by_alias=True))
 
 
@@ -162,7 +168,10 @@ def summarize_log(log: AccessLog) -> Traffic:
 
 
 def _mask_low_load(arrival: Any, first: float, step: float, counts: Any) -> Any:
-    """Return a mask of the half of the requests that arrived in the quietest steps."""
+    """Return a boolean mask that selects the requests that arrived while the load was low.
+
+    These are the half of all requests that fall into the time steps with the fewest arrivals.
+    """
     step_counts = counts[
         ((np.where(np.isnan(arrival), first, arrival) - first) // step).astype(np.int64)
     ]
@@ -189,7 +198,7 @@ def _summarize_routes(
 
 
 def mask_rare_segments(names: list[str], counts: Any) -> list[str]:
-    """Replace rare path segments with `*`, because they can be names or keys."""
+    """Replace rarely requested URL path segments with `*`, as they can be user names or secrets."""
     parts = [name.split("/") for name in names]
     for place in range(1, max(map(len, parts), default=0)):
         seen: Counter[tuple[str, ...]] = Counter()
@@ -207,7 +216,7 @@ def mask_rare_segments(names: list[str], counts: Any) -> list[str]:
 
 
 def list_missing_fields(log_format: LogFormat) -> list[str]:
-    """List what a log format lacks, each with the field to add."""
+    """Return hints about the data that a log format does not record, and how to add each field."""
     on, units, stamp = (
         log_format.program_info.get("switch_on") or {},
         log_format.units,

@@ -69,7 +69,10 @@ class StackCall:
 
 @dataclass(slots=True)
 class CallCollector:
-    """Collects calls between services. The first evidence for each pair wins."""
+    """Collects the calls between a stack's services as they are found in the stack file.
+
+    Only the first call that is found for each pair of caller and callee is kept.
+    """
 
     stack: Stack
     roles: dict[str, str]
@@ -175,7 +178,10 @@ def _add_explicit_calls(graph: CallCollector) -> None:
 
 
 def _find_config_only_variables(service: StackService) -> set[str]:
-    """Return the variables that the service's script only copies into configuration."""
+    """Return the environment variables that a startup script only writes to a config file.
+
+    An address in such a variable does not show that the service itself calls that address.
+    """
     lines = re.split(
         r"[;\n]|&&",
         " ".join(
@@ -284,7 +290,7 @@ def _add_traefik_calls(graph: CallCollector) -> None:
 
 
 def _add_inferred_calls(graph: CallCollector) -> None:
-    """Add the calls for which the file has evidence other than an address."""
+    """Add the calls that a stack file implies without an address, such as by `depends_on`."""
     for name, service in graph.stack.services.items():
         depends = [
             (str(node.value), node)
@@ -409,7 +415,11 @@ def _add_tunnel_call(graph: CallCollector, tunnel: str) -> None:
 
 
 def _add_proxy_calls(graph: CallCollector, proxy: str) -> None:
-    """Add calls from an unconfigured proxy to the unpublished applications near it."""
+    """Add calls from a reverse proxy whose configuration is unknown to its likely backends.
+
+    A likely backend is an application that shares a network with the proxy, publishes no port and
+    has no other proxy.
+    """
     for name, service in graph.stack.services.items():
         is_unpublished = graph.roles[name] in ("app", "pages", "proxy") and not service.ports
         callers = [name for name in graph.list_callers(name) if graph.roles[name] == "proxy"]

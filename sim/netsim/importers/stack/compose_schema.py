@@ -108,7 +108,10 @@ class _SchemaValidator:
     def validate(
         self, node: YamlNode, text: str, path: PathTuple, key: tuple[str, int] | None = None
     ) -> Iterator[SchemaViolation]:
-        """Yield the violations of a value whose type expression is `text`."""
+        """Yield the ways in which a YAML value violates the Compose file schema.
+
+        `text` is the expected type, as an expression such as `string | list of mount`.
+        """
         place = key or (node.file, node.line)
         allowed = [kind for kind in parse_type_expression(text) if kind.since <= self.version]
         for kind in allowed:

@@ -224,7 +224,10 @@ def _add_outer_proxy(
     translator: StackTranslator,
     entry_points: Sequence[StackEntryPoint],
 ) -> None:
-    """Add a reverse proxy from another stack that forwards requests to this one."""
+    """Add a service that stands in for a reverse proxy that is deployed in another stack.
+
+    The proxy forwards external requests to the entry points of the imported stack.
+    """
     networks: list[str] = []
     for entry_point in entry_points:
         service = stack.services[entry_point.service]

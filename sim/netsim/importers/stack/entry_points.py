@@ -150,7 +150,10 @@ def pick_public_port(service: StackService) -> StackPort | None:
 def _find_traefik_entry_point(
     stack: Stack, name: str, service: StackService
 ) -> StackEntryPoint | None:
-    """Return an entry point if the service has labels for a Traefik in another stack."""
+    """Return the service as an entry point if its labels address a Traefik in another stack.
+
+    An entry point is a service at which external requests enter the stack.
+    """
     for key, node in service.get_mapping("deploy", "labels").items():
         if key.startswith("traefik.") and ("rule" in key or key.endswith("port")):
             return StackEntryPoint(
@@ -162,7 +165,10 @@ def _find_traefik_entry_point(
 def _find_external_network_entry_point(
     stack: Stack, name: str, service: StackService
 ) -> StackEntryPoint | None:
-    """Return an entry point if a proxy can reach the service on an external network."""
+    """Return the service as an entry point if a proxy can reach it over an external network.
+
+    An entry point is a service at which external requests enter the stack.
+    """
     outer = [
         entry.line
         for network, entry in service.networks.items()

@@ -24,14 +24,14 @@ _SEVERITIES: dict[str, Severity] = {
 def make_finding(
     code: str, location: Location, detail: Message, fix: Message | None = None
 ) -> Finding:
-    """Create a finding with the severity that belongs to its code."""
+    """Create a `Finding` about a problem in a stack file. The code determines the severity."""
     file, line = location if isinstance(location, tuple) else (location.file, location.line)
     severity = _SEVERITIES.get(code, "warning")
     return Finding(code=code, severity=severity, file=file, line=line, detail=detail, fix=fix)
 
 
 class FindingLog(list[Finding]):
-    """The findings that were made while reading a stack, in order and without duplicates."""
+    """The problems found while reading a stack file, in order and without duplicates."""
 
     def add(
         self, code: str, location: Location, detail: Message, fix: Message | None = None

@@ -50,7 +50,7 @@ class ImportedStack:
 
     @property
     def assumptions(self) -> list[Assumption]:
-        """The values that had to be estimated."""
+        """The scenario values that the stack file does not give and the importer estimated."""
         return self.draft.assumptions
 
     def to_yaml(self, folder: str = "", previous: str | None = None) -> tuple[str, list[str]]:
@@ -78,7 +78,10 @@ class ImportedStack:
         )
 
     def to_dict(self, render: Renderer | None = None) -> dict[str, Any]:
-        """Return what `netsim import --format json` prints. `render` adds the text of findings."""
+        """Return the data that `netsim import --format json` prints.
+
+        `render` converts the message of each finding to English text.
+        """
         services: dict[str, Any] = {}
         for name, service in self.stack.services.items():
             calls = [
@@ -163,7 +166,7 @@ def import_parsed_stack(
 
 
 def generate_scenario_yaml(path: str) -> str:
-    """Return the YAML of a scenario for a stack file in which all other inputs are assumed."""
+    """Return scenario YAML for a stack file, with assumed nodes, load and CPU time."""
     return import_stack(path).to_yaml(os.path.dirname(path))[0]
 
 

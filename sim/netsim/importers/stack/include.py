@@ -30,7 +30,7 @@ from netsim.scenario.yaml_tree import YamlEntry, YamlNode, read_text
 
 @dataclass(frozen=True, slots=True)
 class StackContribution:
-    """What the stack files of a scenario contribute in addition to their settings.
+    """The text, findings and assumptions collected while merging stack files into a scenario.
 
     Attributes:
         text: The contents of the stack files, which are part of the scenario's hash.
@@ -47,7 +47,10 @@ class StackContribution:
     source: str = ""
 
     def update_assumptions(self, tree: YamlNode) -> StackContribution:
-        """Drop the assumptions that `--set` has replaced, and add a summary of the others."""
+        """Return a copy without the assumed values that `--set` options have replaced.
+
+        The copy has an additional finding that summarizes the remaining assumptions.
+        """
         assumptions = tuple(
             item for item in self.assumptions if get_text_at(tree, item.path) == item.value
         )

@@ -85,7 +85,10 @@ class Interpolator:
             )
 
     def _interpolate_text(self, node: YamlNode, path: PathTuple) -> str:
-        """Substitute in one string. Like Docker, report an error only for the last variable."""
+        """Substitute the `${VARIABLE}` references in one string.
+
+        Like the Docker CLI, report a missing value only for the last variable in the string.
+        """
         error: tuple[str, Message] | None = None
 
         def value(match: re.Match[str]) -> str:
@@ -112,7 +115,10 @@ class Interpolator:
         return text
 
     def _evaluate_expression(self, expression: str, node: YamlNode) -> tuple[str, str]:
-        """Return the value of an expression, and Docker's error if it is missing."""
+        """Evaluate a variable expression such as `NAME:-default`.
+
+        Returns the value and, if a required variable is missing, Docker's error message.
+        """
         for sign in (":-", "-", ":?", "?"):
             name, sign_there, rest = expression.partition(sign)
             if not sign_there:

@@ -52,7 +52,10 @@ _SWARM_API_CLIENTS = (
 def collect_findings(
     stack: Stack, calls: Sequence[StackCall], findings: Sequence[Finding]
 ) -> list[Finding]:
-    """Return the given findings together with all others, deployment errors first."""
+    """Run all checks on a stack, and combine their findings with the ones given.
+
+    Errors that prevent deployment come first in the result.
+    """
     unique = list(dict.fromkeys([*findings, *find_deploy_errors(stack), *lint_stack(stack, calls)]))
     first = {REFUSED: 0, EMPTY_SECRET: 1, "NEEDED_BEFORE": 2}
     return [
@@ -62,7 +65,7 @@ def collect_findings(
 
 
 def lint_stack(stack: Stack, calls: Sequence[StackCall]) -> list[Finding]:
-    """Return what can go wrong after the stack is deployed, the worst first."""
+    """Check a stack for problems that appear after deployment, and return the most severe first."""
     findings = [
         *find_empty_secrets(stack),
         *_find_self_referencing_health_checks(stack),
@@ -110,7 +113,10 @@ def _make_service_finding(
 
 
 def _find_self_referencing_health_checks(stack: Stack) -> Iterator[Finding]:
-    """Find health checks that use the service's name, which resolves only later."""
+    """Find health checks that connect to their own service by name.
+
+    Swarm adds a task to DNS only after the task is healthy, so such a check cannot pass.
+    """
     names = map_aliases_to_services(stack)
     for name, service in stack.services.items():
         test = service.get_scalars("healthcheck", "test")
@@ -271,7 +277,10 @@ def _find_slow_starts(stack: Stack) -> Iterator[Finding]:
 
 
 def _find_ambiguous_traefik_networks(stack: Stack) -> Iterator[Finding]:
-    """Find services for which Traefik can pick a network that it is not on."""
+    """Find services on several networks for which Traefik can pick an unreachable address.
+
+    This happens if Traefik chooses one of the service's networks that Traefik is not attached to.
+    """
     for name, service in stack.services.items():
         labels = service.get_mapping("deploy", "labels")
         routed = next(
@@ -353,7 +362,10 @@ def _find_diverging_replicas(stack: Stack) -> Iterator[Finding]:
 
 
 def _is_clustered(stack: Stack, service: StackService) -> bool:
-    """Return whether the replicas form a cluster: they refer to their own service."""
+    """Return whether a service's replicas appear to form a cluster.
+
+    The evidence is a setting of the service that refers to the service's own name.
+    """
     names = map_aliases_to_services(stack)
     values = [
         *service.get_mapping("environment").values(),

@@ -85,7 +85,10 @@ def _merge_mappings(base: YamlNode, override: YamlNode, name: str = "") -> dict[
 
 
 def _merge_values(key: str, base: YamlNode, override: YamlNode, parent: str) -> YamlNode:
-    """Merge the two values of a key. `parent` is the key of the enclosing mapping."""
+    """Merge the values that an earlier and a later stack file give for the same key.
+
+    `parent` is the key of the enclosing mapping.
+    """
     if key in _LIST_MERGE_KEYS and not parent:
         return _merge_lists_by_key(base, override, _LIST_MERGE_KEYS[key])
     if isinstance(override.value, list):
@@ -114,7 +117,10 @@ def _get_logging_driver(logging: YamlNode) -> object:
 
 
 def _merge_lists_by_key(base: YamlNode, override: YamlNode, word: str) -> YamlNode:
-    """Merge two lists by a key. Ports are matched by number, so 53/udp replaces 53/tcp."""
+    """Merge two lists of mappings, replacing earlier items that have the same identifying field.
+
+    Ports are identified by number alone, so 53/udp replaces 53/tcp.
+    """
     by_key: dict[str, YamlNode] = {}
     for item in (*get_items(base), *get_items(override)):
         key = item.get_child(word)

@@ -18,7 +18,7 @@ _CLUSTER_SIZE = re.compile(r"(\d{1,4})\s*x\s*(\d{1,4})")
 
 @dataclass(slots=True)
 class AssumedNodes:
-    """The nodes that are assumed for a stack.
+    """The cluster that the importer assumes for a stack file, which does not describe its nodes.
 
     Attributes:
         groups: The scenario settings of each node group.
@@ -42,7 +42,11 @@ def parse_cluster_size(text: str) -> tuple[int, int] | None:
 
 
 def assume_nodes(stack: Stack, size: tuple[int, int] | None) -> AssumedNodes:
-    """Return nodes of the given count and CPUs, or at least as many as the stack needs."""
+    """Choose the cluster nodes on which to simulate a stack.
+
+    `size` is the node count and the CPUs per node. If it is None, the cluster gets at least as many
+    nodes as the stack needs.
+    """
     services = [
         item for item in stack.services.values() if item.task_count or "global" in item.mode
     ]

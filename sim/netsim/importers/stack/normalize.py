@@ -21,7 +21,7 @@ from netsim.scenario.yaml_tree import Scalar, YamlEntry, YamlNode, read_text
 
 
 def with_value(node: YamlNode, value: Scalar | list[YamlNode] | dict[str, YamlEntry]) -> YamlNode:
-    """Return a node with another value at the same position in the file."""
+    """Return a YAML node that has a new value but the file position of `node`."""
     return replace(node, value=value)
 
 
@@ -48,7 +48,10 @@ def get_items(node: YamlNode | None) -> list[YamlNode]:
 
 @dataclass(slots=True)
 class Normalizer:
-    """Converts services to the long syntax. Relative paths start at `folder`."""
+    """Converts a stack file's services from Compose's short syntax to its long syntax.
+
+    Relative paths are resolved against `folder`.
+    """
 
     folder: str
     values: Mapping[str, str]
@@ -184,7 +187,10 @@ class Normalizer:
     def _merge_environment(
         self, files: YamlEntry | None, given: YamlEntry | None
     ) -> YamlEntry | None:
-        """Merge `env_file` and `environment`. An empty value is taken from the shell."""
+        """Merge the variables of a service's `env_file` and `environment` settings.
+
+        A variable without a value takes its value from the shell environment.
+        """
         entries: dict[str, YamlEntry] = {}
         for item in () if files is None else get_items(files.value) or [files.value]:
             entries |= self._read_env_file(item)

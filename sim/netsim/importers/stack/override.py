@@ -31,14 +31,20 @@ _STRING_KEYS = ("cpus", "memory")
 
 @dataclass(frozen=True, slots=True)
 class OverrideFile:
-    """An override file, and the recommendations that a stack file cannot express."""
+    """A second stack file that applies netsim's recommended changes on top of the original.
+
+    `text` is the file's content, and `omitted` lists the changes that a stack file cannot express.
+    """
 
     text: str
     omitted: tuple[str, ...]
 
 
 def build_override_file(stack: Stack, advice: Sequence[Mapping[str, Any]]) -> OverrideFile:
-    """Convert recommendations to an override file, which is empty if none applies."""
+    """Convert recommended scenario changes to a stack file that overrides the original one.
+
+    The file is empty if no recommendation can be expressed in a stack file.
+    """
     override: dict[str, Any] = {}
     reason, left = [], []
     for recommendation in advice:

@@ -19,7 +19,10 @@ class PortMapping:
 
 @dataclass(frozen=True, slots=True)
 class PortSpec:
-    """The port mappings of one short specification, and its host IP, which Swarm ignores."""
+    """A parsed Compose port string, such as `127.0.0.1:8080-8081:80-81`.
+
+    `ports` has one mapping per port. `address` is the host IP address, which Swarm ignores.
+    """
 
     ports: tuple[PortMapping, ...]
     address: str = ""

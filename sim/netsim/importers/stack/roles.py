@@ -34,12 +34,12 @@ def product_of(service: StackService) -> str:
 
 
 def usually_asks(service: StackService) -> tuple[str, ...]:
-    """Return the roles that this kind of program typically calls."""
+    """Return the roles, such as "database", of the services that this service typically calls."""
     return tuple(look_up_image(service.image)[0].get("asks", ()))
 
 
 def asks_what_it_waits_for(service: StackService) -> bool:
-    """Return whether the program calls every service in its `depends_on` and `links`."""
+    """Return whether a service is known to call all services in its `depends_on` and `links`."""
     return look_up_image(service.image)[0].get("starts_before") == "asked"
 
 

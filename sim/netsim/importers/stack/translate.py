@@ -74,7 +74,7 @@ class StackTranslator:
         return other
 
     def _translate_service(self, service: StackService) -> Iterator[tuple[str, YamlEntry]]:
-        """Yield the scenario keys of one service with their values."""
+        """Yield the (key, value) pairs that describe one stack file service in a scenario."""
         place = service.entry
 
         def entry(
@@ -344,7 +344,7 @@ class StackTranslator:
 
 
 def _drop_defaults(node: YamlNode) -> dict[str, YamlEntry]:
-    """Return a mapping's entries without nulls and zeros, which select the default."""
+    """Return a YAML mapping's entries except nulls and zeros, for which Docker uses its default."""
     return {
         key: entry
         for key, entry in get_entries(node).items()

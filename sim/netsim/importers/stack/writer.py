@@ -165,7 +165,7 @@ def _format_service(
 
 
 def _append_comment(text: str, assumption: str | None) -> str:
-    """Append a comment to a line, or put it above the line if that is long."""
+    """Add an assumption's comment to a YAML line: at the end, or above the line if it is long."""
     if assumption is None:
         return text
     if len(text) > _COMMENT_COLUMN:
@@ -174,7 +174,11 @@ def _append_comment(text: str, assumption: str | None) -> str:
 
 
 def join_blocks(parts: Sequence[YamlBlock], checksums: Mapping[str, str] | None = None) -> str:
-    """Join blocks and append their checksums. `marks` has those of edited blocks."""
+    """Join blocks of YAML into the text of a scenario, and append a checksum for each block.
+
+    A later import uses the checksums to detect edits. `checksums` holds stored values to write
+    instead of the computed ones, so that edited blocks stay marked as edited.
+    """
     lines: list[str] = []
     for part in parts:
         if part.name.startswith("services.") and not any(item == "services:" for item in lines):

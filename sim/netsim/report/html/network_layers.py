@@ -68,7 +68,10 @@ LAYER_COLORS = dict(_LAYERS.values())
 
 
 def find_layer(stage: str) -> NetworkLayer:
-    """Return the layer of a stage. A stage that a plug-in defines forms a separate layer."""
+    """Return the network layer that a packet processing stage belongs to.
+
+    A stage that a plug-in defines gets a layer of its own.
+    """
     return _LAYERS.get(stage.partition(".")[0], NetworkLayer(_OTHER_COMPONENTS.get(stage, stage)))
 
 

@@ -18,7 +18,7 @@ from netsim.results.result import ResultData
 
 
 def present(result: ResultData) -> RunView:
-    """Word a result for people.
+    """Convert a simulation result to the English text that all report formats share.
 
     Args:
         result: The result of a run.

@@ -18,7 +18,10 @@ MEASURED_REASONS = ("overload.threshold", "overload.errors")
 
 
 def count_capacity_digits(summary: Summary) -> int:
-    """Return the significant digits of a maximum load: fewer if it rests on assumptions."""
+    """Return how many significant digits to show for the maximum load.
+
+    Fewer digits are shown if the scenario contains assumed values.
+    """
     return 2 if summary.assumptions else 3
 
 
@@ -63,7 +66,10 @@ def describe_max_load(result: ResultData) -> KeyFigure | None:
 
 
 def describe_bottleneck(result: ResultData) -> KeyFigure | None:
-    """Return the bottleneck or, if the search found none, the busiest resource of the runs."""
+    """Describe the resource that limits the maximum load.
+
+    If the capacity search found no bottleneck, describe the busiest resource instead.
+    """
     summary, busiest = result.summary, result.bottleneck
     load = "the assumed load" if summary.is_load_assumed else "the current load"
     if summary.capacity is not None and summary.capacity.cause is not None:
@@ -130,7 +136,7 @@ def describe_assumption(assumed: AssumedInput) -> AssumptionRow:
 
 
 def describe_next_step(summary: Summary) -> str:
-    """Return how to replace the most influential assumption, or an empty string."""
+    """Return advice on replacing the assumed input that affects the result most, or "" if none."""
     for assumed in summary.assumptions[:1]:
         if assumed.at_low_per_s and assumed.at_high_per_s:
             low, high = sorted((assumed.at_low_per_s, assumed.at_high_per_s))

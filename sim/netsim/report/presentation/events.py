@@ -49,7 +49,10 @@ def _format_outage(errors_for_s: float | None, observed_s: float) -> str:
 
 
 def describe_events(result: ResultData) -> EventsView | None:
-    """Return the scenario's faults and operations, or else the simulated node failure."""
+    """Describe the impact of the scenario's faults and operations.
+
+    If the scenario has none, describe the node failure that netsim simulates automatically.
+    """
     if not result.failovers:
         failure = result.summary.node_failure
         return None if failure is None else _describe_node_failure(result, failure)

@@ -24,7 +24,7 @@ HIDDEN_RISKS = (
 
 
 def list_findings(result: ResultData) -> list[FindingRow]:
-    """Return everything that the reader should know besides the figures, the most severe first."""
+    """Return a result's stack file problems, limits at risk and warnings, most severe first."""
     rows = [
         # The table of assumptions replaces the finding about them.
         *(_describe_finding(finding) for finding in result.findings if finding.code != "ASSUMED"),

@@ -17,7 +17,7 @@ def format_rps_range(low: float, high: float, digits: int = 3) -> str:
 
 
 def format_max_load(rps: Estimate, digits: int = 3) -> str:
-    """Format a maximum load, or the bound on it if the search did not reach it."""
+    """Format the maximum load in req/s, or a bound if the capacity search did not find it."""
     if rps.value is not None:
         return format_rps(rps.value, digits)
     if rps.low is not None:
@@ -26,5 +26,5 @@ def format_max_load(rps: Estimate, digits: int = 3) -> str:
 
 
 def format_seconds(seconds: float | None) -> str:
-    """Format the time that a recovery takes, which is not known to more than two digits."""
+    """Format a recovery time with two significant digits, since it is not known more precisely."""
     return format_duration(seconds and float(format_number(seconds, 2).replace(",", "")))

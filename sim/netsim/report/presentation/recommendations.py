@@ -20,7 +20,7 @@ NOTABLE_SLOWDOWN = 1.5
 
 
 def list_recommendations(result: ResultData) -> list[RecommendationView]:
-    """Return all recommendations, including the one against the simulated node failure."""
+    """Describe all recommended changes, including any that mitigates a node failure."""
     failure = result.summary.node_failure
     recommendations = (failure and failure.recommendation, *result.summary.recommendations)
     return [describe_recommendation(result, each) for each in recommendations if each]
@@ -29,7 +29,7 @@ def list_recommendations(result: ResultData) -> list[RecommendationView]:
 def describe_recommendation(
     result: ResultData, recommendation: Recommendation
 ) -> RecommendationView:
-    """Word one of a result's recommendations."""
+    """Describe a recommended change and its simulated effects, for display in a report."""
     notes = [render(note) for note in recommendation.notes]
     if recommendation.duration_s is not None:
         duration = format_duration(recommendation.duration_s)

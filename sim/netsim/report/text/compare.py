@@ -93,7 +93,7 @@ def render_comparison_markdown(comparison: ComparisonData) -> str:
 
 
 def describe_header(comparison: ComparisonData) -> str:
-    """Name both sides and count their runs."""
+    """Return the header line of a comparison, which names both scenarios and their run counts."""
     runs_a, runs_b = comparison.runs
     runs = (
         f"{format_count(runs_a, 'run')} each" if runs_a == runs_b else f"{runs_a} and {runs_b} runs"

@@ -20,7 +20,10 @@ class FormattedTable(NamedTuple):
     rows: list[tuple[str, ...]]
 
     def format(self, right: Collection[int] = ()) -> str:
-        """Align the table, with the given columns to the right. Without rows, return ""."""
+        """Return the table as aligned text, or an empty string if it has no rows.
+
+        `right` holds the indexes of the right-aligned columns.
+        """
         return format_table([self.columns, *self.rows], right) if self.rows else ""
 
 

@@ -119,7 +119,7 @@ def _compare_to_now(plan: PlanData) -> str:
 
 
 def list_facts(plan: PlanData) -> Iterator[tuple[str, str, str]]:
-    """Yield the label, value and detail of each known part of the answer."""
+    """Yield a (label, value, detail) row for each key figure of a capacity plan."""
     summary, is_load = plan.summary, plan.question.max_load is not None
     if summary.current is not None:
         yield (
@@ -156,7 +156,7 @@ def list_facts(plan: PlanData) -> Iterator[tuple[str, str, str]]:
 
 
 def build_table(plan: PlanData) -> FormattedTable:
-    """Tabulate the points that the search evaluated."""
+    """Build a table of the loads or node counts that the capacity search simulated."""
     rows: list[tuple[str, ...]] = [
         (
             format_amount(plan, point.at),
@@ -172,7 +172,10 @@ def build_table(plan: PlanData) -> FormattedTable:
 
 
 def _explain_point(plan: PlanData, point: PlanPoint) -> tuple[str, str]:
-    """Return the reason for a point's status or its worst threshold, and the measured value."""
+    """Explain why one simulated load or node count passed or failed.
+
+    Returns the reason or the worst threshold, and the measured value.
+    """
     threshold = point.worst_threshold
     if point.reason is not None:
         return replace_node_names(

@@ -142,7 +142,7 @@ def build_sections(result: ResultData, view: RunView, *, verbose: bool) -> list[
 
 
 def _is_unremarkable(workload: WorkloadMetrics) -> bool:
-    """Return whether all requests succeeded and there are no routes to list."""
+    """Return whether a workload needs no table: no request failed and it has no URL routes."""
     return not (workload.failed or _has_unfinished(workload) or len(workload.routes) > 1)
 
 
@@ -181,7 +181,10 @@ def _list_capacity(view: RunView, workload: WorkloadMetrics | None) -> Iterator[
 
 
 def _list_workloads(result: ResultData, limit: int | None) -> Iterator[Block]:
-    """Yield tables of requests and transfers. Request rates count by start, so that they add up."""
+    """Yield the tables of request workloads and bulk transfers.
+
+    Requests are counted when they start, so that the successful and failed rates add up.
+    """
     measured_s = result.manifest.runs * result.setup.duration_s
     requests: list[tuple[str, WorkloadMetrics]] = []
     transfers = []
@@ -265,7 +268,7 @@ def _build_events_section(events: EventsView, limit: int | None) -> TextSection:
 
 
 def _explain_missing_node_failure(result: ResultData) -> Iterator[Block]:
-    """Yield why a run with a capacity search has no simulated node failure."""
+    """Yield a sentence that explains why the automatic node failure test was not simulated."""
     if result.summary.capacity is None:
         return
     if sum(group.count for group in result.setup.nodes) == 1:
@@ -289,7 +292,10 @@ def _list_milestones(result: ResultData, limit: int | None) -> Iterator[Block]:
 
 
 def _format_milestone(time_s: SampledEstimate) -> str:
-    """Format a mean time with its range, and the number of runs if not all of them reached it."""
+    """Format the mean time to a recovery step, with its range across the runs.
+
+    If only some runs reached the step, their number is included.
+    """
     reached = [sample for sample in time_s.samples if sample is not None]
     text = format_seconds(time_s.value)
     if len(ends := dict.fromkeys(map(format_seconds, sorted(reached)))) > 1:
@@ -320,7 +326,10 @@ def _list_recommendations(view: RunView, summary: Summary, *, verbose: bool) -> 
 
 
 def _list_findings(findings: Sequence[FindingRow], *, verbose: bool) -> Iterator[Block]:
-    """Yield all findings or, without `verbose`, the first of each of the most important kinds."""
+    """Yield the problems and warnings to print for a run.
+
+    Without `verbose`, only the most important kinds are included, with one finding of each.
+    """
     first_by_code = {row.code: row for row in reversed(findings) if row.is_prominent}
     shown = [row for row in findings if verbose or first_by_code.get(row.code) is row]
     shown = shown[: None if verbose else MAX_FINDINGS]

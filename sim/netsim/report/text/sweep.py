@@ -59,7 +59,7 @@ def format_metric(metric: str, value: float | None) -> str:
 
 
 def describe_header(sweep: SweepData) -> str:
-    """Name the scenario and count the points."""
+    """Return the header line of a sweep, with the scenario's name and the number of points."""
     cached = sum(point.cached for point in sweep.points)
     details = f"{sweep.design} design" + (f", {cached} from the cache" if cached else "")
     return f"{sweep.scenario}: {format_count(len(sweep.points), 'point')} ({details})"

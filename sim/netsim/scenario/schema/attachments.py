@@ -57,7 +57,10 @@ def get_aliases(attachment: str) -> tuple[str, ...]:
 
 
 def get_gateway_priority(attachment: str) -> int:
-    """Return the `gw_priority` of an attachment. The highest provides the default route."""
+    """Return the `gw_priority` option of a container's attachment to a network.
+
+    The network with the highest priority provides the container's default gateway.
+    """
     return getattr(attachment, "gw_priority", 0)
 
 

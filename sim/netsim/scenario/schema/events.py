@@ -37,7 +37,7 @@ class ScheduledEvent(SchemaModel):
 
     @classmethod
     def expand_short_form(cls, value: Any) -> Any:
-        """Reject a mapping that does not have exactly one verb with a value."""
+        """Check that an event has exactly one action key, such as `crash`, with a value."""
         if not isinstance(value, dict):
             raise schema_error("WRONG_TYPE", expected=f"a mapping such as {cls.example}")
         given = [verb for verb in cls.verbs if verb in value]

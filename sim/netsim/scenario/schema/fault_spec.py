@@ -153,12 +153,12 @@ class FaultSpec(ScheduledEvent):
 
     @property
     def kind(self) -> FaultKind:
-        """The entry of `FAULT_KINDS` for this fault."""
+        """The properties that all faults of this type, such as `crash`, have in common."""
         return FAULT_KINDS[self.verb]
 
     @property
     def target(self) -> Any:
-        """The value of the key that selects the fault, such as `"worker-3"`."""
+        """What the fault applies to, such as `"worker-3"` for `crash: worker-3`."""
         return getattr(self, self.verb)
 
     @property
@@ -168,5 +168,8 @@ class FaultSpec(ScheduledEvent):
 
     @property
     def down_target(self) -> str | None:
-        """The target if its nodes are down for the duration of the fault, otherwise None."""
+        """The name of the nodes that this fault takes down, or None if it takes none down.
+
+        A crash, a killed Docker daemon and the loss of a node's whole link take nodes down.
+        """
         return self.crash or self.kill_daemon or (self.link_down if self.cable is None else None)

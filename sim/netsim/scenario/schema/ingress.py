@@ -137,7 +137,7 @@ class VrrpSpec(SchemaModel):
         return self.priorities.get(node, DEFAULT_PRIORITY)
 
     def get_healthy_priority(self, node: str) -> int:
-        """Return the effective priority of the named node while all scripts are healthy."""
+        """Return a node's VRRP priority, including the weights of passing track scripts."""
         base = self.priority(node)
         if base == VRRP_OWNER_PRIORITY:
             return base
@@ -171,5 +171,8 @@ class LoadBalancerSpec(SchemaModel):
 
     @property
     def effective_algorithm(self) -> str:
-        """The algorithm in effect. With VRRP it is "first", as only the VIP's holder is used."""
+        """The load balancing algorithm that is actually used.
+
+        With VRRP this is always "first", because only the node that holds the VIP gets traffic.
+        """
         return self.algorithm if self.vrrp is None else "first"

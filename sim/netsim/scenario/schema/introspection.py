@@ -9,7 +9,10 @@ from netsim.scenario.schema.types import SchemaModel, WrittenAs
 
 
 def list_keys_at(path: PathTuple) -> list[str] | None:
-    """Return the valid keys at a path, or None if the keys are free names or it is no mapping."""
+    """Return the keys that the scenario schema allows in the mapping at a key path.
+
+    Returns None if the value there is not a mapping, or if users choose its keys freely.
+    """
     model = find_model_at(path)
     return None if model is None else list(model.get_fields_by_key())
 
@@ -41,7 +44,7 @@ def find_model_at(path: PathTuple) -> type[SchemaModel] | None:
 def _find_inner_model(
     annotation: Any, metadata: Sequence[Any]
 ) -> tuple[type[SchemaModel] | None, int]:
-    """Return the model inside a type annotation, and how many dicts or tuples enclose it."""
+    """Return the Pydantic model in a type annotation, and its nesting depth in dicts or tuples."""
     for item in metadata:
         if isinstance(item, WrittenAs):
             return item.form, 0

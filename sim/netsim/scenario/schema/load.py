@@ -147,7 +147,7 @@ class ArrivalsForm(InputForm):
         return value
 
     def resolve(self) -> ArrivalRate:
-        """Return the arrival process that the one given key describes."""
+        """Convert the `poisson`, `constant` or `lognormal` setting to an `ArrivalRate`."""
         if self.lognormal is not None:
             return ArrivalRate("lognormal", self.lognormal.rate, self.lognormal.cv)
         for kind, points in (("poisson", self.poisson), ("constant", self.constant)):
@@ -240,7 +240,7 @@ class WorkloadSpec(SchemaModel):
 
     @classmethod
     def expand_short_form(cls, value: Any) -> Any:
-        """Split the route off `to`."""
+        """Expand `to: web:8080/search` to separate `to` and `route` keys."""
         return split_route(value)
 
     @property

@@ -183,7 +183,7 @@ class Scenario(SchemaModel):
 
     @property
     def findings(self) -> tuple[Finding, ...]:
-        """The findings in the scenario's stack files."""
+        """The problems that were found in the Docker stack files that the scenario includes."""
         return self._findings
 
     @property
@@ -232,7 +232,11 @@ class Scenario(SchemaModel):
 
     @property
     def _can_run_out_of_memory(self) -> bool:
-        """False if memory use is constant, within limits, and all of it fits the smallest node."""
+        """Whether a task could be killed for lack of memory during the run.
+
+        This is ruled out only if memory use is constant and within each task's limit, and all tasks
+        together fit on the smallest node.
+        """
         total_bytes = 0
         for spec in self.endpoints.values():
             limit_bytes = spec.resources.limits.memory or math.inf
@@ -294,7 +298,7 @@ class Scenario(SchemaModel):
         return list(dict.fromkeys(value for value in values if value is not None))
 
     def list_store_nodes(self) -> list[str]:
-        """Return the names of the nodes that run `cluster_store`; none in swarm mode."""
+        """Return the nodes that run the external key-value store (`cluster_store`), if any."""
         names = self.node_names()
         patterns = () if self.cluster_store is None else self.cluster_store.nodes
         matches = (name for pattern in patterns for name in fnmatch.filter(names, pattern))

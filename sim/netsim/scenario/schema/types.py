@@ -357,7 +357,7 @@ class InputForm(SchemaModel):
     """Base class of YAML notations that are converted to a simpler value after validation."""
 
     def resolve(self) -> Any:
-        """Return the value that the scenario stores."""
+        """Convert this validated YAML notation to the simpler value that a `Scenario` holds."""
         raise NotImplementedError
 
 

@@ -107,7 +107,7 @@ class DistributionForm(InputForm):
         return {"constant": value}
 
     def resolve(self) -> Distribution:
-        """Return the distribution that the one given key describes."""
+        """Convert the one setting that is given, such as `lognormal`, to a `Distribution`."""
         if self.exponential is not None:
             return Distribution("exponential", self.exponential.mean, 1.0)
         if self.lognormal is not None:
@@ -163,7 +163,7 @@ class PoolForm(InputForm):
         return value
 
     def resolve(self) -> "ConnectionPolicy":
-        """Return the policy. Connections are reused only if `pool` is given."""
+        """Convert the settings to a `ConnectionPolicy`. Connections are reused if `pool` is set."""
         kind = "pool" if "pool" in self.model_fields_set else "new"
         requests = self.requests if kind == "pool" else 1
         return ConnectionPolicy(kind, self.pool, requests, self.idle, self.tls, self.congestion)
@@ -369,7 +369,7 @@ class CallSpec(SchemaModel):
 
     @classmethod
     def expand_short_form(cls, value: Any) -> Any:
-        """Split off the route, or give a publishing call its defaults."""
+        """Expand `to: web/search` to `to` and `route`, or add the defaults of a `publish` call."""
         if not isinstance(value, dict) or "publish" not in value:
             return split_route(value)
         if "to" in value or "route" in value:

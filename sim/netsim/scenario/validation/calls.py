@@ -78,7 +78,10 @@ def _check_call(collector: ProblemCollector, path: PathTuple, caller: str, call:
 
 
 def check_port_number(collector: ProblemCollector, path: PathTuple, port: str) -> bool:
-    """Report the port of a target unless it is valid. Return whether it is valid."""
+    """Report a problem if the port in a target such as `web:80` is invalid.
+
+    Returns whether the port is valid.
+    """
     if re.fullmatch("[0-9]{1,9}", port) and 0 < int(port) < 65536:
         return True
     collector.report_mismatch(path, "BAD_VALUE", "a port from 1 to 65535 after the colon", port)
@@ -88,7 +91,7 @@ def check_port_number(collector: ProblemCollector, path: PathTuple, port: str) -
 def check_route(
     collector: ProblemCollector, path: PathTuple, target: str, route: str | None
 ) -> None:
-    """Report the route of the call or workload at `path` if the target does not have it."""
+    """Report a problem if a call or workload requests a URL route that its target lacks."""
     routes = getattr(collector.scenario.services.get(target), "routes", {})
     if route is not None and route not in routes:
         help = (
@@ -128,7 +131,10 @@ def _build_await_graph(scenario: Scenario) -> _AwaitGraph:
 
 
 def _check_cycles_die_out(collector: ProblemCollector, graph: _AwaitGraph) -> None:
-    """Report a cycle of optional calls in which the expected number of requests does not shrink."""
+    """Report cycles of probabilistic calls that would generate requests without end.
+
+    A cycle is valid only if the expected number of requests shrinks with each round.
+    """
     requests = dict.fromkeys(graph, 1.0)
     for _ in range(MAX_CALL_DEPTH + 1):
         if not requests or sum(requests.values()) >= 1 / NEGLIGIBLE_REQUESTS:
@@ -147,7 +153,10 @@ def _check_cycles_die_out(collector: ProblemCollector, graph: _AwaitGraph) -> No
 
 
 def _iter_certain_cycles(graph: _AwaitGraph) -> Iterator[tuple[list[str], PathTuple]]:
-    """Yield each cycle of calls that are always made, with the path of the call that closes it."""
+    """Yield each cycle in the call graph whose calls are all made with probability 1.
+
+    Each cycle comes with the key path of its last call.
+    """
     finished: set[HandlerKey] = set()
     for root in graph:
         # The current branch of a depth-first search, with the edges left to follow at each step.

@@ -26,7 +26,7 @@ class NetworkFacts(Protocol):
         """Return whether endpoints on the network can reach each other by name."""
 
     def is_exposed(self, network: str) -> bool:
-        """Return whether external clients reach endpoints on it without a published port."""
+        """Return whether external clients can reach the network without a published port."""
 
 
 #: Creates the driver checks for a collector. The `network` package provides the implementation.

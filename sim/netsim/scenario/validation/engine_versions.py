@@ -7,7 +7,10 @@ from netsim.scenario.validation.collector import ProblemCollector
 
 
 def check_engine_versions(collector: ProblemCollector) -> None:
-    """Report features that are too new or too old. The driver checks cover those of networks."""
+    """Report features that the scenario's Docker Engine version does not support.
+
+    Network features are checked separately, by the network drivers.
+    """
     scenario = collector.scenario
     releases = {group: scenario.release(group) for group in scenario.nodes}
     too_old = [name for name in releases.values() if not get_engine_value("start_interval", name)]

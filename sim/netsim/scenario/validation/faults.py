@@ -46,7 +46,7 @@ def check_fault(collector: ProblemCollector, path: PathTuple, fault: FaultSpec) 
 
 
 def _check_bond_link(collector: ProblemCollector, path: PathTuple, target: str, cable: int) -> None:
-    """Check that a node which `target` can select has a bond with at least `cable` links."""
+    """Check that a fault on one cable targets a node with at least `cable` bonded NIC links."""
     groups = collector.scenario.nodes
     group = target.rpartition("-")[0]
     specs = [groups[group]] if group in groups else groups.values()
@@ -81,7 +81,10 @@ def _check_partition(
 
 
 def _check_switch(collector: ProblemCollector, path: PathTuple, fault: FaultSpec) -> None:
-    """Accept `true`, the name of a rack, or `switch` if a single switch connects all nodes."""
+    """Check that the target of a `switch_down` fault names an existing switch.
+
+    Valid targets are `true`, the name of a rack, or `switch` if one switch connects all nodes.
+    """
     fabric, rack = collector.scenario.fabric, fault.target
     leaf_spine = fabric.leaf_spine
     racks = [] if leaf_spine is None else collector.scenario.list_label_values(leaf_spine.label)

@@ -78,7 +78,11 @@ def _check_key_combination(
 
 
 def _resolve_name(collector: ProblemCollector, path: PathTuple, name: str) -> str | None:
-    """Return `name`, or the service if it names a task. Report it and return None if unknown."""
+    """Check the name of a workload's source or target, and return what the name refers to.
+
+    A task name such as `web.2` resolves to its service. An unknown name is reported as a problem,
+    and the result is None.
+    """
     scenario = collector.scenario
     names, nodes = ["outside", *scenario.endpoints], scenario.node_names()
     if name in names or name in nodes:

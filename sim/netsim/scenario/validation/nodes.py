@@ -13,7 +13,7 @@ MAX_NODES = 20_000
 
 
 def check_infrastructure(collector: ProblemCollector) -> None:
-    """Report the problems of the nodes and of the hardware and services that they share."""
+    """Report problems in a scenario's node groups, hypervisors and other infrastructure."""
     scenario = collector.scenario
     if scenario.services and all(group.role != "manager" for group in scenario.nodes.values()):
         text, help = "services need a swarm manager", "set role: manager on a node group"
@@ -77,7 +77,10 @@ def _check_node_groups(collector: ProblemCollector) -> None:
 
 
 def _check_cluster_store(collector: ProblemCollector, store: ClusterStore) -> None:
-    """Reject swarm features, as `docker swarm init` and `join` do if a cluster store is set."""
+    """Report swarm mode features in a scenario that uses an external key-value store.
+
+    Docker refuses `docker swarm init` and `docker swarm join` if a cluster store is set.
+    """
     scenario, names = collector.scenario, collector.scenario.node_names()
 
     def report_swarm_feature(feature: str, *path: str | int, of_key: bool = True) -> None:

@@ -29,7 +29,10 @@ MAX_ATTEMPTS = 3
 
 
 def build_partial_scenario(tree: YamlNode) -> Scenario | None:
-    """Return the scenario without its invalid values, or None if names could depend on them."""
+    """Build a scenario without the invalid values, so that its references can still be checked.
+
+    Returns None if dropping a value could make valid service, node or network names look unknown.
+    """
     data = tree.to_python()
     for _ in range(MAX_ATTEMPTS):
         try:
@@ -42,7 +45,10 @@ def build_partial_scenario(tree: YamlNode) -> Scenario | None:
 
 
 def _try_drop(data: Any, path: PathTuple) -> bool:
-    """Remove a value from the data. Return False if that could change which names exist."""
+    """Try to remove the invalid value at a key path from raw scenario data.
+
+    Returns False, and keeps the value, if it could define a name that other settings refer to.
+    """
     while path and isinstance(path[-1], int):  # Drop the whole list, so that no index shifts.
         path = path[:-1]
     if len(path) < 3 or _NAMING_KEYS.intersection(path[2:]):

@@ -68,7 +68,10 @@ def check_task_target(
 
 
 def _check_service_or_task(collector: ProblemCollector, path: PathTuple, target: str) -> str | None:
-    """Return the service that a target names, if any. Report a slot that can never exist."""
+    """Return the service that a target such as `web` or `web.3` refers to, if there is one.
+
+    Reports a problem if the service can never have a task with that number.
+    """
     scenario = collector.scenario
     match = TASK_NAME.fullmatch(target)
     if match is None or match[1] not in scenario.services:

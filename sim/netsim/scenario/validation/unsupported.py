@@ -109,7 +109,7 @@ def _iter_static_key_updates(scenario: Scenario) -> Iterator[UnsupportedFeature]
 
 
 def _iter_traffic(scenario: Scenario) -> Iterator[tuple[PathTuple, str, str]]:
-    """Yield the path of the target, the source and the target name of every call and workload."""
+    """Yield (key path, source, target name) for every call and workload in a scenario."""
     clients = [
         ((*scenario.get_endpoint_path(name), *path), name, call.to)
         for name, spec in scenario.endpoints.items()

@@ -73,7 +73,10 @@ def _check_thresholds(collector: ProblemCollector) -> None:
 
 
 def _locate_in_threshold(tree: YamlNode, index: int, error: ThresholdError) -> Problem:
-    """Create a problem that points into the threshold's text, unless that spans several lines."""
+    """Convert a threshold's syntax error to a `Problem` with a position in the scenario file.
+
+    The position is the column of the error, unless the threshold spans several lines.
+    """
     path: PathTuple = ("thresholds", index)
     offset = error.column - 1
     if tree.find((*path, "baseline")) is not None:  # YAML reads "baseline: +5%" as a mapping.
