@@ -12,21 +12,21 @@ from netsim.analysis.run import run
 from netsim.analysis.verify import VerificationData, VerifiedMetric, verify
 from netsim.core.errors import ResultError
 from netsim.importers.live.importer import import_swarm
-from netsim.importers.live.recording import Recording, read_recording
+from netsim.importers.live.recording import SwarmRecording, read_recording
 from tests.helpers import REPO_ROOT
 
 
 @pytest.fixture(scope="module")
-def recording() -> Recording:
+def recording() -> SwarmRecording:
     return read_recording(REPO_ROOT / "tests" / "data" / "lab" / "forecasts" / "forum")
 
 
 @pytest.fixture(scope="module")
-def imported_yaml(recording: Recording) -> str:
+def imported_yaml(recording: SwarmRecording) -> str:
     return import_swarm(recording.swarm, traffic=recording.traffic).to_yaml()[0]
 
 
-def verify_yaml(text: str, recording: Recording, tolerance: float) -> VerificationData:
+def verify_yaml(text: str, recording: SwarmRecording, tolerance: float) -> VerificationData:
     return verify(loads(text), recording, "forum", tolerance, partial(run, runs=6, advice="none"))
 
 
@@ -34,7 +34,9 @@ def index_rows(verification: VerificationData) -> dict[str, VerifiedMetric]:
     return {row.metric: row for row in verification.rows}
 
 
-def test_imported_scenario_matches_its_recording(imported_yaml: str, recording: Recording) -> None:
+def test_imported_scenario_matches_its_recording(
+    imported_yaml: str, recording: SwarmRecording
+) -> None:
     verification = verify_yaml(imported_yaml, recording, 0.5)
 
     rows = index_rows(verification)
@@ -45,7 +47,7 @@ def test_imported_scenario_matches_its_recording(imported_yaml: str, recording: 
 
 
 def test_mismatches_are_traced_to_a_wrong_assumption(
-    imported_yaml: str, recording: Recording
+    imported_yaml: str, recording: SwarmRecording
 ) -> None:
     """The CPU time of `posts` is tripled. Its true value is within the assumption's range."""
     text = re.sub(
@@ -64,6 +66,6 @@ def test_mismatches_are_traced_to_a_wrong_assumption(
     assert rows["people"].explanation is None
 
 
-def test_unrelated_scenario_is_rejected(recording: Recording) -> None:
+def test_unrelated_scenario_is_rejected(recording: SwarmRecording) -> None:
     with pytest.raises(ResultError):
         verify_yaml("netsim: 1\nduration: 1s\nnodes: {x: {role: manager}}\n", recording, 0.2)

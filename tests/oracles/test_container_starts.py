@@ -12,7 +12,7 @@ import pytest
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.network.model.swarm_constants import load_swarm_constants
-from netsim.scenario.engine_versions import get_engine_value
+from netsim.scenario.engine_versions import get_engine_behavior_value
 from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
 from netsim.simulation.dataplane.engine import DataPlane
 from tests.helpers import REPO_ROOT
@@ -83,6 +83,6 @@ def test_cpu_time_of_container_start_matches_independent_measurement() -> None:
     rows = json.loads((REPO_ROOT / "tests/data/lab/starts.json").read_text(encoding="utf-8"))[
         "rows"
     ]
-    assert get_engine_value("start_work_s", "20.10") == pytest.approx(
+    assert get_engine_behavior_value("start_work_s", "20.10") == pytest.approx(
         np.mean([row["start_core_s"] for row in rows]), rel=0.15
     )

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from netsim.analysis.loading import loads
-from netsim.scenario.call_graph import count_requests_by_endpoint, resolve_endpoint
+from netsim.scenario.call_graph import count_requests_by_endpoint, resolve_target_to_endpoint
 
 TEXT = """
 netsim: 1
@@ -39,7 +39,7 @@ load:
     ],
 )
 def test_target_resolves_to_endpoint(target: str, endpoint: str) -> None:
-    assert resolve_endpoint(loads(TEXT), target) == endpoint
+    assert resolve_target_to_endpoint(loads(TEXT), target) == endpoint
 
 
 @pytest.mark.parametrize(

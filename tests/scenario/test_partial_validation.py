@@ -9,7 +9,7 @@ import yaml
 
 from netsim.analysis.loading import loads
 from netsim.scenario import ScenarioError
-from netsim.scenario.validation.partial import UNKNOWN_NAME_CODES
+from netsim.scenario.validation.partial import UNKNOWN_NAME_ERROR_CODES
 from tests.scenario.helpers import (
     SHIPPED_SCENARIOS,
     collect_codes_and_paths,
@@ -28,7 +28,7 @@ def test_one_invalid_value_does_not_make_valid_names_unknown() -> None:
             except ScenarioError as error:
                 rejected_count += 1
                 codes = [problem.code for problem in error.problems]
-                assert len(codes) == 1 or UNKNOWN_NAME_CODES.isdisjoint(codes), (file, path)
+                assert len(codes) == 1 or UNKNOWN_NAME_ERROR_CODES.isdisjoint(codes), (file, path)
     assert rejected_count > 4 * len(SHIPPED_SCENARIOS)
 
 

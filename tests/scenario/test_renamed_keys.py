@@ -10,7 +10,7 @@ import pytest
 
 from netsim.analysis.loading import loads
 from netsim.scenario import Scenario, ScenarioError
-from netsim.scenario.renamed_keys import RENAMED_KEYS, translate_key_path
+from netsim.scenario.renamed_keys import RENAMED_KEYS, rename_deprecated_keys_in_path
 from netsim.scenario.thresholds import parse_threshold
 
 OLD_TEXT = (Path(__file__).parent / "old_spellings.yaml").read_text(encoding="utf-8")
@@ -81,5 +81,8 @@ def test_bad_value_of_old_key_keeps_its_position() -> None:
 
 
 def test_translate_key_path_translates_keys_but_not_names() -> None:
-    assert translate_key_path("load.arrivals.arrivals") == "load.arrivals.rate"
-    assert translate_key_path("services.a.calls[1].request") == "services.a.calls[1].request_size"
+    assert rename_deprecated_keys_in_path("load.arrivals.arrivals") == "load.arrivals.rate"
+    assert (
+        rename_deprecated_keys_in_path("services.a.calls[1].request")
+        == "services.a.calls[1].request_size"
+    )

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from netsim.scenario.thresholds import ThresholdError, parse_threshold
+from netsim.scenario.thresholds import ThresholdSyntaxError, parse_threshold
 
 WORKLOADS, NODES = ["users", "backup"], ["worker-1", "manager-1"]
 
@@ -70,7 +70,7 @@ def test_threshold_is_parsed_into_its_metric_and_a_limit_in_base_units(
     ],
 )
 def test_syntax_error_points_to_the_offending_column(text: str, column: int) -> None:
-    with pytest.raises(ThresholdError) as caught:
+    with pytest.raises(ThresholdSyntaxError) as caught:
         parse_threshold(text, WORKLOADS, NODES)
 
     assert caught.value.column == column

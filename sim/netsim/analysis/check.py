@@ -12,7 +12,7 @@ from netsim.analysis.result_base import AnalysisModel, get_hostnames
 from netsim.core.messages import Message
 from netsim.network.build import build_model
 from netsim.network.limits import Limit, check_limits
-from netsim.scenario.findings import WILL_NOT_DEPLOY, Finding
+from netsim.scenario.findings import FINDING_WILL_NOT_DEPLOY, Finding
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import Problem, ScenarioError
 from netsim.scenario.schema.root import Scenario
@@ -51,7 +51,9 @@ class CheckData(AnalysisModel):
     @property
     def valid(self) -> bool:
         """Whether the scenario loads and `docker stack deploy` accepts its stack files."""
-        return not self.problems and all(item.code != WILL_NOT_DEPLOY for item in self.findings)
+        return not self.problems and all(
+            item.code != FINDING_WILL_NOT_DEPLOY for item in self.findings
+        )
 
     @property
     def exceeded(self) -> list[Limit]:

@@ -15,7 +15,7 @@ from netsim.scenario.loader import IncludedStack, parse_scenario
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import Problem
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.validation.file_kind import reject_foreign_file
+from netsim.scenario.validation.file_kind import reject_non_scenario_file
 from netsim.scenario.yaml_tree import YamlNode, read_text
 
 _SERVICES_KEY = re.compile(r"^[\"']?services[\"']?\s*:", re.MULTILINE)
@@ -57,7 +57,7 @@ def load(
 
             text, name = generate_scenario_yaml(file), f"scenario generated from {file}"
         else:
-            reject_foreign_file(text, file)
+            reject_non_scenario_file(text, file)
     return loads(text, name, overrides, source=file)
 
 
@@ -93,6 +93,6 @@ def _include_stack(
     """Merge stack files into the tree. Return None if there are neither these nor assumptions."""
     if tree.get_child("stack") is None and "# assumed " not in text and "# guess " not in text:
         return None
-    from netsim.importers.stack.include import include_stack
+    from netsim.importers.stack.include import merge_stack_into_scenario
 
-    return include_stack(tree, text, source, problems)
+    return merge_stack_into_scenario(tree, text, source, problems)

@@ -19,10 +19,10 @@ from netsim.core.stats.intervals import Estimate, RoundedFloat
 from netsim.core.time_units import PS_PER_S
 from netsim.importers.live.as_stack import strip_stack_prefixes
 from netsim.importers.live.costs import compute_recorded_rps, fit_cpu_time
-from netsim.importers.live.recording import Recording
+from netsim.importers.live.recording import SwarmRecording
 from netsim.importers.live.service_times import FITTED_QUANTILES
-from netsim.importers.live.usage import measure_service_usage, measure_usage
-from netsim.importers.stack.assumption_comments import replace_assumptions
+from netsim.importers.live.usage import measure_container_usage, measure_service_usage
+from netsim.importers.stack.assumption_comments import replace_assumed_values
 from netsim.results.result import ResultData
 from netsim.scenario.call_graph import count_requests_by_endpoint
 from netsim.scenario.load_factor import scale_load
@@ -103,7 +103,7 @@ class VerificationData(AnalysisModel):
 
 def verify(
     scenario: Scenario,
-    recording: Recording,
+    recording: SwarmRecording,
     recording_name: str,
     tolerance: float,
     simulate: Callable[[Scenario], ResultData],
@@ -163,7 +163,7 @@ def verify(
 
 
 def _compare_metrics(
-    scenario: Scenario, result: ResultData, recording: Recording
+    scenario: Scenario, result: ResultData, recording: SwarmRecording
 ) -> list[VerifiedMetric]:
     rps_by_service: dict[str, float] = defaultdict(float)
     for name, workload in result.workload_metrics.items():
@@ -176,7 +176,7 @@ def _compare_metrics(
     ]
 
 
-def _estimate_idle_cores(recording: Recording) -> dict[str, float]:
+def _estimate_idle_cores(recording: SwarmRecording) -> dict[str, float]:
     """Estimate the cores that one task uses without requests, by the service's name in Docker."""
     idle_cores = {}
     for service in recording.swarm.services:
@@ -190,7 +190,7 @@ def _compare_cpu_usage(
     scenario: Scenario,
     result: ResultData,
     rps_by_service: Mapping[str, float],
-    recording: Recording,
+    recording: SwarmRecording,
 ) -> Iterator[VerifiedMetric]:
     """Compare the CPU usage that requests cause, by service and then by node.
 
@@ -206,7 +206,7 @@ def _compare_cpu_usage(
             yield _compare_cores(name, predicted, usage.cores - tasks * idle_cores.get(service, 0))
     cores_by_host: dict[str, float] = defaultdict(float)
     for container in swarm.containers:
-        used = measure_usage(container)
+        used = measure_container_usage(container)
         if used is not None and rps_by_service.get(scenario_names.get(container.service, "")):
             cores_by_host[container.host] += used.cores - idle_cores.get(container.service, 0)
     for group, spec in scenario.nodes.items():
@@ -232,7 +232,7 @@ def _compare_cores(
 
 
 def _compare_requests(
-    scenario: Scenario, result: ResultData, recording: Recording
+    scenario: Scenario, result: ResultData, recording: SwarmRecording
 ) -> Iterator[VerifiedMetric]:
     """Compare the throughput of the external workloads and, if there is only one, its latency."""
     traffic = recording.traffic
@@ -322,7 +322,7 @@ def _explain_by_trials(
     uncertain = [assumed for assumed in scenario.assumptions if assumed.low != assumed.high]
     for assumed in uncertain[:MAX_ASSUMPTIONS_TRIED]:
         for value in sorted({assumed.low, assumed.high} - {assumed.value}):
-            trial = replace_assumptions(scenario, {assumed: value})
+            trial = replace_assumed_values(scenario, {assumed: value})
             try:
                 rows = [] if trial is None else compare(trial)
             except ScenarioError:

@@ -13,8 +13,8 @@ from netsim.cli.output import print_result, print_warnings
 def check_scenario(
     file: options.ScenarioArgument,
     *,
-    set_values: options.SetOption = None,
-    add_values: options.AddOption = None,
+    set_values: options.SetOverrideOption = None,
+    add_values: options.AddOverrideOption = None,
     load_factor: options.LoadFactorOption = None,
     out: options.OutFileOption = None,
     output_format: options.FormatOption = OutputFormat.TEXT,

@@ -12,11 +12,11 @@ from netsim.cli import options
 from netsim.cli.ci import write_summary
 from netsim.cli.errors import ExitCode
 from netsim.cli.options import OutputFormat, declare_option
-from netsim.cli.output import prepare_directory, print_result, print_warnings, save_report
+from netsim.cli.output import create_output_directory, print_result, print_warnings, save_report
 from netsim.cli.progress import show_progress
 
 
-class FailOn(StrEnum):
+class FailCondition(StrEnum):
     """The condition under which a comparison exits with code 99."""
 
     NOTHING = "nothing"
@@ -35,21 +35,21 @@ def compare_scenarios(
     ],
     *,
     fail_on: Annotated[
-        FailOn,
+        FailCondition,
         declare_option(
             "--fail-on WHEN",
             'With "regression", exit with code 99 if there is a regression. Default: nothing.',
             "Comparison options",
         ),
-    ] = FailOn.NOTHING,
-    set_values: options.SetOption = None,
-    add_values: options.AddOption = None,
+    ] = FailCondition.NOTHING,
+    set_values: options.SetOverrideOption = None,
+    add_values: options.AddOverrideOption = None,
     runs: options.RunsOption = None,
     seed: options.SeedOption = None,
     engine: options.EngineOption = "auto",
-    jobs: Annotated[int, options.declare_jobs(1)] = 1,
+    jobs: Annotated[int, options.declare_jobs_option(1)] = 1,
     out: Annotated[
-        Path | None, options.declare_out_directory("report.html and comparison.json")
+        Path | None, options.declare_out_directory_option("report.html and comparison.json")
     ] = None,
     summary_file: options.SummaryOption = None,
     output_format: options.FormatOption = OutputFormat.TEXT,
@@ -70,7 +70,7 @@ def compare_scenarios(
     from netsim.report.text.compare import render_comparison_markdown, render_comparison_text
 
     overrides = options.parse_overrides(set_values, add_values)
-    prepare_directory(out)
+    create_output_directory(out)
     with show_progress(quiet=quiet) as progress:
         comparison = compare(
             before,
@@ -79,12 +79,12 @@ def compare_scenarios(
             seed=seed,
             runs=runs,
             engine=engine,
-            execution=options.build_execution(jobs),
+            execution=options.build_execution_settings(jobs),
             progress=progress,
         )
     write_summary(lambda: render_comparison_markdown(comparison), summary_file)
     report_path = save_report(comparison, out)
-    is_gate = fail_on is FailOn.REGRESSION
+    is_gate = fail_on is FailCondition.REGRESSION
     print_warnings(comparison.warnings)
     print_result(
         comparison.to_json,

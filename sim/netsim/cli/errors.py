@@ -13,7 +13,7 @@ from netsim.core.errors import Interrupted, NetsimError
 from netsim.core.formatting import format_count
 
 # These come from a full, broken or read-only disk, so they are not bugs.
-_DISK_ERRORS = (errno.ENOSPC, errno.EDQUOT, errno.EIO, errno.EROFS)
+_DISK_FAILURE_ERRNOS = (errno.ENOSPC, errno.EDQUOT, errno.EIO, errno.EROFS)
 
 
 class ExitCode(IntEnum):
@@ -76,7 +76,7 @@ def report_error(error: BaseException, *, debug: bool = False) -> ExitCode:
     if isinstance(error, NetsimError):
         print_stderr(f"error: {error}")
         return ExitCode.USAGE
-    if isinstance(error, OSError) and error.errno in _DISK_ERRORS:
+    if isinstance(error, OSError) and error.errno in _DISK_FAILURE_ERRNOS:
         print_stderr(f"error: {describe_write_error(error.filename or 'standard output', error)}")
         return ExitCode.USAGE
     first_line = str(error).strip().partition("\n")[0][:200]

@@ -11,7 +11,7 @@ import typer
 
 from netsim.cli import live, options
 from netsim.cli.errors import UsageError
-from netsim.cli.options import SCENARIO_PANEL, OutputFormat, declare_option
+from netsim.cli.options import SCENARIO_HELP_HEADING, OutputFormat, declare_option
 from netsim.cli.output import print_result, write_output
 
 if TYPE_CHECKING:
@@ -33,7 +33,7 @@ def import_scenario(
         declare_option(
             "--nodes NxCPUS",
             "Number of nodes and CPUs per node, such as 3x4. Default: assumed.",
-            SCENARIO_PANEL,
+            SCENARIO_HELP_HEADING,
         ),
     ] = None,
     load: Annotated[
@@ -41,7 +41,7 @@ def import_scenario(
         declare_option(
             "--load RATE",
             "Total request rate, such as 50/s. Default: the rate in --requests, or assumed.",
-            SCENARIO_PANEL,
+            SCENARIO_HELP_HEADING,
         ),
     ] = None,
     env_files: Annotated[
@@ -50,13 +50,13 @@ def import_scenario(
             "--env-file FILE",
             "Read variables for the stack files from this file, in addition to the environment. "
             "Repeatable.",
-            SCENARIO_PANEL,
+            SCENARIO_HELP_HEADING,
         ),
     ] = None,
     is_live: Annotated[
         bool,
         declare_option(
-            "--live", "Measure a running swarm. The swarm is not modified.", live.SWARM_PANEL
+            "--live", "Measure a running swarm. The swarm is not modified.", live.SWARM_HELP_HEADING
         ),
     ] = False,
     hosts: live.HostsOption = None,
@@ -80,7 +80,7 @@ def import_scenario(
     """
     from netsim.core.units import parse_per_second
     from netsim.importers.live.importer import import_swarm
-    from netsim.importers.live.load import apply_traffic
+    from netsim.importers.live.load import apply_traffic_to_workloads
     from netsim.importers.live.recording import read_recording
     from netsim.importers.stack.importer import import_stack
     from netsim.importers.stack.nodes import parse_cluster_size
@@ -121,7 +121,7 @@ def import_scenario(
         peak_rps = load_rps if traffic is None else load_rps or traffic.find_peak_rate()[0] or None
         imported = import_stack(*files, nodes=nodes, load=peak_rps, env_files=env_files or ())
         if traffic is not None:
-            apply_traffic(imported.draft, traffic, load_rps)
+            apply_traffic_to_workloads(imported.draft, traffic, load_rps)
 
     edited = [] if out is None else _write_scenario(imported, out)
     print_result(

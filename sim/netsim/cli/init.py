@@ -10,7 +10,7 @@ import typer
 
 from netsim.cli import options
 from netsim.cli.errors import UsageError
-from netsim.cli.output import explain_write_errors
+from netsim.cli.output import convert_write_errors_to_usage_errors
 
 
 def read_starter_scenario() -> str:
@@ -25,7 +25,9 @@ def create_scenario(
     *,
     out: Annotated[
         Path | None,
-        options.declare_option("-o --out FILE", "Same as the FILE argument.", options.OUTPUT_PANEL),
+        options.declare_option(
+            "-o --out FILE", "Same as the FILE argument.", options.OUTPUT_HELP_HEADING
+        ),
     ] = None,
     quiet: options.QuietOption = False,
 ) -> None:
@@ -39,7 +41,10 @@ def create_scenario(
     file = out or file
     if file.exists():
         raise UsageError(f"{file} already exists; choose another file name")
-    with explain_write_errors(file), file.open("x", encoding="utf-8", newline="\n") as stream:
+    with (
+        convert_write_errors_to_usage_errors(file),
+        file.open("x", encoding="utf-8", newline="\n") as stream,
+    ):
         stream.write(read_starter_scenario())
     if not quiet:
         typer.echo(f"Created {file}. Edit it, then simulate it:\n  netsim run {file} -o out")

@@ -11,16 +11,16 @@ from netsim.cli.options import declare_option, parse_seconds
 from netsim.core.formatting import format_count
 
 if TYPE_CHECKING:
-    from netsim.importers.live.recording import Recording
+    from netsim.importers.live.recording import SwarmRecording
     from netsim.importers.logs.traffic import Traffic
 
-SWARM_PANEL = "Swarm options"
-TRAFFIC_PANEL = "Traffic options"
+SWARM_HELP_HEADING = "Swarm options"
+TRAFFIC_HELP_HEADING = "Traffic options"
 #: With a request source, CPU usage is sampled this often to separate per-request from idle usage.
-USAGE_SAMPLE_COUNT = 20
+CPU_USAGE_SAMPLE_COUNT = 20
 MIN_SAMPLE_INTERVAL_S = 2.0
 #: The default scrape interval of Prometheus. Queries reach back this much further.
-SCRAPE_INTERVAL_S = 60.0
+PROMETHEUS_SCRAPE_INTERVAL_S = 60.0
 
 HostsOption = Annotated[
     list[str] | None,
@@ -29,7 +29,7 @@ HostsOption = Annotated[
         "A Docker daemon to query: a unix://, ssh:// or tcp:// URL, or a context name. Repeat it "
         "for every node, because each daemon reports only its own CPU usage. Default: the daemon "
         "that the docker command uses.",
-        SWARM_PANEL,
+        SWARM_HELP_HEADING,
     ),
 ]
 DurationOption = Annotated[
@@ -37,7 +37,7 @@ DurationOption = Annotated[
     declare_option(
         "--duration DURATION",
         "How long to measure CPU and network usage. Default: 60s.",
-        SWARM_PANEL,
+        SWARM_HELP_HEADING,
     ),
 ]
 PrometheusOption = Annotated[
@@ -45,7 +45,7 @@ PrometheusOption = Annotated[
     declare_option(
         "--prometheus URL",
         "A Prometheus server with cAdvisor metrics, for the nodes that --host does not cover.",
-        SWARM_PANEL,
+        SWARM_HELP_HEADING,
     ),
 ]
 RequestsOption = Annotated[
@@ -55,7 +55,7 @@ RequestsOption = Annotated[
         "Read request rates, sizes and latencies from an access log of the edge proxy, k6 or "
         "Locust output, or a HAR file. With --prometheus, this can also be the name of a counter, "
         "such as traefik_entrypoint_requests_total.",
-        TRAFFIC_PANEL,
+        TRAFFIC_HELP_HEADING,
     ),
 ]
 LogFormatOption = Annotated[
@@ -64,7 +64,7 @@ LogFormatOption = Annotated[
         "--log-format PROGRAM=FORMAT",
         "A custom access log format in the program's own syntax, such as "
         "'nginx=$msec $request_time \"$request\" $status'. Standard formats are detected.",
-        TRAFFIC_PANEL,
+        TRAFFIC_HELP_HEADING,
     ),
 ]
 
@@ -101,19 +101,21 @@ class TrafficSource:
 
 def measure_swarm(
     hosts: list[str] | None, duration: str, source: TrafficSource, *, quiet: bool
-) -> Recording:
+) -> SwarmRecording:
     """Query a running swarm for `duration` and print a warning for anything that is missing.
 
     Raises:
         NetsimError: No manager responds, or the requests cannot be read.
     """
     from netsim.importers.live.docker_client import record_swarm
-    from netsim.importers.live.prometheus import add_from_prometheus
-    from netsim.importers.live.recording import Recording
+    from netsim.importers.live.prometheus import add_prometheus_samples
+    from netsim.importers.live.recording import SwarmRecording
 
     duration_s = parse_seconds("--duration", duration)
-    source.read(5 * SCRAPE_INTERVAL_S, quiet=True)  # An unreadable source fails before the wait.
-    interval_s = max(MIN_SAMPLE_INTERVAL_S, duration_s / USAGE_SAMPLE_COUNT)
+    source.read(
+        5 * PROMETHEUS_SCRAPE_INTERVAL_S, quiet=True
+    )  # An unreadable source fails before the wait.
+    interval_s = max(MIN_SAMPLE_INTERVAL_S, duration_s / CPU_USAGE_SAMPLE_COUNT)
     swarm = record_swarm(
         hosts or (),
         duration_s,
@@ -121,9 +123,11 @@ def measure_swarm(
         on_status=(lambda line: None) if quiet else print_stderr,
     )
     if source.prometheus_url is not None:
-        count = add_from_prometheus(swarm, source.prometheus_url, duration_s)
+        count = add_prometheus_samples(swarm, source.prometheus_url, duration_s)
         if not quiet:
             print_stderr(f"Read the usage of {format_count(count, 'more task')} from Prometheus")
     for problem in swarm.missing:
         print_warning(problem)
-    return Recording(swarm, source.read(duration_s + SCRAPE_INTERVAL_S, quiet=quiet))
+    return SwarmRecording(
+        swarm, source.read(duration_s + PROMETHEUS_SCRAPE_INTERVAL_S, quiet=quiet)
+    )

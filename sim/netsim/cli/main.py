@@ -30,7 +30,7 @@ from netsim.cli.warmup import compile_engine
 from netsim.core.process_pool import GC_THRESHOLDS
 
 # Click does not rewrap a paragraph that starts with \b.
-_EPILOG = """\b
+_HELP_EPILOG = """\b
 Get started:
   netsim run docker-stack.yml   Simulate an existing stack file
   netsim init                   Create an example scenario
@@ -46,7 +46,7 @@ Exit codes:
 
 app = typer.Typer(
     name="netsim",
-    epilog=_EPILOG,
+    epilog=_HELP_EPILOG,
     no_args_is_help=True,
     pretty_exceptions_enable=False,
     rich_markup_mode=None,

@@ -17,13 +17,13 @@ if TYPE_CHECKING:
     from netsim.scenario.overrides import Overrides
 
 # Titles of the option groups in the help.
-SCENARIO_PANEL = "Scenario options"
-SIMULATION_PANEL = "Simulation options"
-OUTPUT_PANEL = "Output options"
+SCENARIO_HELP_HEADING = "Scenario options"
+SIMULATION_HELP_HEADING = "Simulation options"
+OUTPUT_HELP_HEADING = "Output options"
 
 MAX_RUNS = 10_000
-_LOAD_FACTOR = re.compile(r"([0-9]{1,6}(?:\.[0-9]{1,9})?)\s*x?")
-T = TypeVar("T")
+_LOAD_FACTOR_PATTERN = re.compile(r"([0-9]{1,6}(?:\.[0-9]{1,9})?)\s*x?")
+QuantityT = TypeVar("QuantityT")
 
 
 class OutputFormat(StrEnum):
@@ -47,40 +47,42 @@ def declare_option(usage: str, help: str, panel: str | None = None, **settings: 
     return typer.Option(*names, metavar=metavar, help=help, rich_help_panel=panel, **settings)
 
 
-def declare_out_directory(files: str) -> Any:
+def declare_out_directory_option(files: str) -> Any:
     """Declare `--out DIR` for a command that writes the given files."""
-    return declare_option("-o --out DIR", f"Write {files} to this directory.", OUTPUT_PANEL)
+    return declare_option("-o --out DIR", f"Write {files} to this directory.", OUTPUT_HELP_HEADING)
 
 
-def declare_jobs(default: int) -> Any:
+def declare_jobs_option(default: int) -> Any:
     """Declare `--jobs`, whose help states the given default."""
     help = f"Number of parallel processes; 0 uses all CPUs. Default: {default}."
-    return declare_option("--jobs N", help, SIMULATION_PANEL, min=0)
+    return declare_option("--jobs N", help, SIMULATION_HELP_HEADING, min=0)
 
 
 ScenarioArgument = Annotated[
     Path, typer.Argument(metavar="FILE", help="A scenario file or a Docker stack file.")
 ]
-SetOption = Annotated[
+SetOverrideOption = Annotated[
     list[str] | None,
     declare_option(
         "--set PATH=VALUE",
         "Override a scenario value, such as services.web.replicas=20. Repeatable.",
-        SCENARIO_PANEL,
+        SCENARIO_HELP_HEADING,
     ),
 ]
-AddOption = Annotated[
+AddOverrideOption = Annotated[
     list[str] | None,
     declare_option(
         "--add PATH=VALUE",
         "Add a new entry to the scenario, such as networks.backend={}. Repeatable.",
-        SCENARIO_PANEL,
+        SCENARIO_HELP_HEADING,
     ),
 ]
 LoadFactorOption = Annotated[
     str | None,
     declare_option(
-        "--load FACTOR", "Multiply the load of all workloads, such as 3x or 0.5x.", SCENARIO_PANEL
+        "--load FACTOR",
+        "Multiply the load of all workloads, such as 3x or 0.5x.",
+        SCENARIO_HELP_HEADING,
     ),
 ]
 SeedOption = Annotated[
@@ -88,7 +90,7 @@ SeedOption = Annotated[
     declare_option(
         "--seed N",
         "Random seed. Default: the scenario's seed.",
-        SIMULATION_PANEL,
+        SIMULATION_HELP_HEADING,
         min=0,
         max=2**63 - 1,
     ),
@@ -99,7 +101,7 @@ RunsOption = Annotated[
         "--runs N",
         "Number of independent runs. More runs give narrower confidence intervals. "
         "Default: the scenario's setting.",
-        SIMULATION_PANEL,
+        SIMULATION_HELP_HEADING,
         min=1,
         max=MAX_RUNS,
     ),
@@ -110,7 +112,7 @@ EngineOption = Annotated[
         "--engine NAME",
         "Simulation engine: fast (compiled), reference (interpreted, same results), "
         "flow (approximate, bulk transfers only) or auto. Default: auto.",
-        SIMULATION_PANEL,
+        SIMULATION_HELP_HEADING,
     ),
 ]
 DaskOption = Annotated[
@@ -118,24 +120,30 @@ DaskOption = Annotated[
     declare_option(
         "--dask ADDRESS",
         'Simulate on the Dask cluster with this scheduler address. Requires the "dask" extra.',
-        SIMULATION_PANEL,
+        SIMULATION_HELP_HEADING,
     ),
 ]
 OutFileOption = Annotated[
     Path | None,
-    declare_option("-o --out FILE", "Write to this file instead of standard output.", OUTPUT_PANEL),
+    declare_option(
+        "-o --out FILE", "Write to this file instead of standard output.", OUTPUT_HELP_HEADING
+    ),
 ]
 SummaryOption = Annotated[
     Path | None,
-    declare_option("--summary FILE", "Write a Markdown summary to this file.", OUTPUT_PANEL),
+    declare_option("--summary FILE", "Write a Markdown summary to this file.", OUTPUT_HELP_HEADING),
 ]
 FormatOption = Annotated[
     OutputFormat,
-    declare_option("--format FORMAT", "Output format: text or json. Default: text.", OUTPUT_PANEL),
+    declare_option(
+        "--format FORMAT", "Output format: text or json. Default: text.", OUTPUT_HELP_HEADING
+    ),
 ]
-VerboseOption = Annotated[bool, declare_option("-v --verbose", "Show more details.", OUTPUT_PANEL)]
+VerboseOption = Annotated[
+    bool, declare_option("-v --verbose", "Show more details.", OUTPUT_HELP_HEADING)
+]
 QuietOption = Annotated[
-    bool, declare_option("-q --quiet", "Print only errors and warnings.", OUTPUT_PANEL)
+    bool, declare_option("-q --quiet", "Print only errors and warnings.", OUTPUT_HELP_HEADING)
 ]
 
 
@@ -151,7 +159,7 @@ def parse_overrides(
     """
     from netsim.scenario.overrides import Overrides
 
-    factor = _LOAD_FACTOR.fullmatch("1" if load_factor is None else load_factor.strip())
+    factor = _LOAD_FACTOR_PATTERN.fullmatch("1" if load_factor is None else load_factor.strip())
     if factor is None or float(factor[1]) == 0:
         raise UsageError(
             f"invalid --load {load_factor}: expected a factor above zero, such as 3x or 0.5x"
@@ -176,7 +184,7 @@ def _parse_assignments(option: str, assignments: Sequence[str] | None) -> dict[s
     return values
 
 
-def parse_quantity(option: str, text: str, parse: Callable[[str], T]) -> T:
+def parse_quantity(option: str, text: str, parse: Callable[[str], QuantityT]) -> QuantityT:
     """Parse an option's value with a parser from `netsim.core.units`.
 
     Raises:
@@ -198,7 +206,7 @@ def parse_seconds(option: str, text: str) -> float:
     return parse_quantity(option, text, lambda x: parse_duration(x, positive=True)) / PS_PER_S
 
 
-def build_execution(jobs: int, dask_address: str | None = None) -> Execution:
+def build_execution_settings(jobs: int, dask_address: str | None = None) -> Execution:
     """Combine the values of `--jobs` and `--dask`."""
     from netsim.analysis.run import Execution
     from netsim.core.process_pool import count_usable_cores

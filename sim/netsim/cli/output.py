@@ -30,7 +30,7 @@ class SavableResult(Protocol):
 
 
 @contextmanager
-def explain_write_errors(path: Path) -> Iterator[None]:
+def convert_write_errors_to_usage_errors(path: Path) -> Iterator[None]:
     """Convert an `OSError` while writing to `path` into a `UsageError`."""
     try:
         yield
@@ -38,10 +38,10 @@ def explain_write_errors(path: Path) -> Iterator[None]:
         raise UsageError(describe_write_error(path, error)) from None
 
 
-def prepare_directory(directory: Path | None) -> None:
+def create_output_directory(directory: Path | None) -> None:
     """Create the output directory, if any, so that a wrong path fails before a long simulation."""
     if directory is not None:
-        with explain_write_errors(directory):
+        with convert_write_errors_to_usage_errors(directory):
             directory.mkdir(parents=True, exist_ok=True)
             if not os.access(directory, os.W_OK | os.X_OK):
                 raise PermissionError(errno.EACCES, "permission denied")
@@ -53,7 +53,7 @@ def write_output(text: str, file: Path | None) -> None:
     if file is None:
         typer.echo(text, nl=False)
         return
-    with explain_write_errors(file):
+    with convert_write_errors_to_usage_errors(file):
         replace_files({os.fspath(file): text.encode()})
 
 
@@ -69,7 +69,7 @@ def save_report(result: SavableResult, directory: Path | None) -> str | None:
     """Save a result if a directory is given, and return the path of its HTML report."""
     if directory is None:
         return None
-    with explain_write_errors(directory):
+    with convert_write_errors_to_usage_errors(directory):
         return result.save(directory)[-1]
 
 

@@ -11,11 +11,13 @@ import typer
 from netsim.cli import options
 from netsim.cli.errors import ExitCode, UsageError
 from netsim.cli.options import OutputFormat, declare_option
-from netsim.cli.output import prepare_directory, print_result, print_warnings, save_report
+from netsim.cli.output import create_output_directory, print_result, print_warnings, save_report
 from netsim.cli.progress import CompileProgress, show_search_progress
 
-QUESTION_PANEL = "Planning options"
-_GROWTH = re.compile(r"\+?([0-9]{1,4}(?:\.[0-9]{1,6})?)\s*%\s*/\s*(day|week|month|quarter|year)")
+PLANNING_HELP_HEADING = "Planning options"
+_GROWTH_RATE_PATTERN = re.compile(
+    r"\+?([0-9]{1,4}(?:\.[0-9]{1,6})?)\s*%\s*/\s*(day|week|month|quarter|year)"
+)
 _EXIT_CODES = {
     "found": ExitCode.OK,
     "pass": ExitCode.OK,
@@ -31,13 +33,15 @@ def plan_capacity(
     max_load: Annotated[
         str | None,
         declare_option(
-            "--max-load WORKLOAD", "Find the maximum load of this workload.", QUESTION_PANEL
+            "--max-load WORKLOAD", "Find the maximum load of this workload.", PLANNING_HELP_HEADING
         ),
     ] = None,
     min_nodes: Annotated[
         str | None,
         declare_option(
-            "--min-nodes GROUP", "Find the minimum number of nodes in this group.", QUESTION_PANEL
+            "--min-nodes GROUP",
+            "Find the minimum number of nodes in this group.",
+            PLANNING_HELP_HEADING,
         ),
     ] = None,
     n_plus: Annotated[
@@ -46,7 +50,7 @@ def plan_capacity(
             "--n-plus N",
             "Require the thresholds to be met with any N nodes down. Used alone, this checks the "
             "scenario as it is.",
-            QUESTION_PANEL,
+            PLANNING_HELP_HEADING,
             min=0,
             max=10,
         ),
@@ -57,7 +61,7 @@ def plan_capacity(
             "--threshold CONDITION",
             'A condition to meet, such as "p99 < 50ms". Repeatable. Default: the thresholds in '
             "the scenario.",
-            QUESTION_PANEL,
+            PLANNING_HELP_HEADING,
         ),
     ] = None,
     growth: Annotated[
@@ -66,18 +70,18 @@ def plan_capacity(
             "--growth RATE",
             "With --max-load, estimate when a load that grows at this rate, such as 3%/month, "
             "reaches the maximum.",
-            QUESTION_PANEL,
+            PLANNING_HELP_HEADING,
         ),
     ] = None,
-    set_values: options.SetOption = None,
-    add_values: options.AddOption = None,
+    set_values: options.SetOverrideOption = None,
+    add_values: options.AddOverrideOption = None,
     load_factor: options.LoadFactorOption = None,
     tolerance: Annotated[
         str,
         declare_option(
             "--tolerance PERCENT",
             "Search until the maximum load is known within this margin. Default: 2%.",
-            options.SIMULATION_PANEL,
+            options.SIMULATION_HELP_HEADING,
         ),
     ] = "2%",
     max_runs: Annotated[
@@ -85,15 +89,17 @@ def plan_capacity(
         declare_option(
             "--max-runs N",
             "Maximum number of runs for each load or node count. Default: 40.",
-            options.SIMULATION_PANEL,
+            options.SIMULATION_HELP_HEADING,
             min=2,
             max=options.MAX_RUNS,
         ),
     ] = 40,
     seed: options.SeedOption = None,
     engine: options.EngineOption = "auto",
-    jobs: Annotated[int, options.declare_jobs(0)] = 0,
-    out: Annotated[Path | None, options.declare_out_directory("report.html and plan.json")] = None,
+    jobs: Annotated[int, options.declare_jobs_option(0)] = 0,
+    out: Annotated[
+        Path | None, options.declare_out_directory_option("report.html and plan.json")
+    ] = None,
     output_format: options.FormatOption = OutputFormat.TEXT,
     verbose: options.VerboseOption = False,
     quiet: options.QuietOption = False,
@@ -115,7 +121,7 @@ def plan_capacity(
     from netsim.report.text.plan import render_plan_text
 
     margin = options.parse_quantity("--tolerance", tolerance, parse_precision)
-    prepare_directory(out)
+    create_output_directory(out)
     with show_search_progress(margin, quiet=quiet) as on_point:
         result = plan(
             file,
@@ -123,12 +129,12 @@ def plan_capacity(
             min_nodes=min_nodes,
             n_plus=n_plus,
             thresholds=thresholds or (),
-            growth=None if growth is None else _parse_growth(growth),
+            growth=None if growth is None else _parse_growth_rate(growth),
             overrides=options.parse_overrides(set_values, add_values, load_factor),
             search=SearchOptions(
                 tolerance=margin, max_runs=max_runs, seed=seed, engine=engine, on_point=on_point
             ),
-            execution=options.build_execution(jobs),
+            execution=options.build_execution_settings(jobs),
             progress=ProgressCallbacks(on_compile=None if quiet else CompileProgress()),
         )
     report_path = save_report(result, out)
@@ -143,9 +149,9 @@ def plan_capacity(
     raise typer.Exit(ExitCode.INTERRUPTED if is_interrupted else _EXIT_CODES[result.status])
 
 
-def _parse_growth(text: str) -> tuple[float, str]:
+def _parse_growth_rate(text: str) -> tuple[float, str]:
     """Parse `3%/month` to `(0.03, "month")`."""
-    match = _GROWTH.fullmatch(text.strip())
+    match = _GROWTH_RATE_PATTERN.fullmatch(text.strip())
     if match is None or float(match[1]) == 0:
         raise UsageError(
             f"invalid --growth {text}: expected a percentage per day, week, month, quarter or "

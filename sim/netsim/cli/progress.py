@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from netsim.analysis.run import ProgressCallbacks
 
 #: In the estimate of the time left, the forecast weighs as much as this fraction of observed work.
-FORECAST_WEIGHT = 0.1
+INITIAL_TIME_FORECAST_WEIGHT = 0.1
 
 
 def is_interactive() -> bool:
@@ -90,7 +90,9 @@ class TimeLeftEstimator:
         if self._forecast_s is None:
             total_s = elapsed_s / done if done else 0.0
         else:
-            total_s = (elapsed_s + FORECAST_WEIGHT * self._forecast_s) / (done + FORECAST_WEIGHT)
+            total_s = (elapsed_s + INITIAL_TIME_FORECAST_WEIGHT * self._forecast_s) / (
+                done + INITIAL_TIME_FORECAST_WEIGHT
+            )
         remaining_s = (1 - done) * total_s - (self._clock() - self._started_at_s - elapsed_s)
         return remaining_s if remaining_s > 0 else None
 

@@ -9,8 +9,8 @@ import typer
 
 from netsim.cli import live, options
 from netsim.cli.errors import UsageError
-from netsim.cli.options import OUTPUT_PANEL, declare_option
-from netsim.cli.output import explain_write_errors, prepare_directory
+from netsim.cli.options import OUTPUT_HELP_HEADING, declare_option
+from netsim.cli.output import convert_write_errors_to_usage_errors, create_output_directory
 from netsim.core.formatting import format_count
 
 
@@ -26,7 +26,8 @@ def record_swarm(
     requests: live.RequestsOption = None,
     log_format: live.LogFormatOption = None,
     out: Annotated[
-        Path | None, declare_option("-o --out DIR", "Same as the DIR argument.", OUTPUT_PANEL)
+        Path | None,
+        declare_option("-o --out DIR", "Same as the DIR argument.", OUTPUT_HELP_HEADING),
     ] = None,
     anonymize: Annotated[
         bool,
@@ -34,7 +35,7 @@ def record_swarm(
             "--hide-names",
             "Anonymize the names of nodes, services, networks, labels and private images, and "
             "request paths.",
-            OUTPUT_PANEL,
+            OUTPUT_HELP_HEADING,
         ),
     ] = False,
     quiet: options.QuietOption = False,
@@ -48,20 +49,20 @@ def record_swarm(
     Examples:
         netsim record recording --host ssh://manager-1 --host ssh://worker-1 --duration 5m
     """
-    from netsim.importers.live.anonymize import anonymize_routes, anonymize_swarm
-    from netsim.importers.live.recording import Recording
+    from netsim.importers.live.anonymize import anonymize_swarm, anonymize_url_routes
+    from netsim.importers.live.recording import SwarmRecording
     from netsim.results.io import write_texts
 
     directory = out or directory
     if directory is None:
         raise UsageError("no output directory was given; for example, run: netsim record recording")
-    prepare_directory(directory)
+    create_output_directory(directory)
     source = live.TrafficSource(requests, log_format, prometheus_url)
     recording = live.measure_swarm(hosts, duration, source, quiet=quiet)
     if anonymize:
-        traffic = recording.traffic and anonymize_routes(recording.traffic)
-        recording = Recording(anonymize_swarm(recording.swarm), traffic)
-    with explain_write_errors(directory):
+        traffic = recording.traffic and anonymize_url_routes(recording.traffic)
+        recording = SwarmRecording(anonymize_swarm(recording.swarm), traffic)
+    with convert_write_errors_to_usage_errors(directory):
         write_texts(directory, recording.serialize_files())
     if not quiet:
         nodes = format_count(len(recording.swarm.nodes), "node")

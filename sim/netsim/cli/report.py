@@ -9,8 +9,8 @@ import typer
 
 from netsim.cli import options
 from netsim.cli.errors import print_warning
-from netsim.cli.options import OUTPUT_PANEL, declare_option
-from netsim.cli.output import prepare_directory, write_output
+from netsim.cli.options import OUTPUT_HELP_HEADING, declare_option
+from netsim.cli.output import create_output_directory, write_output
 
 
 def regenerate_report(
@@ -23,11 +23,12 @@ def regenerate_report(
         declare_option(
             "-o --out DIR",
             "Write report.html to this directory. Default: the result's directory.",
-            OUTPUT_PANEL,
+            OUTPUT_HELP_HEADING,
         ),
     ] = None,
     open_browser: Annotated[
-        bool, declare_option("--open", "Open the report in the default browser.", OUTPUT_PANEL)
+        bool,
+        declare_option("--open", "Open the report in the default browser.", OUTPUT_HELP_HEADING),
     ] = False,
     quiet: options.QuietOption = False,
 ) -> None:
@@ -43,7 +44,7 @@ def regenerate_report(
 
     result = load_result(source)
     page = (out or (source if source.is_dir() else source.parent)) / REPORT_FILE
-    prepare_directory(page.parent)
+    create_output_directory(page.parent)
     write_output(render_run(result), page)
     if not quiet:
         typer.echo(f"Report: {page}")

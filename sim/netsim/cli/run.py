@@ -10,9 +10,9 @@ import typer
 from netsim.cli import options
 from netsim.cli.ci import write_ci_reports
 from netsim.cli.errors import ExitCode, UsageError, print_stderr, print_warning
-from netsim.cli.options import OUTPUT_PANEL, OutputFormat, declare_option
+from netsim.cli.options import OUTPUT_HELP_HEADING, OutputFormat, declare_option
 from netsim.cli.output import (
-    prepare_directory,
+    create_output_directory,
     print_result,
     print_warnings,
     save_report,
@@ -27,21 +27,27 @@ if TYPE_CHECKING:
     from netsim.results.result import ResultData
     from netsim.scenario.schema.root import Scenario
 
-ANALYSIS_PANEL = "Analysis options"
-PRECISION_PANEL = "Precision options"
-_EXIT_CODES = {"pass": ExitCode.OK, "inconclusive": ExitCode.INCONCLUSIVE, "fail": ExitCode.FAIL}
+ANALYSIS_HELP_HEADING = "Analysis options"
+PRECISION_HELP_HEADING = "Precision options"
+_EXIT_CODE_BY_VERDICT = {
+    "pass": ExitCode.OK,
+    "inconclusive": ExitCode.INCONCLUSIVE,
+    "fail": ExitCode.FAIL,
+}
 
 
 def run_scenario(
     file: options.ScenarioArgument,
     *,
-    set_values: options.SetOption = None,
-    add_values: options.AddOption = None,
+    set_values: options.SetOverrideOption = None,
+    add_values: options.AddOverrideOption = None,
     load_factor: options.LoadFactorOption = None,
     ignore_limits: Annotated[
         bool,
         declare_option(
-            "--ignore-limits", "Simulate even if a hard limit is exceeded.", options.SCENARIO_PANEL
+            "--ignore-limits",
+            "Simulate even if a hard limit is exceeded.",
+            options.SCENARIO_HELP_HEADING,
         ),
     ] = False,
     advice: Annotated[
@@ -50,7 +56,7 @@ def run_scenario(
             "--advice LEVEL",
             "Effort spent on finding the maximum load, the bottleneck and fixes: none, quick or "
             "full. Default: quick.",
-            ANALYSIS_PANEL,
+            ANALYSIS_HELP_HEADING,
         ),
     ] = None,
     baseline: Annotated[
@@ -59,13 +65,13 @@ def run_scenario(
             "--baseline PATH",
             "An earlier result (result.json or its directory) for thresholds that refer to a "
             "baseline.",
-            ANALYSIS_PANEL,
+            ANALYSIS_HELP_HEADING,
         ),
     ] = None,
     runs: options.RunsOption = None,
     seed: options.SeedOption = None,
     engine: options.EngineOption = "auto",
-    jobs: Annotated[int, options.declare_jobs(1)] = 1,
+    jobs: Annotated[int, options.declare_jobs_option(1)] = 1,
     dask: options.DaskOption = None,
     precision: Annotated[
         str | None,
@@ -73,7 +79,7 @@ def run_scenario(
             "--precision PERCENT",
             "Add runs until the 95% confidence intervals of throughput, mean latency and p99 are "
             "within this margin, such as 5%.",
-            PRECISION_PANEL,
+            PRECISION_HELP_HEADING,
         ),
     ] = None,
     max_runs: Annotated[
@@ -81,7 +87,7 @@ def run_scenario(
         declare_option(
             "--max-runs N",
             "Maximum number of runs for --precision. Default: 100.",
-            PRECISION_PANEL,
+            PRECISION_HELP_HEADING,
             min=2,
             max=options.MAX_RUNS,
         ),
@@ -89,11 +95,13 @@ def run_scenario(
     max_time: Annotated[
         str | None,
         declare_option(
-            "--max-time DURATION", "Time budget for --precision, such as 10m.", PRECISION_PANEL
+            "--max-time DURATION",
+            "Time budget for --precision, such as 10m.",
+            PRECISION_HELP_HEADING,
         ),
     ] = None,
     out: Annotated[
-        Path | None, options.declare_out_directory("report.html, result.json and CSV tables")
+        Path | None, options.declare_out_directory_option("report.html, result.json and CSV tables")
     ] = None,
     summary_file: options.SummaryOption = None,
     sarif_file: Annotated[
@@ -101,7 +109,7 @@ def run_scenario(
         declare_option(
             "--sarif FILE",
             "Write failed thresholds and the bottleneck to this file as SARIF 2.1.0.",
-            OUTPUT_PANEL,
+            OUTPUT_HELP_HEADING,
         ),
     ] = None,
     override_file: Annotated[
@@ -109,7 +117,7 @@ def run_scenario(
         declare_option(
             "--write-override FILE",
             "Write the recommendations as an override file for docker stack deploy.",
-            OUTPUT_PANEL,
+            OUTPUT_HELP_HEADING,
         ),
     ] = None,
     output_format: options.FormatOption = OutputFormat.TEXT,
@@ -132,9 +140,9 @@ def run_scenario(
 
     scenario = load(str(file), options.parse_overrides(set_values, add_values, load_factor))
     print_warnings(scenario.warnings)
-    stopping = _parse_stopping(scenario, precision, max_runs, max_time)
+    stopping = _parse_stopping_rule(scenario, precision, max_runs, max_time)
     model = _build_model_within_limits(file, scenario, ignore_limits=ignore_limits)
-    prepare_directory(out)
+    create_output_directory(out)
     with show_progress(quiet=quiet) as progress:
         result = run(
             model,
@@ -144,7 +152,7 @@ def run_scenario(
             advice=advice,
             baseline=baseline,
             stopping=stopping,
-            execution=options.build_execution(jobs, dask),
+            execution=options.build_execution_settings(jobs, dask),
             progress=progress,
         )
     report_path = save_report(result, out)
@@ -158,10 +166,12 @@ def run_scenario(
         output_format,
         quiet=quiet,
     )
-    raise typer.Exit(ExitCode.INTERRUPTED if result.interrupted else _EXIT_CODES[result.status])
+    raise typer.Exit(
+        ExitCode.INTERRUPTED if result.interrupted else _EXIT_CODE_BY_VERDICT[result.status]
+    )
 
 
-def _parse_stopping(
+def _parse_stopping_rule(
     scenario: Scenario, precision: str | None, max_runs: int | None, max_time: str | None
 ) -> Stopping:
     from netsim.analysis.run import Stopping

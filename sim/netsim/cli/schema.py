@@ -10,16 +10,16 @@ from netsim.cli.errors import UsageError
 from netsim.cli.options import declare_option
 from netsim.cli.output import write_output
 
-SCHEMA_PANEL = "Schema options"
+SCHEMA_HELP_HEADING = "Schema options"
 
 
 def print_schema(
     *,
     result: Annotated[
-        bool, declare_option("--result", "Print the schema of result.json.", SCHEMA_PANEL)
+        bool, declare_option("--result", "Print the schema of result.json.", SCHEMA_HELP_HEADING)
     ] = False,
     sweep: Annotated[
-        bool, declare_option("--sweep", "Print the schema of sweep files.", SCHEMA_PANEL)
+        bool, declare_option("--sweep", "Print the schema of sweep files.", SCHEMA_HELP_HEADING)
     ] = False,
     out: options.OutFileOption = None,
 ) -> None:

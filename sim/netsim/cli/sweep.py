@@ -10,10 +10,15 @@ import typer
 from netsim.cli import options
 from netsim.cli.errors import ExitCode, UsageError
 from netsim.cli.options import OutputFormat, declare_option
-from netsim.cli.output import explain_write_errors, prepare_directory, print_result, print_warnings
+from netsim.cli.output import (
+    convert_write_errors_to_usage_errors,
+    create_output_directory,
+    print_result,
+    print_warnings,
+)
 from netsim.cli.progress import show_progress
 
-SENSITIVITY_PANEL = "Sensitivity options"
+SENSITIVITY_HELP_HEADING = "Sensitivity options"
 
 
 def run_sweep(
@@ -24,17 +29,17 @@ def run_sweep(
         ),
     ],
     *,
-    set_values: options.SetOption = None,
-    add_values: options.AddOption = None,
+    set_values: options.SetOverrideOption = None,
+    add_values: options.AddOverrideOption = None,
     runs: options.RunsOption = None,
     seed: options.SeedOption = None,
     engine: options.EngineOption = "auto",
-    jobs: Annotated[int, options.declare_jobs(0)] = 0,
+    jobs: Annotated[int, options.declare_jobs_option(0)] = 0,
     dask: options.DaskOption = None,
     no_cache: Annotated[
         bool,
         declare_option(
-            "--no-cache", "Simulate all points, even cached ones.", options.SIMULATION_PANEL
+            "--no-cache", "Simulate all points, even cached ones.", options.SIMULATION_HELP_HEADING
         ),
     ] = False,
     method: Annotated[
@@ -43,7 +48,7 @@ def run_sweep(
             "--sensitivity METHOD",
             "Rank the varied values by their effect on a metric: morris (quick screening) or "
             'sobol (variance decomposition). Requires the "sensitivity" extra.',
-            SENSITIVITY_PANEL,
+            SENSITIVITY_HELP_HEADING,
         ),
     ] = None,
     metric: Annotated[
@@ -51,7 +56,7 @@ def run_sweep(
         declare_option(
             "--metric METRIC",
             "The metric to analyze, such as users.throughput. Default: p99 of the first workload.",
-            SENSITIVITY_PANEL,
+            SENSITIVITY_HELP_HEADING,
         ),
     ] = None,
     samples: Annotated[
@@ -59,18 +64,18 @@ def run_sweep(
         declare_option(
             "--samples N",
             "Number of Morris trajectories (default: 10) or Sobol base samples (default: 64).",
-            SENSITIVITY_PANEL,
+            SENSITIVITY_HELP_HEADING,
         ),
     ] = None,
     out: Annotated[
-        Path | None, options.declare_out_directory("report.html, points.csv and sweep.json")
+        Path | None, options.declare_out_directory_option("report.html, points.csv and sweep.json")
     ] = None,
     parquet: Annotated[
         bool,
         declare_option(
             "--parquet",
             'With --out, also write points.parquet. Requires the "parquet" extra.',
-            options.OUTPUT_PANEL,
+            options.OUTPUT_HELP_HEADING,
         ),
     ] = False,
     output_format: options.FormatOption = OutputFormat.TEXT,
@@ -96,7 +101,7 @@ def run_sweep(
         raise UsageError("--metric and --samples require --sensitivity morris or sobol")
     if parquet:
         require_extra("parquet", "--parquet")
-    prepare_directory(out)
+    create_output_directory(out)
     with show_progress(quiet=quiet) as progress:
         result = sweep(
             file,
@@ -108,12 +113,12 @@ def run_sweep(
             sensitivity=None
             if method is None
             else Sensitivity(method=method, metric=metric, samples=samples),
-            execution=options.build_execution(jobs, dask),
+            execution=options.build_execution_settings(jobs, dask),
             progress=progress,
         )
     report_path = None
     if out is not None:
-        with explain_write_errors(out):
+        with convert_write_errors_to_usage_errors(out):
             report_path = result.save(out, parquet=parquet)[-1]
     print_warnings(result.warnings)
     print_result(

@@ -11,9 +11,9 @@ import typer
 from netsim.cli import options
 from netsim.cli.errors import ExitCode
 from netsim.cli.options import OutputFormat, declare_option
-from netsim.cli.output import prepare_directory, print_result, print_warnings, save_report
+from netsim.cli.output import create_output_directory, print_result, print_warnings, save_report
 
-VERIFICATION_PANEL = "Verification options"
+VERIFICATION_HELP_HEADING = "Verification options"
 
 
 def verify_scenario(
@@ -22,7 +22,9 @@ def verify_scenario(
     against: Annotated[
         Path,
         declare_option(
-            "--against DIR", "A recording made by netsim record. Required.", VERIFICATION_PANEL
+            "--against DIR",
+            "A recording made by netsim record. Required.",
+            VERIFICATION_HELP_HEADING,
         ),
     ],
     tolerance: Annotated[
@@ -30,16 +32,16 @@ def verify_scenario(
         declare_option(
             "--tolerance PERCENT",
             "The largest error that passes. Default: 20%.",
-            VERIFICATION_PANEL,
+            VERIFICATION_HELP_HEADING,
         ),
     ] = "20%",
-    set_values: options.SetOption = None,
+    set_values: options.SetOverrideOption = None,
     runs: options.RunsOption = None,
     seed: options.SeedOption = None,
     engine: options.EngineOption = "auto",
-    jobs: Annotated[int, options.declare_jobs(1)] = 1,
+    jobs: Annotated[int, options.declare_jobs_option(1)] = 1,
     out: Annotated[
-        Path | None, options.declare_out_directory("report.html and verification.json")
+        Path | None, options.declare_out_directory_option("report.html and verification.json")
     ] = None,
     output_format: options.FormatOption = OutputFormat.TEXT,
     verbose: options.VerboseOption = False,
@@ -63,10 +65,10 @@ def verify_scenario(
     from netsim.report.text.verify import render_verification_text
 
     max_error = options.parse_quantity("--tolerance", tolerance, parse_fraction)
-    prepare_directory(out)
+    create_output_directory(out)
     recording, scenario = read_recording(against), load(file, options.parse_overrides(set_values))
     print_warnings(scenario.warnings)
-    execution = options.build_execution(jobs)
+    execution = options.build_execution_settings(jobs)
     simulate = partial(run, seed=seed, runs=runs, engine=engine, advice="none", execution=execution)
     result = Verification.wrap(
         verify(scenario, recording, against.name or str(against), max_error, simulate)

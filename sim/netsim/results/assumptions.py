@@ -13,7 +13,7 @@ from netsim.network.model.gossip_load import steady_gossip_bps
 from netsim.network.model.swarm_constants import load_swarm_constants
 from netsim.results.docker_releases import list_release_assumptions
 from netsim.scenario.call_graph import compute_call_depth_limit
-from netsim.scenario.engine_versions import get_engine_value
+from netsim.scenario.engine_versions import get_engine_behavior_value
 from netsim.scenario.instance_types import load_machine_catalog
 from netsim.scenario.schema.ingress import LoadBalancerSpec
 from netsim.scenario.schema.root import Scenario
@@ -187,7 +187,7 @@ def _list_control_plane_assumptions(model: Model, engine: str) -> Iterator[Messa
         if scenario.services:
             speeds = {node.group: node.profile.speed for node in model.nodes.values()}
             start_cpu_s = {
-                get_engine_value("start_work_s", scenario.release(group)) / speed
+                get_engine_behavior_value("start_work_s", scenario.release(group)) / speed
                 for group, speed in speeds.items()
             }
             yield message(

@@ -16,8 +16,8 @@ from netsim.network.model.entities import Model
 from netsim.results.schema.setup import DockerSetup
 from netsim.scenario.engine_versions import (
     list_releases,
+    load_benchmarked_engine_versions,
     load_engine_behaviors,
-    load_measured_releases,
 )
 from netsim.scenario.schema.root import Scenario
 
@@ -85,7 +85,8 @@ def _has_multi_node_overlay(model: Model) -> bool:
 
 def _is_near_open_file_limit(model: Model) -> bool:
     return any(
-        used > NEAR_LIMIT_FRACTION * open_file_limit(model, endpoint, load_measured_releases())
+        used
+        > NEAR_LIMIT_FRACTION * open_file_limit(model, endpoint, load_benchmarked_engine_versions())
         for endpoint, used in open_connections_per_task(model).items()
     )
 
@@ -130,7 +131,7 @@ def list_release_assumptions(scenario: Scenario) -> Iterator[Message]:
     """Yield which Docker Engine releases are simulated, and which of them were never measured."""
     releases = {group: scenario.release(group) for group in scenario.nodes}
     yield message("modeling.docker_release", releases=_describe_by_group(releases))
-    measured = load_measured_releases()
+    measured = load_benchmarked_engine_versions()
     if unmeasured := sorted(set(releases.values()) - {*measured, *measured.values()}):
         yield message(
             "modeling.unmeasured_release",

@@ -19,12 +19,12 @@ from netsim.results.schema.setup import (
 )
 from netsim.results.schema.workloads import WorkloadMetrics
 from netsim.scenario.call_graph import (
-    format_target,
+    format_target_for_display,
     iter_calls,
     list_broker_queues,
-    list_consumers,
+    list_queue_consumers,
     list_route_handlers,
-    resolve_endpoint,
+    resolve_target_to_endpoint,
 )
 from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.root import Scenario
@@ -63,7 +63,7 @@ def describe_setup(model: Model, engine: str, workloads: Mapping[str, WorkloadMe
         loads=[
             WorkloadSetup(
                 name=name,
-                service=resolve_endpoint(scenario, load.to, load.from_),
+                service=resolve_target_to_endpoint(scenario, load.to, load.from_),
                 description=_describe_workload(load),
             )
             for name, load in scenario.load.items()
@@ -141,13 +141,13 @@ def _list_callees(scenario: Scenario, service: str) -> Iterator[str]:
         if call.publish is not None:
             yield scenario.queues[call.publish].at
         else:
-            yield resolve_endpoint(scenario, call.to)
+            yield resolve_target_to_endpoint(scenario, call.to)
     for queue in list_broker_queues(scenario, service):
-        yield from list_consumers(scenario, queue)
+        yield from list_queue_consumers(scenario, queue)
 
 
 def _describe_workload(load: WorkloadSpec) -> Message:
-    source, target = load.from_, format_target(load.to)
+    source, target = load.from_, format_target_for_display(load.to)
     if load.bulk is not None:
         return message(
             "setup.bulk_workload",

@@ -11,20 +11,20 @@ from collections import defaultdict
 from typing import TypeVar
 
 from netsim.core.formatting import format_list
-from netsim.scenario.call_graph import map_calls, map_endpoints
+from netsim.scenario.call_graph import transform_calls, transform_endpoints
 from netsim.scenario.problems import PathTuple, Problem
 from netsim.scenario.schema.attachments import get_aliases
 from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.networks import BUILT_IN_NETWORKS
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.services import EndpointSpec
-from netsim.scenario.schema.work import LOCALHOST, TASKS_PREFIX, CallSpec
+from netsim.scenario.schema.work import LOCALHOST, TASKS_DNS_PREFIX, CallSpec
 from netsim.scenario.yaml_tree import YamlNode
 
-_Client = TypeVar("_Client", WorkloadSpec, CallSpec)
+_CallOrWorkloadT = TypeVar("_CallOrWorkloadT", WorkloadSpec, CallSpec)
 
 
-def resolve_aliases(scenario: Scenario, tree: YamlNode) -> tuple[Scenario, list[Problem]]:
+def resolve_network_aliases(scenario: Scenario, tree: YamlNode) -> tuple[Scenario, list[Problem]]:
     """Replace aliases in the targets of calls and workloads with real names.
 
     Args:
@@ -34,7 +34,7 @@ def resolve_aliases(scenario: Scenario, tree: YamlNode) -> tuple[Scenario, list[
     Returns:
         The rewritten scenario, and the problems with its aliases.
     """
-    resolver = _AliasResolver(scenario, tree)
+    resolver = _NetworkAliasResolver(scenario, tree)
     resolver.check_definitions()
     resolver.check_updates()
     if not resolver.owners:
@@ -42,9 +42,11 @@ def resolve_aliases(scenario: Scenario, tree: YamlNode) -> tuple[Scenario, list[
 
     def rewrite_calls(name: str, spec: EndpointSpec) -> EndpointSpec:
         base = scenario.get_endpoint_path(name)
-        return map_calls(spec, lambda path, call: resolver.rewrite((*base, *path), name, call))
+        return transform_calls(
+            spec, lambda path, call: resolver.rewrite((*base, *path), name, call)
+        )
 
-    rewritten = map_endpoints(scenario, rewrite_calls)
+    rewritten = transform_endpoints(scenario, rewrite_calls)
     load = {
         name: resolver.rewrite(("load", name), workload.from_, workload)
         for name, workload in scenario.load.items()
@@ -52,7 +54,7 @@ def resolve_aliases(scenario: Scenario, tree: YamlNode) -> tuple[Scenario, list[
     return rewritten.model_copy(update={"load": load}), resolver.problems
 
 
-class _AliasResolver:
+class _NetworkAliasResolver:
     """An index of the network aliases (additional DNS names) of services and containers.
 
     Attributes:
@@ -127,20 +129,20 @@ class _AliasResolver:
                         "remove the aliases and call the service by its name",
                     )
 
-    def rewrite(self, path: PathTuple, source: str, client: _Client) -> _Client:
+    def rewrite(self, path: PathTuple, source: str, client: _CallOrWorkloadT) -> _CallOrWorkloadT:
         """Return the call or workload with a network alias in its target replaced.
 
         The new target is the service or container that has the alias.
         """
         name, colon, port = client.to.partition(":")
-        alias = name if name in self.owners else name.removeprefix(TASKS_PREFIX)
+        alias = name if name in self.owners else name.removeprefix(TASKS_DNS_PREFIX)
         caller = source if source in self.networks else source.rpartition(".")[0]
         if alias in self.networks or alias not in self.owners or caller not in self.networks:
             return client
         owner = self._find_owner((*path, "to"), caller, alias)
         if owner is None:
             return client
-        prefix = "" if alias == name else TASKS_PREFIX
+        prefix = "" if alias == name else TASKS_DNS_PREFIX
         return client.model_copy(update={"to": f"{prefix}{owner}{colon}{port}"})
 
     def _find_owner(self, path: PathTuple, caller: str, alias: str) -> str | None:

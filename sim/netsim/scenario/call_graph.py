@@ -15,8 +15,8 @@ from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.services import EndpointSpec, ServiceSpec
 from netsim.scenario.schema.work import (
     LOCALHOST,
-    NODE_SEPARATOR,
-    TASKS_PREFIX,
+    TARGET_NODE_SEPARATOR,
+    TASKS_DNS_PREFIX,
     CallSpec,
     Distribution,
 )
@@ -24,13 +24,13 @@ from netsim.scenario.schema.work import (
 #: A cycle of calls that has not died out at this depth is considered endless.
 MAX_CALL_DEPTH = 2000
 #: An expected number of requests below this counts as zero.
-NEGLIGIBLE_REQUESTS = 1e-9
+NEGLIGIBLE_REQUEST_COUNT = 1e-9
 
 #: An endpoint's name and an index into its `list_route_handlers`.
-HandlerKey = tuple[str, int]
+RouteHandlerKey = tuple[str, int]
 
 
-def resolve_endpoint(scenario: Scenario, target: str, source: str = "") -> str:
+def resolve_target_to_endpoint(scenario: Scenario, target: str, source: str = "") -> str:
     """Return the service or container that the `to` value of a call or workload refers to.
 
     Args:
@@ -49,7 +49,7 @@ def resolve_endpoint(scenario: Scenario, target: str, source: str = "") -> str:
             p for p in publishers if getattr(scenario.containers.get(p), "node", None) == source
         ]
         return [*local, *publishers, name][0]  # Services come first among the publishers.
-    without_prefix = name.removeprefix(TASKS_PREFIX)
+    without_prefix = name.removeprefix(TASKS_DNS_PREFIX)
     if name not in scenario.services and without_prefix in scenario.services:
         return without_prefix
     service, _, slot = name.rpartition(".")
@@ -84,19 +84,19 @@ def find_port_owner(scenario: Scenario, target: str, protocol: str = "tcp") -> s
     return min(owners, key=lambda owner: owner[:2])[2] if owners else None
 
 
-def format_target(target: str) -> str:
+def format_target_for_display(target: str) -> str:
     """Return a target as the user wrote it: `node-2:80` for the internal `web:80@node-2`."""
-    endpoint, _, node = target.partition(NODE_SEPARATOR)
+    endpoint, _, node = target.partition(TARGET_NODE_SEPARATOR)
     return f"{node}:{endpoint.partition(':')[2]}" if node else target
 
 
-def resolve_node_ports(scenario: Scenario) -> Scenario:
+def resolve_node_port_targets(scenario: Scenario) -> Scenario:
     """Rewrite workload targets such as `node-2:80` to name the port's owner: `web:80@node-2`."""
     rewritten = {}
     for name, workload in scenario.load.items():
         if owner := find_port_owner(scenario, workload.to, workload.protocol):
             node, _, port = workload.to.partition(":")
-            target = f"{owner}:{port}{NODE_SEPARATOR}{node}"
+            target = f"{owner}:{port}{TARGET_NODE_SEPARATOR}{node}"
             rewritten[name] = workload.model_copy(update={"to": target})
     return (
         scenario.model_copy(update={"load": scenario.load | rewritten}) if rewritten else scenario
@@ -161,7 +161,7 @@ def iter_calls(spec: EndpointSpec) -> Iterator[tuple[PathTuple, CallSpec]]:
             yield ("routes", name, "calls", index), call
 
 
-def map_calls(
+def transform_calls(
     spec: EndpointSpec, transform: Callable[[PathTuple, CallSpec], CallSpec]
 ) -> EndpointSpec:
     """Return a copy of an endpoint with each call replaced by `transform(path, call)`."""
@@ -180,7 +180,7 @@ def map_calls(
     return spec.model_copy(update=update)
 
 
-def map_endpoints(
+def transform_endpoints(
     scenario: Scenario, transform: Callable[[str, EndpointSpec], EndpointSpec]
 ) -> Scenario:
     """Return a copy of a scenario with each endpoint replaced by `transform(name, spec)`."""
@@ -206,7 +206,7 @@ def list_broker_queues(scenario: Scenario, broker: str) -> list[str]:
     return [name for name, queue in scenario.queues.items() if queue.at == broker]
 
 
-def list_consumers(scenario: Scenario, queue: str | None) -> list[str]:
+def list_queue_consumers(scenario: Scenario, queue: str | None) -> list[str]:
     """Return the names of the services that consume messages from a queue.
 
     The result is empty if `queue` is None.
@@ -215,13 +215,15 @@ def list_consumers(scenario: Scenario, queue: str | None) -> list[str]:
     return [name for name, service in services if service.consume == queue]
 
 
-def list_workload_routes(scenario: Scenario, name: str) -> list[str]:
+def list_workload_url_routes(scenario: Scenario, name: str) -> list[str]:
     """Return the URL routes of the target service over which a workload spreads its requests.
 
     The result is empty if the workload has no choice between routes.
     """
     workload = scenario.load[name]
-    service = scenario.services.get(resolve_endpoint(scenario, workload.to, workload.from_))
+    service = scenario.services.get(
+        resolve_target_to_endpoint(scenario, workload.to, workload.from_)
+    )
     if service is None or workload.bulk or workload.datagram or workload.route:
         return []
     return list(service.routes)
@@ -246,11 +248,11 @@ def has_conditional_calls(scenario: Scenario) -> bool:
     return (
         any(service.routes for service in scenario.services.values())
         or any(call.share < 1 or not call.wait or call.discovery is not None for call in calls)
-        or any(map(has_backend_policy, (*calls, *scenario.load.values())))
+        or any(map(has_custom_backend_selection, (*calls, *scenario.load.values())))
     )
 
 
-def has_backend_policy(client: Any) -> bool:
+def has_custom_backend_selection(client: Any) -> bool:
     """Return whether a call or workload has non-default rules for choosing a backend.
 
     These rules are DNS address selection, passive health checks, and when and where to retry.
@@ -317,14 +319,14 @@ class RequestFanOut:
     ) -> None:
         self.scenario = scenario
         self._handlers: dict[str, tuple[RouteHandler, ...]] = {}
-        root = resolve_endpoint(scenario, target, source)
+        root = resolve_target_to_endpoint(scenario, target, source)
         self.order = self._sort_topologically(root)
         first_level = dict(self._split_over_routes(root, route))
         levels = self._expand_levels(first_level)
         self.is_endless = len(levels) > MAX_CALL_DEPTH
         if self.is_endless:
             levels = self._expand_levels(first_level, len(scenario.endpoints))
-        self.requests_by_handler: dict[HandlerKey, float] = {}
+        self.requests_by_handler: dict[RouteHandlerKey, float] = {}
         for level in levels:
             for key, count in level.items():
                 self.requests_by_handler[key] = self.requests_by_handler.get(key, 0.0) + count
@@ -352,12 +354,12 @@ class RequestFanOut:
         if spec is not None:
             self._handlers[name] = list_route_handlers(spec)
             for _, call in iter_calls(spec):
-                yield resolve_endpoint(self.scenario, call.to)
-                yield from list_consumers(self.scenario, call.publish)
+                yield resolve_target_to_endpoint(self.scenario, call.to)
+                yield from list_queue_consumers(self.scenario, call.publish)
 
     def _split_over_routes(
         self, name: str, route: str | None
-    ) -> Iterator[tuple[HandlerKey, float]]:
+    ) -> Iterator[tuple[RouteHandlerKey, float]]:
         """Yield each URL route handler that a request can reach, with its probability."""
         for index, handler in enumerate(self._handlers.get(name, ())):
             share = handler.share if route is None else float(handler.route in ("", route))
@@ -365,32 +367,36 @@ class RequestFanOut:
                 yield (name, index), share
 
     def _expand_levels(
-        self, level: dict[HandlerKey, float], unawaited_depth_limit: int = MAX_CALL_DEPTH + 1
-    ) -> list[dict[HandlerKey, float]]:
+        self, level: dict[RouteHandlerKey, float], unawaited_depth_limit: int = MAX_CALL_DEPTH + 1
+    ) -> list[dict[RouteHandlerKey, float]]:
         """Follow the call graph breadth-first, and return the expected requests at each depth.
 
         Each item maps route handlers to request counts. The search ends when the counts become
         negligible.
         """
-        levels: list[dict[HandlerKey, float]] = []
+        levels: list[dict[RouteHandlerKey, float]] = []
         while level and len(levels) <= MAX_CALL_DEPTH:
             levels.append(level)
-            next_level: dict[HandlerKey, float] = defaultdict(float)
+            next_level: dict[RouteHandlerKey, float] = defaultdict(float)
             for (name, index), count in level.items():
                 for call in self._handlers[name][index].calls:
                     if call.wait or len(levels) < unawaited_depth_limit:
                         self._add_callees(next_level, call, count * call.per_request)
-            level = {key: count for key, count in next_level.items() if count > NEGLIGIBLE_REQUESTS}
+            level = {
+                key: count for key, count in next_level.items() if count > NEGLIGIBLE_REQUEST_COUNT
+            }
         return levels
 
-    def _add_callees(self, level: dict[HandlerKey, float], call: CallSpec, count: float) -> None:
+    def _add_callees(
+        self, level: dict[RouteHandlerKey, float], call: CallSpec, count: float
+    ) -> None:
         """Add `count` requests to the totals in `level` for the target of a call.
 
         If the call publishes to a queue, the same count is also split between the queue's
         consumers.
         """
-        consumers = list_consumers(self.scenario, call.publish)
-        callees = [(resolve_endpoint(self.scenario, call.to), count)]
+        consumers = list_queue_consumers(self.scenario, call.publish)
+        callees = [(resolve_target_to_endpoint(self.scenario, call.to), count)]
         callees += [(consumer, count / len(consumers)) for consumer in consumers]
         for callee, requests in callees:
             for key, share in self._split_over_routes(callee, call.route):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from netsim.scenario.call_graph import iter_calls, resolve_endpoint
+from netsim.scenario.call_graph import iter_calls, resolve_target_to_endpoint
 from netsim.scenario.schema.networks import NetworkSpec
 from netsim.scenario.schema.root import Scenario
 
@@ -36,8 +36,10 @@ def attach_default_network(scenario: Scenario) -> Scenario:
 
 def _iter_communicating_pairs(scenario: Scenario) -> Iterator[tuple[str, str]]:
     for name, service in scenario.services.items():
-        yield from ((name, resolve_endpoint(scenario, call.to)) for _, call in iter_calls(service))
+        yield from (
+            (name, resolve_target_to_endpoint(scenario, call.to)) for _, call in iter_calls(service)
+        )
         if service.consume in scenario.queues:
             yield name, scenario.queues[service.consume].at
     for workload in scenario.load.values():
-        yield workload.from_, resolve_endpoint(scenario, workload.to)
+        yield workload.from_, resolve_target_to_endpoint(scenario, workload.to)

@@ -8,14 +8,14 @@ from typing import Any, NamedTuple
 
 from netsim.core.data_files import load_data_table
 from netsim.core.units import UnitError
-from netsim.scenario.problems import suggest
+from netsim.scenario.problems import suggest_valid_names
 
 #: Sorts after every real version part. A version without a patch level means its latest patch.
-_LATEST = 10**6
+_LATEST_PATCH_SENTINEL = 10**6
 
 
 @dataclass(frozen=True, slots=True)
-class EngineBehaviorStep:
+class EngineBehaviorSinceVersion:
     """The behavior of Docker Engine from one version until the next change.
 
     Attributes:
@@ -35,7 +35,7 @@ class EngineBehaviorStep:
     confidence: str
 
 
-class EngineBehavior(NamedTuple):
+class VersionDependentBehavior(NamedTuple):
     """An aspect of Docker Engine that differs between versions.
 
     Attributes:
@@ -49,21 +49,25 @@ class EngineBehavior(NamedTuple):
     name: str
     subject: str
     relevant_to: str
-    steps: tuple[EngineBehaviorStep, ...]
+    steps: tuple[EngineBehaviorSinceVersion, ...]
     harmful_value: Any = None
 
-    def get_step(self, release: str) -> EngineBehaviorStep:
+    def get_step(self, release: str) -> EngineBehaviorSinceVersion:
         """Return how this aspect of Docker Engine behaves in the given release."""
         return next(
             step
             for step in reversed(self.steps)
-            if _get_sort_key(step.since) <= _get_sort_key(release)
+            if _get_release_sort_key(step.since) <= _get_release_sort_key(release)
         )
 
-    def get_next_step(self, release: str) -> EngineBehaviorStep | None:
+    def get_next_step(self, release: str) -> EngineBehaviorSinceVersion | None:
         """Return the first change of this behavior after a Docker Engine release, or None."""
         return next(
-            (step for step in self.steps if _get_sort_key(step.since) > _get_sort_key(release)),
+            (
+                step
+                for step in self.steps
+                if _get_release_sort_key(step.since) > _get_release_sort_key(release)
+            ),
             None,
         )
 
@@ -75,14 +79,14 @@ def list_releases() -> tuple[str, ...]:
 
 
 @cache
-def load_engine_behaviors() -> dict[str, EngineBehavior]:
+def load_engine_behaviors() -> dict[str, VersionDependentBehavior]:
     """Return the version-dependent behaviors by name, the most important first."""
     return {
-        name: EngineBehavior(
+        name: VersionDependentBehavior(
             name,
             row["subject"],
             row["relevant_to"],
-            tuple(EngineBehaviorStep(**step) for step in row["steps"]),
+            tuple(EngineBehaviorSinceVersion(**step) for step in row["steps"]),
             row.get("harmful_value"),
         )
         for name, row in load_data_table("engines.yaml")["behaviors"].items()
@@ -90,7 +94,7 @@ def load_engine_behaviors() -> dict[str, EngineBehavior]:
 
 
 @cache
-def load_measured_releases() -> dict[str, str]:
+def load_benchmarked_engine_versions() -> dict[str, str]:
     """Map each benchmarked Docker Engine release series to the exact version that was measured."""
     return {
         str(name): str(exact) for name, exact in load_data_table("engines.yaml")["measured"].items()
@@ -99,20 +103,20 @@ def load_measured_releases() -> dict[str, str]:
 
 def get_default_release() -> str:
     """Return the default Docker Engine version: the newest release for which measurements exist."""
-    return [name for name in load_measured_releases() if name != list_releases()[-1]][-1]
+    return [name for name in load_benchmarked_engine_versions() if name != list_releases()[-1]][-1]
 
 
-def get_engine_value(name: str, release: str) -> Any:
+def get_engine_behavior_value(name: str, release: str) -> Any:
     """Return the value that the named behavior has in a Docker Engine version."""
     return load_engine_behaviors()[name].get_step(release).value
 
 
-def restore_release(value: Any) -> Any:
+def convert_float_to_release_string(value: Any) -> Any:
     """Convert a version that YAML read as a float back to a string, so that 20.1 is "20.10"."""
     return {"20.1": "20.10"}.get(str(value), str(value)) if isinstance(value, float) else value
 
 
-def restore_release_at(path: str, value: Any) -> Any:
+def convert_float_releases_at_path(path: str, value: Any) -> Any:
     """Convert Docker Engine versions that YAML read as floats back to strings.
 
     The value, which can be a list, is converted only if its key path ends in `engine`.
@@ -120,9 +124,9 @@ def restore_release_at(path: str, value: Any) -> Any:
     if path.rpartition(".")[2] != "engine":
         return value
     return (
-        [restore_release(item) for item in value]
+        [convert_float_to_release_string(item) for item in value]
         if isinstance(value, list)
-        else restore_release(value)
+        else convert_float_to_release_string(value)
     )
 
 
@@ -134,7 +138,7 @@ def parse_release(value: Any) -> str:
     """
     known = list_releases()
     expected = f"a Docker Engine version from {known[0]} to {known[-2]}, or {known[-1]}"
-    value = str(value) if type(value) is int else restore_release(value)
+    value = str(value) if type(value) is int else convert_float_to_release_string(value)
     if not isinstance(value, str):
         raise UnitError("WRONG_TYPE", expected)
     series, patch = ".".join(value.split(".")[:2]), value.split(".")[2:]
@@ -144,7 +148,9 @@ def parse_release(value: Any) -> str:
         or not all(part.isascii() and part.isdigit() for part in patch)
     ):
         raise UnitError(
-            "BAD_VALUE", expected, help=_suggest_known_release(value) or suggest(series, known)
+            "BAD_VALUE",
+            expected,
+            help=_suggest_known_release(value) or suggest_valid_names(series, known),
         )
     return value
 
@@ -157,13 +163,13 @@ def _suggest_known_release(value: str) -> str | None:
     parts = value.split(".")
     if not all(part.isascii() and part.isdigit() for part in parts):
         return None
-    wanted = (*map(int, parts), _LATEST)
+    wanted = (*map(int, parts), _LATEST_PATCH_SENTINEL)
     before = [name for name in list_releases()[:-1] if tuple(map(int, name.split("."))) <= wanted]
     return f"the closest known version is {(before or list_releases())[-1 if before else 0]}"
 
 
-def _get_sort_key(release: str) -> tuple[int, ...]:
+def _get_release_sort_key(release: str) -> tuple[int, ...]:
     if release == list_releases()[-1]:
-        return (_LATEST,)
+        return (_LATEST_PATCH_SENTINEL,)
     parts = tuple(int(part) for part in release.split("."))
-    return parts if len(parts) == 3 else (*parts, _LATEST)
+    return parts if len(parts) == 3 else (*parts, _LATEST_PATCH_SENTINEL)

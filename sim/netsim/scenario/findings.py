@@ -11,9 +11,9 @@ from netsim.core.messages import Message
 Severity = Literal["error", "warning", "note"]
 
 #: Code of a finding for which `docker stack deploy` rejects the file.
-REFUSED = "REFUSED"
-#: Code of the one finding that summarizes all `REFUSED` findings.
-WILL_NOT_DEPLOY = "WILL_NOT_DEPLOY"
+FINDING_REFUSED_BY_DOCKER = "REFUSED"
+#: Code of the one finding that summarizes all `FINDING_REFUSED_BY_DOCKER` findings.
+FINDING_WILL_NOT_DEPLOY = "WILL_NOT_DEPLOY"
 
 
 class Finding(BaseModel):

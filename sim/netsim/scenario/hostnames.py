@@ -5,15 +5,15 @@ This happens in the YAML tree, so that the rest of netsim knows each node by onl
 
 from __future__ import annotations
 
-from netsim.scenario.schema.events import NODE_OPERATIONS
+from netsim.scenario.schema.events import OPERATIONS_TARGETING_NODES
 from netsim.scenario.schema.fault_spec import FAULT_KINDS
 from netsim.scenario.yaml_tree import YamlNode
 
 #: The paths at which a scenario names a node.
-_NODE_REFERENCES = (
+_KEY_PATHS_NAMING_NODES = (
     *(("faults", "*", verb) for verb, kind in FAULT_KINDS.items() if kind.targets_nodes),
     ("faults", "*", "partition", "*", "*"),
-    *(("operations", "*", verb) for verb in NODE_OPERATIONS),
+    *(("operations", "*", verb) for verb in OPERATIONS_TARGETING_NODES),
     ("containers", "*", "node"),
     ("hypervisors", "*", "nodes", "*"),
     ("outside", "load_balancer", "nodes", "*"),
@@ -21,7 +21,7 @@ _NODE_REFERENCES = (
 )
 
 
-def resolve_hostnames(tree: YamlNode) -> None:
+def replace_hostnames_with_node_names(tree: YamlNode) -> None:
     """Replace references to nodes by hostname with generated node names such as `worker-1`.
 
     The scenario's YAML tree is changed in place. A hostname that is also the name of a node or node
@@ -33,7 +33,7 @@ def resolve_hostnames(tree: YamlNode) -> None:
         if isinstance(index, int)
     }
     reserved = {*node_names.values(), *(path[1] for path, _ in tree.find_all("nodes", "*"))}
-    for pattern in _NODE_REFERENCES if node_names else ():
+    for pattern in _KEY_PATHS_NAMING_NODES if node_names else ():
         for _, node in tree.find_all(*pattern):
             if isinstance(node.value, str) and node.value not in reserved:
                 node.value = node_names.get(node.value, node.value)

@@ -10,7 +10,7 @@ from netsim.core.data_files import load_data_table
 
 
 @cache
-def image_facts() -> Any:
+def load_image_catalog() -> Any:
     """Return the catalog of well-known Docker images and their properties (`data/images.yaml`)."""
     return load_data_table("images.yaml")
 
@@ -26,29 +26,32 @@ def look_up_image(image: str) -> tuple[dict[str, Any], str]:
         The entry and the part of the name that matched, such as "postgres". Both are empty for an
         unknown image.
     """
-    repository = _repository_name(image)
-    for entry in image_facts()["images"]:
+    repository = _extract_repository_name(image)
+    for entry in load_image_catalog()["images"]:
         for part in entry["part"]:
             if part in (repository if "/" in part else repository.rpartition("/")[2]):
                 return entry, part
     return {}, ""
 
 
-def known_image(image: str) -> str:
+def find_well_known_image_name(image: str) -> str:
     """Return the well-known part of an image name, such as "postgres", or "" if it has none."""
     return look_up_image(image)[1]
 
 
-def raised_open_files(image: str) -> int | None:
+def get_image_open_file_limit(image: str) -> int | None:
     """Return the open file limit (`RLIMIT_NOFILE`) that an image's program sets at startup.
 
     Returns None if the program is not known to raise its limit.
     """
-    raisers, name = image_facts()["raise_open_files"], _repository_name(image).rpartition("/")[2]
+    raisers, name = (
+        load_image_catalog()["raise_open_files"],
+        _extract_repository_name(image).rpartition("/")[2],
+    )
     return int(raisers["most"]) if name.startswith(tuple(raisers["part"])) else None
 
 
-def _repository_name(image: str) -> str:
+def _extract_repository_name(image: str) -> str:
     """Strip the registry, tag and digest from an image reference."""
     name = re.sub(r":[^:/]*$", "", image.lower().partition("@")[0])
     host, slash, rest = name.partition("/")

@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 from netsim.core.data_files import load_data_table
 
 
-class MachineProperty(NamedTuple):
+class InstanceTypeProperty(NamedTuple):
     """One property of an instance type.
 
     Attributes:
@@ -23,7 +23,7 @@ class MachineProperty(NamedTuple):
 
 
 @cache
-def load_machine_catalog() -> dict[str, dict[str, MachineProperty]]:
+def load_machine_catalog() -> dict[str, dict[str, InstanceTypeProperty]]:
     """Return the properties of each instance type, by its name.
 
     Every type has `cores` and `rate`. Where they are known, it also has `cpu_model`, `memory`,
@@ -32,7 +32,7 @@ def load_machine_catalog() -> dict[str, dict[str, MachineProperty]]:
     data = load_data_table("machines.yaml")
     return {
         name: {
-            key: MachineProperty(value, data["sources"][source], confidence)
+            key: InstanceTypeProperty(value, data["sources"][source], confidence)
             for key, (value, source, confidence) in properties.items()
         }
         for name, properties in data["machines"].items()

@@ -11,13 +11,13 @@ from typing import Any
 
 from netsim.scenario.schema.root import Scenario
 
-JSON_SCHEMA_DRAFT = "http://json-schema.org/draft-07/schema#"
+JSON_SCHEMA_DRAFT_URL = "http://json-schema.org/draft-07/schema#"
 
 
 def build_schema() -> dict[str, Any]:
     """Generate the schema from the Pydantic models."""
     schema = _convert_to_draft07(Scenario.model_json_schema(by_alias=True))
-    return {"$schema": JSON_SCHEMA_DRAFT, **schema, "title": "netsim scenario"}
+    return {"$schema": JSON_SCHEMA_DRAFT_URL, **schema, "title": "netsim scenario"}
 
 
 def format_schema() -> str:

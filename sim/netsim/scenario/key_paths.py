@@ -17,16 +17,16 @@ from netsim.scenario.problems import (
     format_key_path,
     format_yaml_value,
 )
-from netsim.scenario.renamed_keys import KeyRenamer, get_current_name
-from netsim.scenario.schema.introspection import list_keys_at
+from netsim.scenario.renamed_keys import DeprecatedKeyRenamer, get_current_name
+from netsim.scenario.schema.introspection import list_valid_keys_at_path
 from netsim.scenario.yaml_tree import YamlEntry, YamlNode, parse_yaml
 
-_PATH_PART = re.compile(r"\[[^\]]*\]?|[^.\[]+")
+_KEY_PATH_PART_PATTERN = re.compile(r"\[[^\]]*\]?|[^.\[]+")
 #: The number of paths to search for a "did you mean" suggestion.
 MAX_SUGGESTION_CANDIDATES = 20_000
 
 
-def filter_path_problems(error: ScenarioError) -> list[Problem]:
+def select_override_path_problems(error: ScenarioError) -> list[Problem]:
     """Return only the problems that are caused by a wrong key path in `--set` or `--add`."""
     return [
         problem
@@ -35,7 +35,7 @@ def filter_path_problems(error: ScenarioError) -> list[Problem]:
     ]
 
 
-def apply_overrides(tree: YamlNode, overrides: Overrides, renamer: KeyRenamer) -> None:
+def apply_overrides(tree: YamlNode, overrides: Overrides, renamer: DeprecatedKeyRenamer) -> None:
     """Write overrides into the tree: first the additions, then the replacements.
 
     Args:
@@ -58,7 +58,7 @@ class _OverrideWriter:
     tree: YamlNode
     option: str
     path: str
-    renamer: KeyRenamer
+    renamer: DeprecatedKeyRenamer
 
     @property
     def origin(self) -> str:
@@ -93,7 +93,7 @@ class _OverrideWriter:
 
     def _resolve_path(self) -> PathTuple:
         """Convert the dotted path to keys and list indices."""
-        parts = _PATH_PART.findall(self.path)
+        parts = _KEY_PATH_PART_PATTERN.findall(self.path)
         if not parts:
             self._abort("the path is empty", "write a path such as services.web.replicas")
         path: PathTuple = ()
@@ -102,7 +102,7 @@ class _OverrideWriter:
             value = None if node is None else node.value
             key: str | int | None
             if isinstance(value, list):
-                key, used = _parse_index(parts[0], len(value) + (self.option == "--add")), 1
+                key, used = _parse_list_index(parts[0], len(value) + (self.option == "--add")), 1
                 if key is None:
                     name, items = format_key_path(path), f"a list of {len(value)}"
                     help = "select an item by its index, starting at [0]"
@@ -128,11 +128,11 @@ class _OverrideWriter:
         for count in range(len(parts), 0, -1):  # A key can contain dots: net.core.somaxconn.
             if (dotted_key := ".".join([key, *parts[1:count]])) in entries:
                 return dotted_key, count
-        valid_keys = list_keys_at(parent)
+        valid_keys = list_valid_keys_at_path(parent)
         if key in (valid_keys or ()):
             return key, 1
         if self.option == "--add":
-            return (0 if _parse_index(key, 1) == 0 else key), 1
+            return (0 if _parse_list_index(key, 1) == 0 else key), 1
         closest = self._find_closest_path(parent, [*entries, *(valid_keys or ())], parts)
         hint = f"did you mean {closest}?" if closest else ""
         name = format_yaml_value(key)
@@ -162,7 +162,7 @@ class _OverrideWriter:
         return find_closest_name(fixed, [path for path in paths if path.startswith(prefix)])
 
 
-def _parse_index(part: str, length: int) -> int | None:
+def _parse_list_index(part: str, length: int) -> int | None:
     """Convert `[2]` to 2. Return None if it is not a valid index into a list of that length."""
     match = re.fullmatch(r"\[([0-9]{1,9})\]", part)
     return int(match[1]) if match and int(match[1]) < length else None
@@ -184,7 +184,9 @@ def _iter_paths(node: YamlNode | None, path: PathTuple) -> Iterator[PathTuple]:
     """Yield the paths that exist below a node and those that the schema allows there."""
     children: dict[str | int, YamlNode | None] = {**node.get_children()} if node else {}
     if node is None or isinstance(node.value, dict | None):
-        children |= {key: None for key in list_keys_at(path) or () if key not in children}
+        children |= {
+            key: None for key in list_valid_keys_at_path(path) or () if key not in children
+        }
     for key, child in children.items():
         yield (*path, key)
         yield from _iter_paths(child, (*path, key))

@@ -9,7 +9,7 @@ from dataclasses import replace
 
 from netsim.core.units import MAX_PER_S, MAX_SIZE_BYTES
 from netsim.scenario.problems import Problem, ScenarioError
-from netsim.scenario.schema.load import MAX_FLOWS, MAX_USERS, WorkloadSpec
+from netsim.scenario.schema.load import MAX_FLOWS_PER_WORKLOAD, MAX_USERS_PER_WORKLOAD, WorkloadSpec
 from netsim.scenario.schema.root import Scenario
 
 
@@ -59,9 +59,9 @@ def _iter_exceeded_maximums(scenario: Scenario, factor: float) -> Iterator[Probl
         peak_per_s = max(rate for _, rate in workload.rate.points) if workload.rate else 0.0
         for key, maximum, amount, unit in (
             ("rate", MAX_PER_S, peak_per_s, "/s"),
-            ("users", MAX_USERS, workload.users or 0, " users"),
+            ("users", MAX_USERS_PER_WORKLOAD, workload.users or 0, " users"),
             ("bulk", MAX_SIZE_BYTES, workload.bulk or 0, "B"),
-            ("flows", MAX_FLOWS, workload.flows, " flows"),
+            ("flows", MAX_FLOWS_PER_WORKLOAD, workload.flows, " flows"),
         ):
             if amount > maximum:
                 yield Problem(

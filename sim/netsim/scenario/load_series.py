@@ -25,7 +25,7 @@ from netsim.scenario.yaml_tree import YamlEntry, YamlNode, read_text
 
 #: Enough for a day at one line per second.
 MAX_CSV_LINES = 100_000
-_TIME_OF_DAY = re.compile(r"(\d{1,2}):(\d\d)(?::(\d\d(?:\.\d+)?))?")
+_TIME_OF_DAY_PATTERN = re.compile(r"(\d{1,2}):(\d\d)(?::(\d\d(?:\.\d+)?))?")
 
 
 def inline_csv_rates(tree: YamlNode, problems: list[Problem]) -> str:
@@ -47,7 +47,7 @@ def inline_csv_rates(tree: YamlNode, problems: list[Problem]) -> str:
             if node is None or not _is_csv_reference(node):
                 continue
             try:
-                texts.append(_inline_file(node))
+                texts.append(_inline_csv_file(node))
                 continue
             except UnitError as error:
                 code, text = error.code, describe_mismatch(error.expected, error.found or "")
@@ -64,7 +64,7 @@ def _is_csv_reference(node: YamlNode) -> bool:
     return is_file_name or node.get_child("series") is not None
 
 
-def _inline_file(node: YamlNode) -> str:
+def _inline_csv_file(node: YamlNode) -> str:
     """Replace a YAML node that names a CSV file with the file's `[time, rate]` points.
 
     Returns the text of the file.
@@ -117,7 +117,7 @@ def _parse_csv(text: str, file: str) -> Iterator[tuple[int, float]]:
 
 
 def _parse_time_ps(cell: str) -> int:
-    if match := _TIME_OF_DAY.fullmatch(cell):
+    if match := _TIME_OF_DAY_PATTERN.fullmatch(cell):
         hours, minutes, seconds = (float(part or 0) for part in match.groups())
         return round(((hours * 60 + minutes) * 60 + seconds) * PS_PER_S)
     with suppress(ValueError):

@@ -9,32 +9,32 @@ from typing import Protocol
 
 from pydantic import ValidationError
 
-from netsim.scenario.aliases import resolve_aliases
+from netsim.scenario.aliases import resolve_network_aliases
 from netsim.scenario.assumptions import Assumption
-from netsim.scenario.call_graph import resolve_node_ports
+from netsim.scenario.call_graph import resolve_node_port_targets
 from netsim.scenario.default_network import attach_default_network
-from netsim.scenario.engine_versions import restore_release
+from netsim.scenario.engine_versions import convert_float_to_release_string
 from netsim.scenario.findings import Finding
-from netsim.scenario.hostnames import resolve_hostnames
+from netsim.scenario.hostnames import replace_hostnames_with_node_names
 from netsim.scenario.key_paths import apply_overrides
 from netsim.scenario.load_factor import scale_load
 from netsim.scenario.load_series import inline_csv_rates
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import Problem, ScenarioError, format_yaml_value
-from netsim.scenario.queues import resolve_brokers
-from netsim.scenario.renamed_keys import KeyRenamer
+from netsim.scenario.queues import point_publish_calls_at_brokers
+from netsim.scenario.renamed_keys import DeprecatedKeyRenamer
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.software_presets import apply_presets
 from netsim.scenario.thresholds import parse_threshold
-from netsim.scenario.validation.collector import DriverChecks
-from netsim.scenario.validation.partial import UNKNOWN_NAME_CODES, build_partial_scenario
+from netsim.scenario.validation.collector import DriverCheckerFactory
+from netsim.scenario.validation.partial import UNKNOWN_NAME_ERROR_CODES, build_partial_scenario
 from netsim.scenario.validation.schema_errors import translate_schema_errors
 from netsim.scenario.validation.validate import validate_scenario
 from netsim.scenario.yaml_tree import YamlNode, decode_text, parse_yaml
 
 MAX_REPORTED_PROBLEMS = 100
 #: The keys that name other files. Their overrides are applied before those files are read.
-FILE_KEYS = ("stack", "env_file")
+KEYS_NAMING_INCLUDED_FILES = ("stack", "env_file")
 
 
 class IncludedStack(Protocol):
@@ -57,7 +57,7 @@ class IncludedStack(Protocol):
 
 
 #: Merges stack files into a tree, given the tree, the scenario's text, its path and the problems.
-StackIncluder = Callable[[YamlNode, str, str, list[Problem]], IncludedStack | None]
+IncludeStackCallback = Callable[[YamlNode, str, str, list[Problem]], IncludedStack | None]
 
 
 def parse_scenario(
@@ -65,8 +65,8 @@ def parse_scenario(
     file: str = "<text>",
     overrides: Mapping[str, object] | Overrides | None = None,
     *,
-    driver_checks: DriverChecks,
-    include: StackIncluder | None = None,
+    driver_checks: DriverCheckerFactory,
+    include: IncludeStackCallback | None = None,
     source: str | None = None,
 ) -> Scenario:
     """Parse and validate a scenario. Most code calls `netsim.analysis.loading.loads` instead.
@@ -88,21 +88,23 @@ def parse_scenario(
     problems: list[Problem] = []
     text = decode_text(text.encode("utf-8", "surrogatepass"), file)
     tree = parse_yaml(text, file, problems)
-    renamer = KeyRenamer(problems)
+    renamer = DeprecatedKeyRenamer(problems)
     renamer.translate(tree)
     overrides = Overrides.coerce(overrides).convert_to_yaml(problems)
-    apply_overrides(tree, overrides.filter_by_top_key(FILE_KEYS), renamer)
+    apply_overrides(tree, overrides.filter_by_top_key(KEYS_NAMING_INCLUDED_FILES), renamer)
     stack = include(tree, text, source or file, problems) if include else None
-    apply_overrides(tree, overrides.filter_by_top_key(FILE_KEYS, invert=True), renamer)
+    apply_overrides(
+        tree, overrides.filter_by_top_key(KEYS_NAMING_INCLUDED_FILES, invert=True), renamer
+    )
     stack = stack and stack.update_assumptions(tree)
     csv_text = inline_csv_rates(tree, problems)
-    resolve_hostnames(tree)
+    replace_hostnames_with_node_names(tree)
     _restore_version_strings(tree)
 
     scenario = _build_scenario(tree, driver_checks, problems)
     if scenario is None or problems:
         raise ScenarioError(_sort_problems(problems, file))
-    scenario = apply_presets(resolve_node_ports(scenario))
+    scenario = apply_presets(resolve_node_port_targets(scenario))
     for index, threshold in enumerate(scenario.thresholds):
         origin, line, _ = tree.get_position(("thresholds", index))
         for old, new in parse_threshold(threshold, scenario.load, scenario.node_names()).renamed:
@@ -125,11 +127,11 @@ def _restore_version_strings(tree: YamlNode) -> None:
         if kernel.text and isinstance(kernel.value, int | float):
             kernel.value = kernel.text
     for _, engine in (*tree.find_all("swarm", "engine"), *tree.find_all("nodes", "*", "engine")):
-        engine.value = restore_release(engine.value)
+        engine.value = convert_float_to_release_string(engine.value)
 
 
 def _build_scenario(
-    tree: YamlNode, driver_checks: DriverChecks, problems: list[Problem]
+    tree: YamlNode, driver_checks: DriverCheckerFactory, problems: list[Problem]
 ) -> Scenario | None:
     """Validate a YAML tree and convert it to a `Scenario` with all references resolved.
 
@@ -150,7 +152,9 @@ def _build_scenario(
         return None
     if scenario.warmup is None:
         scenario = scenario.model_copy(update={"warmup": scenario.warmup_ps})
-    scenario, alias_problems = resolve_aliases(resolve_brokers(scenario), tree)
+    scenario, alias_problems = resolve_network_aliases(
+        point_publish_calls_at_brokers(scenario), tree
+    )
     scenario = attach_default_network(scenario)
     for batch in (alias_problems, validate_scenario(scenario, tree, driver_checks)):
         # A problem at a position that an earlier step reported is usually just a consequence.
@@ -159,7 +163,7 @@ def _build_scenario(
             problem
             for problem in batch
             if (problem.file, problem.line, problem.col) not in reported
-            and (not is_partial or problem.code in UNKNOWN_NAME_CODES)
+            and (not is_partial or problem.code in UNKNOWN_NAME_ERROR_CODES)
         ]
     return scenario
 

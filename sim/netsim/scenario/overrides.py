@@ -8,7 +8,7 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from netsim.scenario.engine_versions import restore_release_at
+from netsim.scenario.engine_versions import convert_float_releases_at_path
 from netsim.scenario.problems import Problem
 
 
@@ -99,7 +99,7 @@ def _convert_values(
     texts = {}
     for path, value in values.items():
         try:
-            texts[path] = to_yaml_text(restore_release_at(path, value))
+            texts[path] = to_yaml_text(convert_float_releases_at_path(path, value))
         except (TypeError, ValueError) as error:
             text = f"expected a string, number, boolean, list or mapping, got {error}"
             problems.append(Problem(f"{option} {path}", 0, 0, "WRONG_TYPE", path, text))

@@ -9,10 +9,10 @@ from dataclasses import dataclass
 from netsim.core.errors import NetsimError
 from netsim.scenario.sanitize import sanitize_strings
 
-MAX_SHOWN_CHARS = 60
-MAX_LISTED_NAMES = 12
+MAX_VALUE_CHARS_IN_ERROR = 60
+MAX_NAMES_IN_SUGGESTION = 12
 #: Names that other tools use, and the key to suggest for each.
-_SYNONYMS = {
+_SCENARIO_KEY_BY_SYNONYM = {
     "cpus": "cores",
     "instance_type": "machine",
     "concurrency": "workers",
@@ -94,7 +94,11 @@ def format_yaml_value(value: object) -> str:
     text = str(value)
     if text == "":
         return "an empty string"
-    short = text if len(text) <= MAX_SHOWN_CHARS else text[: MAX_SHOWN_CHARS - 3] + "..."
+    short = (
+        text
+        if len(text) <= MAX_VALUE_CHARS_IN_ERROR
+        else text[: MAX_VALUE_CHARS_IN_ERROR - 3] + "..."
+    )
     if isinstance(value, str) and not short.isprintable():
         short = short.encode("unicode_escape").decode("ascii")
     return f'"{short}"' if isinstance(value, str) and short != short.strip() else short
@@ -116,7 +120,7 @@ def find_closest_name(name: object, valid_names: Iterable[str]) -> str | None:
     valid = list(valid_names)
     if not isinstance(name, str) or len(name) > 200:
         return None
-    if (synonym := _SYNONYMS.get(name)) in valid:
+    if (synonym := _SCENARIO_KEY_BY_SYNONYM.get(name)) in valid:
         return synonym
     if close := difflib.get_close_matches(name, valid, n=1):
         return close[0]
@@ -125,13 +129,15 @@ def find_closest_name(name: object, valid_names: Iterable[str]) -> str | None:
     return folded[close[0]] if close else None
 
 
-def suggest_closest(name: object, valid_names: Iterable[str]) -> str | None:
+def suggest_closest_name(name: object, valid_names: Iterable[str]) -> str | None:
     """Return a "did you mean" help line for a misspelled name, or None if no name is close."""
     closest = find_closest_name(name, valid_names)
     return closest and f"did you mean {closest}?"
 
 
-def suggest(name: object, valid_names: Iterable[str], what: str = "names") -> str | None:
+def suggest_valid_names(
+    name: object, valid_names: Iterable[str], what: str = "names"
+) -> str | None:
     """Build the help line for an unknown name.
 
     Args:
@@ -143,5 +149,7 @@ def suggest(name: object, valid_names: Iterable[str], what: str = "names") -> st
         The closest match if there is one, else all valid names if they are few, else None.
     """
     valid = list(valid_names)
-    listing = f"valid {what}: {', '.join(valid)}" if 0 < len(valid) <= MAX_LISTED_NAMES else None
-    return suggest_closest(name, valid) or listing
+    listing = (
+        f"valid {what}: {', '.join(valid)}" if 0 < len(valid) <= MAX_NAMES_IN_SUGGESTION else None
+    )
+    return suggest_closest_name(name, valid) or listing

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from netsim.scenario.call_graph import map_calls, map_endpoints
+from netsim.scenario.call_graph import transform_calls, transform_endpoints
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.work import CallSpec
 
 
-def resolve_brokers(scenario: Scenario) -> Scenario:
+def point_publish_calls_at_brokers(scenario: Scenario) -> Scenario:
     """Return a copy of a scenario in which calls that publish to a queue target its broker."""
     if not scenario.queues:
         return scenario
@@ -17,4 +17,4 @@ def resolve_brokers(scenario: Scenario) -> Scenario:
         queue = scenario.queues.get(call.publish or "")
         return call if queue is None else call.model_copy(update={"to": queue.at})
 
-    return map_endpoints(scenario, lambda _, spec: map_calls(spec, target_broker))
+    return transform_endpoints(scenario, lambda _, spec: transform_calls(spec, target_broker))

@@ -14,46 +14,48 @@ from netsim.scenario.problems import PathTuple, Problem, format_key_path
 from netsim.scenario.yaml_tree import YamlEntry, YamlNode
 
 # Regular expressions for the key paths of mappings that occur in several places.
-_NAME = r"\.[^.]+"
-_ENDPOINT = rf"(services|containers|operations\[\d+\]\.update){_NAME}"
-_HANDLER = rf"{_ENDPOINT}(\.routes\./.*)?"
-_WORKLOAD = rf"load{_NAME}"
-_CLIENT = rf"({_WORKLOAD}|{_HANDLER}\.calls\[\d+\])"
+_NAME_SEGMENT_PATTERN = r"\.[^.]+"
+_ENDPOINT_PATH_PATTERN = rf"(services|containers|operations\[\d+\]\.update){_NAME_SEGMENT_PATTERN}"
+_ROUTE_HANDLER_PATH_PATTERN = rf"{_ENDPOINT_PATH_PATTERN}(\.routes\./.*)?"
+_WORKLOAD_PATH_PATTERN = rf"load{_NAME_SEGMENT_PATTERN}"
+_CALL_OR_WORKLOAD_PATH_PATTERN = (
+    rf"({_WORKLOAD_PATH_PATTERN}|{_ROUTE_HANDLER_PATH_PATTERN}\.calls\[\d+\])"
+)
 
 #: Maps the key path of a mapping to its renamed keys, and that of a scalar to its renamed values.
 #: The paths use the new spellings.
 RENAMED_KEYS: dict[str, dict[str, str]] = {
     "": {"expect": "thresholds", "replications": "runs", "max_replications": "max_runs"},
-    rf"nodes{_NAME}": {"processor": "cpu_model"},
+    rf"nodes{_NAME_SEGMENT_PATTERN}": {"processor": "cpu_model"},
     "outside": {"entry": "load_balancer", "late": "reorder"},
     r"outside\.load_balancer": {"choose": "algorithm", "check": "healthcheck"},
     r"outside\.load_balancer\.healthcheck": {"every": "interval"},
-    rf"{_HANDLER}\.work": {"wait": "io_wait"},
-    rf"{_ENDPOINT}\.work": {"busy": "background_threads"},
-    rf"{_ENDPOINT}\.memory": {"request": "per_request"},
-    rf"{_ENDPOINT}\.image": {
+    rf"{_ROUTE_HANDLER_PATH_PATTERN}\.work": {"wait": "io_wait"},
+    rf"{_ENDPOINT_PATH_PATTERN}\.work": {"busy": "background_threads"},
+    rf"{_ENDPOINT_PATH_PATTERN}\.memory": {"request": "per_request"},
+    rf"{_ENDPOINT_PATH_PATTERN}\.image": {
         "start": "startup_time",
         "stop": "shutdown_time",
         "run": "job_duration",
     },
-    _WORKLOAD: {"arrivals": "rate", "think": "think_time", "write": "write_size"},
-    _CLIENT: {"request": "request_size", "response": "response_size"},
-    rf"{_CLIENT}\.retries": {
+    _WORKLOAD_PATH_PATTERN: {"arrivals": "rate", "think": "think_time", "write": "write_size"},
+    _CALL_OR_WORKLOAD_PATH_PATTERN: {"request": "request_size", "response": "response_size"},
+    rf"{_CALL_OR_WORKLOAD_PATH_PATTERN}\.retries": {
         "doubles": "exponential",
         "after": "retry_on",
         "each": "try_all_backends",
         "same": "same_backend",
     },
-    rf"{_CLIENT}\.retries\.retry_on": {"no-answer": "no-response"},
-    rf"{_CLIENT}\.dns": {"takes": "address_selection"},
-    rf"queues{_NAME}": {"full": "overflow"},
+    rf"{_CALL_OR_WORKLOAD_PATH_PATTERN}\.retries\.retry_on": {"no-answer": "no-response"},
+    rf"{_CALL_OR_WORKLOAD_PATH_PATTERN}\.dns": {"takes": "address_selection"},
+    rf"queues{_NAME_SEGMENT_PATTERN}": {"full": "overflow"},
     r"faults\[\d+\]": {"cut": "link_down"},
     # The parts of the metric names in thresholds.
     "metric": {"stations": "resources"},
     r"metric\.(bottleneck|resources)": {"utilisation": "utilization"},
     r"metric\.failover": {"whole": "recovery_time", "exit_seen": "exit_detected"},
 }
-_OLD_NAMES = frozenset(old for names in RENAMED_KEYS.values() for old in names)
+_DEPRECATED_KEY_NAMES = frozenset(old for names in RENAMED_KEYS.values() for old in names)
 
 
 def get_current_name(parent: PathTuple, name: str) -> str:
@@ -63,14 +65,14 @@ def get_current_name(parent: PathTuple, name: str) -> str:
         parent: The path of the mapping that contains the key, or the path of the value.
         name: The key or value as the user wrote it.
     """
-    if name in _OLD_NAMES:
+    if name in _DEPRECATED_KEY_NAMES:
         for pattern, names in RENAMED_KEYS.items():
             if name in names and re.fullmatch(pattern, format_key_path(parent)):
                 return names[name]
     return name
 
 
-def translate_key_path(path: str) -> str:
+def rename_deprecated_keys_in_path(path: str) -> str:
     """Return a dotted key path, such as `load.users.arrivals`, in the current spelling."""
     parts: PathTuple = ()
     for key, index in re.findall(r"([^.\[]+)|\[(\d{1,9})\]", path):
@@ -79,7 +81,7 @@ def translate_key_path(path: str) -> str:
 
 
 @dataclass(slots=True)
-class KeyRenamer:
+class DeprecatedKeyRenamer:
     """Translates old spellings in YAML trees and records one warning for each spelling.
 
     Attributes:

@@ -23,11 +23,11 @@ def replace_values(scenario: Scenario, values: Mapping[PathTuple, Any]) -> Scena
         KeyError: A path does not exist.
     """
     for path, value in values.items():
-        scenario = _replace_at(scenario, path, value)
+        scenario = _replace_value_at_path(scenario, path, value)
     return scenario
 
 
-def iter_values_along(scenario: Scenario, path: PathTuple) -> Iterator[Any]:
+def iter_values_along_key_path(scenario: Scenario, path: PathTuple) -> Iterator[Any]:
     """Yield the value at each step of a key path. Raises `KeyError` if a key does not exist."""
     value: Any = scenario
     for key in path:
@@ -41,19 +41,21 @@ def _get_field_name(model: BaseModel, key: str | int) -> str:
     return names[str(key)]
 
 
-def _replace_at(parent: Any, path: PathTuple, value: Any) -> Any:
+def _replace_value_at_path(parent: Any, path: PathTuple, value: Any) -> Any:
     if not path:
         return value
     key, rest = path[0], path[1:]
     if isinstance(parent, BaseModel):
         name = _get_field_name(parent, key)
-        return parent.model_copy(update={name: _replace_at(getattr(parent, name), rest, value)})
+        return parent.model_copy(
+            update={name: _replace_value_at_path(getattr(parent, name), rest, value)}
+        )
     if isinstance(parent, Mapping):
-        return {**parent, key: _replace_at(parent[key], rest, value)}
+        return {**parent, key: _replace_value_at_path(parent[key], rest, value)}
     if isinstance(parent, tuple):
         return tuple(
-            _replace_at(item, rest, value) if index == key else item
+            _replace_value_at_path(item, rest, value) if index == key else item
             for index, item in enumerate(parent)
         )
-    child = _replace_at(getattr(parent, str(key)), rest, value)
+    child = _replace_value_at_path(getattr(parent, str(key)), rest, value)
     return dataclasses.replace(parent, **{str(key): child})

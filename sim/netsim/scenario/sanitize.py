@@ -4,18 +4,18 @@ from __future__ import annotations
 
 from typing import Any
 
-_CONTROL_CODES = [code for code in (*range(32), *range(127, 160)) if chr(code) not in "\t\n"]
+_CONTROL_CODE_POINTS = [code for code in (*range(32), *range(127, 160)) if chr(code) not in "\t\n"]
 #: Characters that change the direction of text (Unicode Standard Annex 9).
-_BIDI_CODES = (0x200E, 0x200F, *range(0x202A, 0x202F), *range(0x2066, 0x206A))
-_ESCAPES = {code: f"\\x{code:02x}" for code in _CONTROL_CODES} | {
-    code: f"\\u{code:04x}" for code in _BIDI_CODES
+_BIDI_CONTROL_CODE_POINTS = (0x200E, 0x200F, *range(0x202A, 0x202F), *range(0x2066, 0x206A))
+_ESCAPE_BY_CODE_POINT = {code: f"\\x{code:02x}" for code in _CONTROL_CODE_POINTS} | {
+    code: f"\\u{code:04x}" for code in _BIDI_CONTROL_CODE_POINTS
 }
-_SINGLE_LINE_ESCAPES = _ESCAPES | {ord("\t"): " ", ord("\n"): " "}
+_SINGLE_LINE_ESCAPES = _ESCAPE_BY_CODE_POINT | {ord("\t"): " ", ord("\n"): " "}
 
 
 def escape_control_characters(text: str) -> str:
     """Replace control characters with visible escape sequences. Tabs and newlines are kept."""
-    return text if text.isprintable() else text.translate(_ESCAPES)
+    return text if text.isprintable() else text.translate(_ESCAPE_BY_CODE_POINT)
 
 
 def sanitize_strings(value: Any) -> Any:

@@ -25,23 +25,28 @@ from netsim.core.units import parse_duration
 from netsim.scenario.call_graph import (
     RequestFanOut,
     iter_calls,
-    map_calls,
-    map_endpoints,
-    resolve_endpoint,
+    resolve_target_to_endpoint,
+    transform_calls,
+    transform_endpoints,
 )
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.services import EndpointSpec
-from netsim.scenario.schema.software import NO_PRESET, AppliedPreset, PresetValue, list_presets
+from netsim.scenario.schema.software import (
+    DISABLED_PRESET_NAME,
+    AppliedPreset,
+    PresetValue,
+    list_presets,
+)
 from netsim.scenario.schema.types import SchemaModel
-from netsim.scenario.schema.work import TASKS_PREFIX, CallSpec
+from netsim.scenario.schema.work import TASKS_DNS_PREFIX, CallSpec
 
 #: A graceful shutdown waits for the last request. That wait is estimated as this multiple of the
 #: mean work per request, which covers all but 1 in 20,000 if the work is exponential.
-DRAIN_TIME_FACTOR = 10
+DRAIN_TIME_TO_MEAN_WORK_RATIO = 10
 MIN_DRAIN_TIME_PS = PS_PER_S
 
 #: Entries of a preset by key.
-_Entries = dict[str, dict[str, Any]]
+_PresetEntriesByKey = dict[str, dict[str, Any]]
 
 
 @cache
@@ -75,7 +80,7 @@ def find_preset_for_image(image: str) -> str | None:
 def apply_presets(scenario: Scenario) -> Scenario:
     """Return the scenario with preset values for omitted keys, and record what was applied."""
     applied: list[AppliedPreset] = []
-    result = map_endpoints(
+    result = transform_endpoints(
         scenario, lambda name, spec: _apply_preset(scenario, name, spec, applied)
     )
     result._presets = tuple(applied)
@@ -90,29 +95,29 @@ def _apply_preset(
     A record of the values that were filled in is appended to `applied`.
     """
     preset_name = spec.software or find_preset_for_image(spec.image.name)
-    if preset_name is None or preset_name == NO_PRESET:
+    if preset_name is None or preset_name == DISABLED_PRESET_NAME:
         return spec
     preset = load_preset(preset_name)
     entries = dict(preset)
     if "alpine" in spec.image.name:  # Unlike glibc, musl does not sort addresses.
         entries.pop("calls.dns", None)
-    if "work.connections" in entries and not _has_explicit_pools(scenario, name):
+    if "work.connections" in entries and not _has_explicit_connection_on_all_calls(scenario, name):
         del entries["work.connections"]  # The default pool size would exceed it for no reason.
     used: list[str] = []
     for section in ("image", "work"):
         model = getattr(spec, section)
         update = {
-            key: _resolve_value(scenario, name, model, key, entry)
-            for key, entry in _select_section(entries, section).items()
+            key: _resolve_preset_value(scenario, name, model, key, entry)
+            for key, entry in _select_entries_in_section(entries, section).items()
             if key not in model.model_fields_set
         }
         if update:
             spec = spec.model_copy(update={section: model.model_copy(update=update)})
             used += [f"{section}.{key}" for key in update]
-    if call_entries := _select_section(entries, "calls"):
+    if call_entries := _select_entries_in_section(entries, "calls"):
         used_keys: set[str] = set()
-        spec = map_calls(
-            spec, lambda _, call: _apply_to_call(scenario, call, call_entries, used_keys)
+        spec = transform_calls(
+            spec, lambda _, call: _apply_preset_to_call(scenario, call, call_entries, used_keys)
         )
         used += [f"calls.{key}" for key in call_entries if key in used_keys]
     if used:
@@ -121,18 +126,18 @@ def _apply_preset(
     return spec
 
 
-def _select_section(entries: _Entries, section: str) -> _Entries:
+def _select_entries_in_section(entries: _PresetEntriesByKey, section: str) -> _PresetEntriesByKey:
     prefix = f"{section}."
     return {key.removeprefix(prefix): entries[key] for key in entries if key.startswith(prefix)}
 
 
-def _has_explicit_pools(scenario: Scenario, callee: str) -> bool:
+def _has_explicit_connection_on_all_calls(scenario: Scenario, callee: str) -> bool:
     """Return whether every call to a service has an explicit `connection` setting."""
     return all(
         "connection" in call.model_fields_set
         for caller in scenario.endpoints.values()
         for _, call in iter_calls(caller)
-        if resolve_endpoint(scenario, call.to) == callee
+        if resolve_target_to_endpoint(scenario, call.to) == callee
     )
 
 
@@ -147,12 +152,14 @@ def describe_preset_entry(key: str, entry: dict[str, Any]) -> PresetValue:
     return PresetValue(key, text, entry["source"])
 
 
-def _resolve_value(
+def _resolve_preset_value(
     scenario: Scenario, name: str, model: SchemaModel, key: str, entry: dict[str, Any]
 ) -> Any:
     """Convert an entry of a preset file to the value that the scenario stores."""
     if "after_last_request" in entry:
-        drain_ps = round(DRAIN_TIME_FACTOR * RequestFanOut(scenario, name).compute_total_work_ps())
+        drain_ps = round(
+            DRAIN_TIME_TO_MEAN_WORK_RATIO * RequestFanOut(scenario, name).compute_total_work_ps()
+        )
         return max(MIN_DRAIN_TIME_PS, drain_ps) + parse_duration(entry["after_last_request"])
     if "per_core" in entry:
         cores = max(group.cores for group in scenario.nodes.values())
@@ -162,8 +169,8 @@ def _resolve_value(
     return getattr(model.model_validate({key: entry["value"]}), key)
 
 
-def _apply_to_call(
-    scenario: Scenario, call: CallSpec, entries: _Entries, used_keys: set[str]
+def _apply_preset_to_call(
+    scenario: Scenario, call: CallSpec, entries: _PresetEntriesByKey, used_keys: set[str]
 ) -> CallSpec:
     """Fill in a call's omitted settings from a software preset.
 
@@ -174,22 +181,22 @@ def _apply_to_call(
     service = scenario.services.get(call.to.partition(":")[0])
     # The entry `tasks` means that the program bypasses the VIP and calls the tasks directly.
     sees_tasks = service is not None and ("tasks" in entries or service.endpoint_mode == "dnsrr")
-    has_many_addresses = sees_tasks or call.to.startswith(TASKS_PREFIX)
+    has_many_addresses = sees_tasks or call.to.startswith(TASKS_DNS_PREFIX)
     values = {
         key: entry["value"]
         for key, entry in entries.items()
         if key not in ("tasks", *call.model_fields_set)
-        and (has_many_addresses or not _needs_many_addresses(key, entry["value"]))
+        and (has_many_addresses or not _is_multi_backend_call_setting(key, entry["value"]))
     }
     used_keys.update(values, ["tasks"] if sees_tasks else [])
     parsed = CallSpec.model_validate({"to": call.to, **values})
     update = {key: getattr(parsed, key) for key in values}
     if sees_tasks and "discovery" in used_keys:
-        update["to"] = f"{TASKS_PREFIX}{call.to}"
+        update["to"] = f"{TASKS_DNS_PREFIX}{call.to}"
     return call.model_copy(update=update)
 
 
-def _needs_many_addresses(key: str, value: Any) -> bool:
+def _is_multi_backend_call_setting(key: str, value: Any) -> bool:
     """Return whether a call setting matters only if the target resolves to several IP addresses."""
     is_retry_on_all = key == "retries" and "try_all_backends" in value
     return is_retry_on_all or key in ("discovery", "passive_check", "dns")

@@ -15,7 +15,7 @@ from netsim.core import metrics, units
 from netsim.core.errors import NetsimError
 from netsim.core.formatting import format_list
 from netsim.core.time_units import PS_PER_S
-from netsim.scenario.problems import describe_mismatch, suggest, suggest_closest
+from netsim.scenario.problems import describe_mismatch, suggest_closest_name, suggest_valid_names
 from netsim.scenario.renamed_keys import get_current_name
 
 LATENCY_STATISTICS = metrics.LATENCY_STATISTICS
@@ -35,7 +35,7 @@ FAILOVER_METRICS = (
     "outage",
 )
 #: The start of a threshold that limits the regression of every metric.
-BASELINE_PREFIX = "baseline: "
+BASELINE_THRESHOLD_PREFIX = "baseline: "
 
 _METRICS_BY_SECTION = {
     "resources": ("utilization", "wait", "drops"),
@@ -44,11 +44,13 @@ _METRICS_BY_SECTION = {
     "failover": FAILOVER_METRICS,
 }
 #: Quantiles over the runs, for metrics that have one value per run.
-_RUN_QUANTILES = ("p50", "p95", "max")
-_COMPARISON = re.compile(r"\s*(?P<metric>[^\s<>=]*)\s*(?P<op><=|>=|<|>)?\s*(?P<limit>.*?)\s*", re.S)
-_RELATIVE_LIMIT = re.compile(r"baseline(?:\s*(?P<sign>[+-])\s*(?P<change>.*))?")
-_ALL_METRICS = re.compile(r"\s*baseline\s*:\s*")
-_PERCENT_CHANGE = re.compile(r"\+?\s*([0-9]{1,9}(?:\.[0-9]{1,9})?)\s*%")
+_QUANTILES_ACROSS_RUNS = ("p50", "p95", "max")
+_COMPARISON_PATTERN = re.compile(
+    r"\s*(?P<metric>[^\s<>=]*)\s*(?P<op><=|>=|<|>)?\s*(?P<limit>.*?)\s*", re.S
+)
+_BASELINE_RELATIVE_LIMIT_PATTERN = re.compile(r"baseline(?:\s*(?P<sign>[+-])\s*(?P<change>.*))?")
+_BASELINE_PREFIX_PATTERN = re.compile(r"\s*baseline\s*:\s*")
+_PERCENT_CHANGE_PATTERN = re.compile(r"\+?\s*([0-9]{1,9}(?:\.[0-9]{1,9})?)\s*%")
 
 
 @dataclass(frozen=True, slots=True)
@@ -84,7 +86,7 @@ class Threshold:
         If the threshold's name has wildcards, these are the matching `names`. Otherwise, the result
         is only the threshold's own name.
         """
-        if not is_pattern(self.name):
+        if not has_wildcards(self.name):
             return [self.name]
         return [name for name in names if fnmatchcase(name, self.name)]
 
@@ -97,7 +99,7 @@ class Threshold:
         return ".".join(part for part in (section, self.name, self.metric, self.detail) if part)
 
 
-class ThresholdError(NetsimError, ValueError):
+class ThresholdSyntaxError(NetsimError, ValueError):
     """A threshold cannot be parsed. `str(error)` says what is wrong.
 
     Attributes:
@@ -113,7 +115,7 @@ class ThresholdError(NetsimError, ValueError):
         self.column = column
 
 
-def is_pattern(name: str) -> bool:
+def has_wildcards(name: str) -> bool:
     """Return whether a name contains the wildcards `*` or `?`."""
     return "*" in name or "?" in name
 
@@ -127,43 +129,47 @@ def parse_threshold(text: str, workloads: Iterable[str], nodes: Iterable[str]) -
         nodes: The names of the scenario's nodes.
 
     Raises:
-        ThresholdError: The syntax, a name or the limit is invalid.
+        ThresholdSyntaxError: The syntax, a name or the limit is invalid.
     """
     try:
-        return replace(_parse_unquoted(text.replace('"', ""), [*workloads], [*nodes]), text=text)
-    except ThresholdError as error:
+        return replace(
+            _parse_unquoted_threshold(text.replace('"', ""), [*workloads], [*nodes]), text=text
+        )
+    except ThresholdSyntaxError as error:
         # Translate the column to the text with its quotes.
         columns = [column for column, character in enumerate(f"{text} ", 1) if character != '"']
         error.column = columns[min(error.column, len(columns)) - 1]
         raise
 
 
-def _parse_unquoted(text: str, workloads: list[str], nodes: list[str]) -> Threshold:
-    if (prefix := _ALL_METRICS.match(text)) and "baseline" not in workloads:
-        change = _parse_change(text[prefix.end() :], prefix.end() + 1)
+def _parse_unquoted_threshold(text: str, workloads: list[str], nodes: list[str]) -> Threshold:
+    if (prefix := _BASELINE_PREFIX_PATTERN.match(text)) and "baseline" not in workloads:
+        change = _parse_percent_change(text[prefix.end() :], prefix.end() + 1)
         return Threshold(text, "baseline", "", "", "", "<=", change, relative=True)
-    match = _COMPARISON.fullmatch(text)
+    match = _COMPARISON_PATTERN.fullmatch(text)
     assert match is not None  # Every part of the pattern is optional.
     limit, column = match["limit"], match.start("limit") + 1
     if not (match["metric"] and match["op"] and limit):
         missing = "metric" if not match["metric"] else "limit" if match["op"] else "comparison"
         help = 'write METRIC < LIMIT, with <, <=, > or >=, as in "users.latency.p99 < 50ms"'
-        raise ThresholdError("BAD_EXPECTATION", f"the threshold has no {missing}", help, column)
+        raise ThresholdSyntaxError(
+            "BAD_EXPECTATION", f"the threshold has no {missing}", help, column
+        )
     parser = _MetricNameParser(match["metric"], match.start("metric") + 1)
     kind, name, metric, detail = parser.parse(workloads, nodes)
-    relative = _RELATIVE_LIMIT.fullmatch(limit)
+    relative = _BASELINE_RELATIVE_LIMIT_PATTERN.fullmatch(limit)
     if relative is None:
         try:
             value = _parse_limit(kind, metric, limit)
         except units.UnitError as error:
             reason = describe_mismatch(error.expected, limit)
-            raise ThresholdError(error.code, reason, error.help, column) from None
+            raise ThresholdSyntaxError(error.code, reason, error.help, column) from None
     elif kind in ("bottleneck", "failover") or metric == "drops":
         reason = f"{match['metric']} cannot be compared with a baseline"
-        raise ThresholdError("BAD_EXPECTATION", reason, "use an absolute limit", column)
+        raise ThresholdSyntaxError("BAD_EXPECTATION", reason, "use an absolute limit", column)
     else:
         change = (
-            _parse_change(relative["change"], column + relative.start("change"))
+            _parse_percent_change(relative["change"], column + relative.start("change"))
             if relative["sign"]
             else 0.0
         )
@@ -172,13 +178,13 @@ def _parse_unquoted(text: str, workloads: list[str], nodes: list[str]) -> Thresh
     return Threshold(text, kind, name, metric, detail, match["op"], value, bool(relative), renamed)
 
 
-def _parse_change(text: str, column: int) -> float:
+def _parse_percent_change(text: str, column: int) -> float:
     """Convert `5%` or `+5%` to a fraction of the baseline's value."""
-    if match := _PERCENT_CHANGE.fullmatch(text.strip()):
+    if match := _PERCENT_CHANGE_PATTERN.fullmatch(text.strip()):
         return float(match[1]) / 100
     reason = describe_mismatch("a percentage such as +5%", text.strip() or "nothing")
     help = 'to limit a decrease, name the metric, as in "users.throughput > baseline - 5%"'
-    raise ThresholdError("UNIT", reason, help if text.startswith("-") else None, column)
+    raise ThresholdSyntaxError("UNIT", reason, help if text.startswith("-") else None, column)
 
 
 class _MetricNameParser:
@@ -198,21 +204,23 @@ class _MetricNameParser:
             if metric == "latency":
                 self._require_option(2, detail, LATENCY_STATISTICS)
             elif detail and metric == "outage":
-                self._require_option(2, detail, _RUN_QUANTILES)
+                self._require_option(2, detail, _QUANTILES_ACROSS_RUNS)
             elif detail:
                 reason, hint = f'"{metric}" has no statistics', f'remove ".{detail}"'
-                raise ThresholdError("BAD_EXPECTATION", reason, hint, self._get_column(2))
+                raise ThresholdSyntaxError("BAD_EXPECTATION", reason, hint, self._get_column(2))
             return "workload", head, metric, detail
         section = self._translate(head)
         if section not in _METRICS_BY_SECTION:
-            help = suggest(head, [*workloads, *_METRICS_BY_SECTION])
-            raise ThresholdError(
+            help = suggest_valid_names(head, [*workloads, *_METRICS_BY_SECTION])
+            raise ThresholdSyntaxError(
                 "UNKNOWN_WORKLOAD", f'unknown workload "{head}"', help, self.column
             )
         if section in ("bottleneck", "failover"):
             metric = self._read_metric(1, section, _METRICS_BY_SECTION[section])
             if detail:
-                self._require_option(2, detail, _RUN_QUANTILES if section == "failover" else ())
+                self._require_option(
+                    2, detail, _QUANTILES_ACROSS_RUNS if section == "failover" else ()
+                )
             return section, "", metric, detail
         name = ".".join(self.parts[1:-1])  # The name of a resource can contain dots.
         metric = self._read_metric(
@@ -220,7 +228,9 @@ class _MetricNameParser:
         )
         if section == "nodes" and not any(fnmatchcase(node, name) for node in nodes):
             reason = f'no node matches "{name}"'
-            raise ThresholdError("UNKNOWN_NODE", reason, suggest(name, nodes), self._get_column(1))
+            raise ThresholdSyntaxError(
+                "UNKNOWN_NODE", reason, suggest_valid_names(name, nodes), self._get_column(1)
+            )
         return section.removesuffix("s"), name, metric, ""
 
     def _translate(self, name: str, *parent: str) -> str:
@@ -243,9 +253,9 @@ class _MetricNameParser:
             )
             reason, help = (
                 describe_mismatch(expected, name or "nothing"),
-                suggest_closest(name, options),
+                suggest_closest_name(name, options),
             )
-            raise ThresholdError("BAD_EXPECTATION", reason, help, self._get_column(index))
+            raise ThresholdSyntaxError("BAD_EXPECTATION", reason, help, self._get_column(index))
 
     def _get_column(self, index: int) -> int:
         return min(self.column + sum(len(part) + 1 for part in self.parts[:index]), self.end_column)

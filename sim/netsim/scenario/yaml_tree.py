@@ -24,15 +24,15 @@ from netsim.scenario.problems import (
 )
 from netsim.scenario.sanitize import escape_control_characters
 
-MAX_BYTES = 4 * 2**20
-MAX_VALUES = 50_000
-MAX_DEPTH = 32
+MAX_FILE_BYTES = 4 * 2**20
+MAX_VALUES_PER_DOCUMENT = 50_000
+MAX_NESTING_DEPTH = 32
 
 _STANDARD_TAG_PREFIX = "tag:yaml.org,2002:"
 _ALLOWED_TAGS = {None, "!"} | {
     _STANDARD_TAG_PREFIX + name for name in ("str", "int", "float", "bool", "null", "map", "seq")
 }
-_KEYWORDS = {
+_VALUE_BY_YAML_KEYWORD = {
     spelling: value
     for keyword, value in (
         ("", None),
@@ -43,18 +43,20 @@ _KEYWORDS = {
     )
     for spelling in (keyword, keyword.title(), keyword.upper())
 }
-_INT = re.compile(r"[-+]?(?:0|[1-9][0-9]{0,29})")
-_FLOAT = re.compile(r"[-+]?(?:\.[0-9]{1,30}|[0-9]{1,30}(?:\.[0-9]{0,30})?)(?:[eE][-+]?[0-9]{1,4})?")
-_SPECIAL_FLOAT = re.compile(r"[-+]?\.(?:inf|Inf|INF)|\.(?:nan|NaN|NAN)")
+_INTEGER_PATTERN = re.compile(r"[-+]?(?:0|[1-9][0-9]{0,29})")
+_FLOAT_PATTERN = re.compile(
+    r"[-+]?(?:\.[0-9]{1,30}|[0-9]{1,30}(?:\.[0-9]{0,30})?)(?:[eE][-+]?[0-9]{1,4})?"
+)
+_INF_OR_NAN_PATTERN = re.compile(r"[-+]?\.(?:inf|Inf|INF)|\.(?:nan|NaN|NAN)")
 # Lists the forbidden characters because a class of the allowed ones compiles ten times slower.
-_FORBIDDEN_CHARACTER = re.compile(
+_FORBIDDEN_CHARACTER_PATTERN = re.compile(
     "[\x00-\x08\x0b\x0c\x0e-\x1f\x7f-\x84\x86-\x9f\ud800-\udfff\ufeff\ufffe\uffff]"
 )
 _QUOTE_WIDTH_BY_STYLE = {"'": 1, '"': 1, "|": None, ">": None}
 
 Scalar = str | int | float | bool | None
 #: A line and a column, both counted from 1. (0, 0) means that there is no position.
-Position = tuple[int, int]
+LineAndColumn = tuple[int, int]
 
 
 class YamlDialect(NamedTuple):
@@ -169,23 +171,25 @@ class YamlNode:
 
 
 def read_text(path: str) -> str:
-    """Read a UTF-8 text file of at most `MAX_BYTES`.
+    """Read a UTF-8 text file of at most `MAX_FILE_BYTES`.
 
     Raises:
         ScenarioError: The file cannot be read, is too large, or is not text.
     """
     try:
         with open(path, "rb") as stream:
-            raw = stream.read(MAX_BYTES + 1)
+            raw = stream.read(MAX_FILE_BYTES + 1)
     except FileNotFoundError:
-        _abort(path, "NO_FILE", "no such file")
+        _raise_scenario_error(path, "NO_FILE", "no such file")
     except IsADirectoryError:
-        _abort(path, "IS_DIRECTORY", "this is a directory, not a file")
+        _raise_scenario_error(path, "IS_DIRECTORY", "this is a directory, not a file")
     except PermissionError:
-        _abort(path, "NO_PERMISSION", "cannot read the file: permission denied")
+        _raise_scenario_error(path, "NO_PERMISSION", "cannot read the file: permission denied")
     except (OSError, ValueError) as error:
         reason = getattr(error, "strerror", None) or str(error)
-        _abort(path, "UNREADABLE", f"cannot read the file: {reason[:1].lower()}{reason[1:]}")
+        _raise_scenario_error(
+            path, "UNREADABLE", f"cannot read the file: {reason[:1].lower()}{reason[1:]}"
+        )
     return decode_text(raw, path)
 
 
@@ -195,19 +199,27 @@ def decode_text(raw: bytes, file: str) -> str:
     Raises:
         ScenarioError: The data is too large, is not UTF-8, or contains control characters.
     """
-    if len(raw) > MAX_BYTES:
-        _abort(file, "TOO_LARGE", f"the file is larger than the limit of {MAX_BYTES // 2**20} MiB")
+    if len(raw) > MAX_FILE_BYTES:
+        _raise_scenario_error(
+            file, "TOO_LARGE", f"the file is larger than the limit of {MAX_FILE_BYTES // 2**20} MiB"
+        )
     try:
         text = raw.decode("utf-8-sig")
     except UnicodeDecodeError as error:
         position = _get_end_position(raw[: error.start].decode("utf-8", "replace"))
         if b"\0" in raw:
-            _abort(file, "BINARY", "the file contains binary data, not text", position)
+            _raise_scenario_error(
+                file, "BINARY", "the file contains binary data, not text", position
+            )
         reason = f"the byte 0x{raw[error.start]:02x} is not valid UTF-8"
-        _abort(file, "NOT_UTF8", reason, position, "save the file with UTF-8 encoding")
-    if match := _FORBIDDEN_CHARACTER.search(text):
+        _raise_scenario_error(
+            file, "NOT_UTF8", reason, position, "save the file with UTF-8 encoding"
+        )
+    if match := _FORBIDDEN_CHARACTER_PATTERN.search(text):
         reason = f"the control character U+{ord(match[0]):04X} is not allowed"
-        _abort(file, "BINARY", reason, _get_end_position(text[: match.start()]), "remove it")
+        _raise_scenario_error(
+            file, "BINARY", reason, _get_end_position(text[: match.start()]), "remove it"
+        )
     return text
 
 
@@ -216,13 +228,13 @@ def _convert_scalar(event: yaml.ScalarEvent) -> Scalar:
     text: str = event.value
     if not event.implicit[0] or event.style in _QUOTE_WIDTH_BY_STYLE:
         return text
-    if _INT.fullmatch(text):
+    if _INTEGER_PATTERN.fullmatch(text):
         return int(text)
-    if _FLOAT.fullmatch(text) and not text.lstrip("+-").isdigit():
+    if _FLOAT_PATTERN.fullmatch(text) and not text.lstrip("+-").isdigit():
         return float(text)
-    if _SPECIAL_FLOAT.fullmatch(text):
+    if _INF_OR_NAN_PATTERN.fullmatch(text):
         return float(text.replace(".", ""))
-    return _KEYWORDS.get(text, text)
+    return _VALUE_BY_YAML_KEYWORD.get(text, text)
 
 
 SCENARIO_DIALECT = YamlDialect(_convert_scalar)
@@ -270,10 +282,12 @@ def parse_without_libyaml(
         position = mark.line + 1, mark.column + 1
         reason = getattr(error, "problem", None) or "invalid character or escape sequence"
         if "'\\t'" in reason:
-            _abort(file, "TAB", "YAML does not allow a tab here", position, "use spaces instead")
+            _raise_scenario_error(
+                file, "TAB", "YAML does not allow a tab here", position, "use spaces instead"
+            )
         context = getattr(error, "context", None)
         prefix = f"invalid YAML {context}" if str(context).startswith("while") else "invalid YAML"
-        _abort(file, "SYNTAX", f"{prefix}: {reason[:200]}", position)
+        _raise_scenario_error(file, "SYNTAX", f"{prefix}: {reason[:200]}", position)
     finally:
         loader.dispose()
 
@@ -291,7 +305,7 @@ def _iter_libyaml_events(text: str) -> Iterator[yaml.Event]:
 
 
 @dataclass(slots=True)
-class _OpenCollection:
+class _UnfinishedYamlCollection:
     """A mapping or list whose end the parser has not reached yet.
 
     Attributes:
@@ -302,7 +316,7 @@ class _OpenCollection:
 
     node: YamlNode
     anchor: str | None
-    key: tuple[str, Position] | None = None
+    key: tuple[str, LineAndColumn] | None = None
     expects_key: bool = True
     merges: list[dict[str, YamlEntry]] = field(default_factory=list)
 
@@ -315,7 +329,7 @@ class _TreeBuilder:
         self.dialect = dialect
         self.problems = problems
         self.anchors: dict[str | None, YamlNode] = {}
-        self.stack: list[_OpenCollection] = []
+        self.stack: list[_UnfinishedYamlCollection] = []
         self.root: YamlNode | None = None
         self.value_count = 0
 
@@ -331,30 +345,32 @@ class _TreeBuilder:
                 if self.dialect.first_document:
                     break
                 text, help = "the file has a second YAML document", "put it in a separate file"
-                _abort(self.file, "DOCUMENTS", text, position, help)
+                _raise_scenario_error(self.file, "DOCUMENTS", text, position, help)
             elif isinstance(event, yaml.AliasEvent):
                 self._attach(self._resolve_alias(event.anchor, position), position)
             elif isinstance(event, yaml.ScalarEvent):
                 self._add_scalar(event, position)
             elif isinstance(event, yaml.CollectionStartEvent):
-                if len(self.stack) >= MAX_DEPTH:
-                    text = f"values are nested more than {MAX_DEPTH} levels deep"
-                    _abort(self.file, "TOO_DEEP", text, position)
+                if len(self.stack) >= MAX_NESTING_DEPTH:
+                    text = f"values are nested more than {MAX_NESTING_DEPTH} levels deep"
+                    _raise_scenario_error(self.file, "TOO_DEEP", text, position)
                 is_mapping = isinstance(event, yaml.MappingStartEvent)
                 node = YamlNode(self.file, *position, {} if is_mapping else [])
-                self.stack.append(_OpenCollection(node, event.anchor))
+                self.stack.append(_UnfinishedYamlCollection(node, event.anchor))
             elif isinstance(event, yaml.CollectionEndEvent):
                 self._close_collection(self.stack.pop())
         if self.root is None or self.root.value is None:
-            _abort(self.file, "EMPTY", "the file is empty")
+            _raise_scenario_error(self.file, "EMPTY", "the file is empty")
         return self.root
 
-    def _add_scalar(self, event: yaml.ScalarEvent, position: Position) -> None:
+    def _add_scalar(self, event: yaml.ScalarEvent, position: LineAndColumn) -> None:
         value = self.dialect.convert_scalar(event)
         if isinstance(value, str):
             value = escape_control_characters(value)
             if any("\ud800" <= character <= "\udfff" for character in value):
-                _abort(self.file, "BINARY", "the string contains a Unicode surrogate", position)
+                _raise_scenario_error(
+                    self.file, "BINARY", "the string contains a Unicode surrogate", position
+                )
         quote = _QUOTE_WIDTH_BY_STYLE.get(event.style or "", 0)
         text = escape_control_characters(event.value)
         node = YamlNode(self.file, *position, value, quote_width=quote, text=text)
@@ -362,7 +378,7 @@ class _TreeBuilder:
             self.anchors[event.anchor] = node
         self._attach(node, position)
 
-    def _close_collection(self, collection: _OpenCollection) -> None:
+    def _close_collection(self, collection: _UnfinishedYamlCollection) -> None:
         node = collection.node
         for entries in collection.merges:
             assert isinstance(node.value, dict)
@@ -374,11 +390,16 @@ class _TreeBuilder:
             self.anchors[collection.anchor] = node
         self._attach(node, (node.line, node.col))
 
-    def _attach(self, node: YamlNode, position: Position) -> None:
+    def _attach(self, node: YamlNode, position: LineAndColumn) -> None:
         """Add a finished YAML node to the enclosing list or mapping, or make it the root."""
         self.value_count += 1
-        if self.value_count > MAX_VALUES:
-            _abort(self.file, "TOO_LARGE", f"the file has more than {MAX_VALUES} values", position)
+        if self.value_count > MAX_VALUES_PER_DOCUMENT:
+            _raise_scenario_error(
+                self.file,
+                "TOO_LARGE",
+                f"the file has more than {MAX_VALUES_PER_DOCUMENT} values",
+                position,
+            )
         if not self.stack:
             self.root = node
             return
@@ -392,7 +413,9 @@ class _TreeBuilder:
             self._add_entry(parent, *parent.key, node)
         parent.expects_key = not parent.expects_key
 
-    def _read_key(self, node: YamlNode, position: Position) -> tuple[str, Position] | None:
+    def _read_key(
+        self, node: YamlNode, position: LineAndColumn
+    ) -> tuple[str, LineAndColumn] | None:
         if isinstance(node.value, dict | list | None):
             text = f"expected a name as the key, got {format_yaml_value(node.to_python())}"
             self._report("BAD_KEY", text, position)
@@ -400,7 +423,7 @@ class _TreeBuilder:
         return (node.value if isinstance(node.value, str) else node.text), position
 
     def _add_entry(
-        self, parent: _OpenCollection, key: str, position: Position, node: YamlNode
+        self, parent: _UnfinishedYamlCollection, key: str, position: LineAndColumn, node: YamlNode
     ) -> None:
         entries = parent.node.value
         assert isinstance(entries, dict)
@@ -421,23 +444,27 @@ class _TreeBuilder:
             entries[key] = YamlEntry(*position, node)
             self._count_child(parent.node, node, position)
 
-    def _count_child(self, parent: YamlNode, child: YamlNode, position: Position) -> None:
+    def _count_child(self, parent: YamlNode, child: YamlNode, position: LineAndColumn) -> None:
         parent.size += child.size
-        if parent.size > MAX_VALUES:
-            text = f"aliases expand to more than {MAX_VALUES} values"
-            _abort(self.file, "ALIAS_BOMB", text, position)
+        if parent.size > MAX_VALUES_PER_DOCUMENT:
+            text = f"aliases expand to more than {MAX_VALUES_PER_DOCUMENT} values"
+            _raise_scenario_error(self.file, "ALIAS_BOMB", text, position)
 
-    def _resolve_alias(self, anchor: str | None, position: Position) -> YamlNode:
+    def _resolve_alias(self, anchor: str | None, position: LineAndColumn) -> YamlNode:
         name = format_yaml_value(anchor)
         if anchor not in self.anchors and any(outer.anchor == anchor for outer in self.stack):
-            _abort(self.file, "ALIAS_CYCLE", f"the alias *{name} refers to itself", position)
+            _raise_scenario_error(
+                self.file, "ALIAS_CYCLE", f"the alias *{name} refers to itself", position
+            )
         if anchor not in self.anchors:
             help = f"define the anchor &{name} before this line"
-            _abort(self.file, "UNKNOWN_ALIAS", f"unknown alias *{name}", position, help)
+            _raise_scenario_error(
+                self.file, "UNKNOWN_ALIAS", f"unknown alias *{name}", position, help
+            )
         return self.anchors[anchor]
 
     def _report(
-        self, code: str, text: str, position: Position, help: str | None = None, key: str = ""
+        self, code: str, text: str, position: LineAndColumn, help: str | None = None, key: str = ""
     ) -> None:
         """Record a problem. If `key` is given, its path is that key in the current mapping."""
         parents = (
@@ -448,11 +475,11 @@ class _TreeBuilder:
         self.problems.append(Problem(self.file, *position, code, path, text, help))
 
 
-def _get_end_position(text: str) -> Position:
+def _get_end_position(text: str) -> LineAndColumn:
     return text.count("\n") + 1, len(text) - text.rfind("\n")
 
 
-def _abort(
-    file: str, code: str, text: str, position: Position = (0, 0), help: str | None = None
+def _raise_scenario_error(
+    file: str, code: str, text: str, position: LineAndColumn = (0, 0), help: str | None = None
 ) -> NoReturn:
     raise ScenarioError([Problem(file, *position, code, "", text, help)])

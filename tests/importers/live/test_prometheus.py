@@ -13,8 +13,8 @@ import pytest
 
 from netsim.cli.main import main
 from netsim.importers.live.api_models import RecordedNode, RecordedSwarm
-from netsim.importers.live.errors import LiveError
-from netsim.importers.live.prometheus import add_from_prometheus, read_request_counter
+from netsim.importers.live.errors import SwarmReadError
+from netsim.importers.live.prometheus import add_prometheus_samples, read_request_counter
 from netsim.importers.live.usage import measure_node_usage, measure_service_usage
 from tests.helpers import REPO_ROOT
 from tests.importers.live.fake_daemons import load_api_recording, serve_daemons
@@ -64,7 +64,7 @@ def url() -> Iterator[str]:
 def test_cadvisor_samples_give_container_usage(url: str) -> None:
     node = RecordedNode("kn7dne0mjr6z23ltrkxaa47uh", "worker-1", "worker", 2, 0, "20.10.24")
     swarm = RecordedSwarm([node], running_tasks={"shop_api": 2, "shop_web": 1})
-    assert add_from_prometheus(swarm, url, 10) == 2
+    assert add_prometheus_samples(swarm, url, 10) == 2
     usages = measure_service_usage(swarm)
     assert usages["shop_api"].cores == pytest.approx(
         0.4, rel=0.01
@@ -73,12 +73,12 @@ def test_cadvisor_samples_give_container_usage(url: str) -> None:
     # The sum of four interfaces.
     assert usages["shop_web"].received_per_s == pytest.approx(40_000, rel=0.01)
     assert measure_node_usage(swarm)["worker-1"].cores == pytest.approx(0.4, rel=0.01)
-    assert add_from_prometheus(swarm, url, 10) == 0  # Known tasks are not added again.
+    assert add_prometheus_samples(swarm, url, 10) == 0  # Known tasks are not added again.
 
 
 def test_refused_connection_raises_live_error() -> None:
-    with pytest.raises(LiveError, match="connection refused"):
-        add_from_prometheus(RecordedSwarm(), "http://127.0.0.1:1", 10)
+    with pytest.raises(SwarmReadError, match="connection refused"):
+        add_prometheus_samples(RecordedSwarm(), "http://127.0.0.1:1", 10)
 
 
 def test_counter_gives_request_rate_and_errors(url: str) -> None:
@@ -95,7 +95,7 @@ def test_counter_gives_request_rate_and_errors(url: str) -> None:
 
 def test_invalid_selector_raises_live_error(url: str) -> None:
     with pytest.raises(
-        LiveError,
+        SwarmReadError,
         match="invalid parameter",
     ):
         read_request_counter(url, "traefik_entrypoint_requests_total{entrypoint=", 40)

@@ -13,7 +13,7 @@ import netsim
 from netsim.analysis.loading import loads
 from netsim.cli.main import main
 from netsim.core.units import parse_duration
-from netsim.importers.live.api_models import RecordedContainer, StatsSample
+from netsim.importers.live.api_models import ContainerStatsSample, RecordedContainer
 from netsim.importers.live.costs import fit_cpu_time
 from netsim.importers.live.importer import import_swarm
 from netsim.importers.live.recording import read_recording
@@ -130,7 +130,7 @@ def simulate_samples(seed: int, counts: list[int]) -> tuple[list[RecordedContain
         )
         cpu = np.concatenate([[7.0], 7.0 + np.cumsum(steps)])
         samples = [
-            StatsSample(float(at), float(used), 0, 0, 0)
+            ContainerStatsSample(float(at), float(used), 0, 0, 0)
             for at, used in zip(times, cpu, strict=True)
         ]
         containers.append(RecordedContainer(str(task), f"api.{task}", "api", "worker", samples))

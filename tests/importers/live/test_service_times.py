@@ -11,15 +11,15 @@ from netsim.analysis.loading import loads
 from netsim.analysis.run import run
 from netsim.analysis.verify import get_client_network_time_s
 from netsim.importers.live.api_models import (
+    ContainerStatsSample,
     RecordedContainer,
     RecordedNode,
     RecordedSwarm,
-    StatsSample,
 )
 from netsim.importers.live.importer import import_swarm
 from netsim.importers.live.service_times import (
     CFS_PERIOD_S,
-    compute_throttled_time,
+    compute_elapsed_s_under_cpu_limit,
     fit_service_times,
 )
 from netsim.importers.logs.reader import read_log
@@ -66,7 +66,7 @@ services:
 load: {{users: {{from: outside, to: "web:80", rate: 0.02/s, connection: new}}}}
 """)
     actual = run(scenario, runs=3, advice="none").to_dict()["workloads"]["users"]["latency_s"]
-    alone = compute_throttled_time(
+    alone = compute_elapsed_s_under_cpu_limit(
         np.full(100_000, work_s), CFS_PERIOD_S * np.random.default_rng(1).random(100_000), cores
     )
     assert actual["mean"]["value"] - get_client_network_time_s(scenario, "users") == pytest.approx(
@@ -113,7 +113,10 @@ def build_proxy_swarm(**images: str) -> RecordedSwarm:
             name,
             name,
             "n1",
-            [StatsSample(1000.0, 5.0, 0, 0, 0), StatsSample(1100.0, 15.0, 0, 0, 0)],
+            [
+                ContainerStatsSample(1000.0, 5.0, 0, 0, 0),
+                ContainerStatsSample(1100.0, 15.0, 0, 0, 0),
+            ],
         )
         for name in images
     ]

@@ -12,8 +12,8 @@ import numpy as np
 import pytest
 
 from netsim.importers.logs.columns import get_timestamp_resolution_s
-from netsim.importers.logs.fast_reader import split_block
-from netsim.importers.logs.formats import LogError
+from netsim.importers.logs.fast_reader import split_log_block_into_fields
+from netsim.importers.logs.formats import LogReadError
 from netsim.importers.logs.reader import AccessLog, read_log
 from netsim.importers.logs.traffic import summarize_log
 from tests.helpers import REPO_ROOT
@@ -142,12 +142,12 @@ def test_default_format_is_detected_and_bad_lines_are_counted(tmp_path: Path) ->
 
 def test_file_that_is_not_a_log_raises_log_error(tmp_path: Path) -> None:
     (tmp_path / "x.log").write_text("hello\nworld\n")
-    with pytest.raises(LogError, match="--log-format"):
+    with pytest.raises(LogReadError, match="--log-format"):
         read_log(tmp_path / "x.log")
-    with pytest.raises(LogError, match="ngin .* nginx, haproxy"):
+    with pytest.raises(LogReadError, match="ngin .* nginx, haproxy"):
         read_log(tmp_path / "x.log", "ngin=$msec")
     (tmp_path / "x.log").write_text("")
-    with pytest.raises(LogError):
+    with pytest.raises(LogReadError):
         read_log(tmp_path / "x.log")
 
 
@@ -162,8 +162,8 @@ def test_parallel_reading_equals_serial_reading(
         "".join(f"shop_proxy.1.x7k2@worker-1    | {line}\n" for line in lines)
     )
     alone = read_log(tmp_path / "a.log")
-    monkeypatch.setattr("netsim.importers.logs.reader.BLOCK_BYTES", 1000)
-    monkeypatch.setattr("netsim.importers.logs.reader.PARALLEL_THRESHOLD_BYTES", 0)
+    monkeypatch.setattr("netsim.importers.logs.reader.READ_BLOCK_BYTES", 1000)
+    monkeypatch.setattr("netsim.importers.logs.reader.PARALLEL_READ_THRESHOLD_BYTES", 0)
     monkeypatch.setattr("netsim.importers.logs.reader.count_usable_cores", lambda: 2)
     several = read_log(tmp_path / "a.log")
     assert (several.routes, several.line_count, several.unparsed_lines) == (
@@ -189,7 +189,9 @@ def test_pandas_parser_matches_regex_parser(
         (tmp_path / f"{k}.log").write_text(text)
         with monkeypatch.context() as patch:
             actual = read_log(tmp_path / f"{k}.log", log_format)
-            patch.setattr("netsim.importers.logs.reader.split_block", lambda *_: None)
+            patch.setattr(
+                "netsim.importers.logs.reader.split_log_block_into_fields", lambda *_: None
+            )
             expected = read_log(tmp_path / f"{k}.log", log_format)
         assert (actual.line_count, actual.unparsed_lines) == (
             expected.line_count,
@@ -206,5 +208,5 @@ def test_pandas_parser_matches_regex_parser(
         assert [actual.routes[k] for k in actual.columns.route] == [
             expected.routes[k] for k in expected.columns.route
         ]
-        quick += split_block(text.encode(), actual.log_format) is not None
+        quick += split_log_block_into_fields(text.encode(), actual.log_format) is not None
     assert quick or not re.match("(nginx|apache|gunicorn): (combined|common|default)", name)

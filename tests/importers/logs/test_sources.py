@@ -12,7 +12,7 @@ import pytest
 import yaml
 
 from netsim.cli.main import main
-from netsim.importers.logs.formats import LogError
+from netsim.importers.logs.formats import LogReadError
 from netsim.importers.logs.sources import read_traffic
 from tests.helpers import REPO_ROOT
 
@@ -143,10 +143,10 @@ def test_truncated_file_raises_log_error(tmp_path: Path) -> None:
     for name in ("browser.har", "k6-export.json"):
         text = (FILES / name).read_text()
         (tmp_path / name).write_text(text[: len(text) // 2])
-        with pytest.raises(LogError, match=f"{name} .* incomplete"):
+        with pytest.raises(LogReadError, match=f"{name} .* incomplete"):
             read_traffic(tmp_path / name)
     (tmp_path / "a.har").write_text('{"log": {"entries": []}}')
-    with pytest.raises(LogError, match="no requests"):
+    with pytest.raises(LogReadError, match="no requests"):
         read_traffic(tmp_path / "a.har")
 
 

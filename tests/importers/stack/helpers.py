@@ -5,15 +5,15 @@ from __future__ import annotations
 from typing import Any
 
 from netsim.importers.stack.loader import Stack
-from netsim.importers.stack.normalize import get_entries
+from netsim.importers.stack.normalize import get_mapping_entries
 from netsim.importers.stack.service import StackService
-from netsim.scenario.findings import REFUSED, Finding
+from netsim.scenario.findings import FINDING_REFUSED_BY_DOCKER, Finding
 from netsim.scenario.yaml_tree import YamlNode
 
 
 def list_refusals(stack: Stack) -> list[Finding]:
     """Return the reasons why Docker rejects a stack, starting with the one that it prints."""
-    return [finding for finding in stack.findings if finding.code == REFUSED]
+    return [finding for finding in stack.findings if finding.code == FINDING_REFUSED_BY_DOCKER]
 
 
 def dump_service(service: StackService) -> dict[str, Any]:
@@ -31,7 +31,7 @@ def dump_service(service: StackService) -> dict[str, Any]:
         "constraints": [
             node.value for node in service.get_scalars("deploy", "placement", "constraints")
         ],
-        "networks": sorted(get_entries(service.get_node("networks"))),
+        "networks": sorted(get_mapping_entries(service.get_node("networks"))),
         "environment": _dump_node(service.get_node("environment")),
         "deploy_labels": _dump_node(service.get_node("deploy", "labels")),
     }

@@ -8,7 +8,7 @@ import pytest
 
 from netsim.network.linux.congestion import dispatch
 from netsim.network.linux.congestion.window import INFINITE_SSTHRESH
-from netsim.scenario.schema.work import CONGESTION_CONTROLS
+from netsim.scenario.schema.work import TCP_CONGESTION_ALGORITHMS
 from tests.network.linux.congestion_harness import CongestionHarness
 
 MILLISECOND_PS = 10**9
@@ -16,8 +16,8 @@ SECOND_PS = 10**12
 
 
 def test_scenario_schema_lists_exactly_the_implemented_algorithms() -> None:
-    assert sorted(CONGESTION_CONTROLS) == sorted(dispatch.ALGORITHM_NAMES)
-    assert CONGESTION_CONTROLS[0] == dispatch.ALGORITHM_NAMES[0] == "cubic"
+    assert sorted(TCP_CONGESTION_ALGORITHMS) == sorted(dispatch.ALGORITHM_NAMES)
+    assert TCP_CONGESTION_ALGORITHMS[0] == dispatch.ALGORITHM_NAMES[0] == "cubic"
     assert [module.__name__.rpartition(".")[2] for module in dispatch.ALGORITHM_MODULES] == list(
         dispatch.ALGORITHM_NAMES
     )

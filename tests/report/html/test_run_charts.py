@@ -9,8 +9,8 @@ from netsim.report.html import charts
 from netsim.report.html.network_layers import (
     find_layer,
     group_hops_by_node,
-    sum_by_component,
-    sum_by_layer,
+    sum_latency_by_component,
+    sum_latency_by_network_layer,
 )
 from netsim.report.html.run_charts import FIGURE_BUILDERS, build_figure, get_error_label
 from netsim.report.html.service_map import lay_out_service_map
@@ -110,8 +110,8 @@ def test_network_layers_add_up_to_the_network_component() -> None:
     seconds = {"app.work": 8.0, "vxlan.encap": 1.0, "vxlan.decap": 2.0, "veth": 4.0, "ipvs.hit": 0}
     stages = {stage: Estimate(value) for stage, value in seconds.items()}
 
-    assert list(sum_by_layer(stages).items()) == [("Bridge", 4.0), ("VXLAN", 3.0)]
-    assert list(sum_by_component(stages).values()) == [8.0, 7.0]
+    assert list(sum_latency_by_network_layer(stages).items()) == [("Bridge", 4.0), ("VXLAN", 3.0)]
+    assert list(sum_latency_by_component(stages).values()) == [8.0, 7.0]
 
 
 def test_consecutive_stages_of_one_layer_on_one_node_form_a_hop() -> None:

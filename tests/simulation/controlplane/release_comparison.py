@@ -17,7 +17,7 @@ from functools import cache, partial
 import numpy as np
 
 from netsim.core.time_units import PS_PER_S
-from netsim.scenario.engine_versions import get_engine_value
+from netsim.scenario.engine_versions import get_engine_behavior_value
 from netsim.simulation.dataplane.commands import NEVER_PS, CommandKind
 from tests.simulation.controlplane.measurements import SWARM_DATA_DIR
 from tests.simulation.controlplane.swarms import (
@@ -142,7 +142,7 @@ def simulate_backend_removal_s(engine: str, count: int) -> tuple[list[float], li
 def fit_start_cpu() -> tuple[float, float]:
     """Return the fitted container start cost, relative to the default, and the monitor's cores."""
     rows = [row for engine in MEASURED_RELEASES for row in select_trials("scale", engine)]
-    starts = [20 * float(get_engine_value("start_work_s", row["engine"])) for row in rows]
+    starts = [20 * float(get_engine_behavior_value("start_work_s", row["engine"])) for row in rows]
     coefficients, *_ = np.linalg.lstsq(
         np.array([starts, [row["replaced_s"] for row in rows]]).T,
         np.array([row["core_s"] for row in rows]),
@@ -230,7 +230,8 @@ def measured_healthy_start_s(start_period_s: int, engine: str) -> list[float]:
     similar_releases = [
         other
         for other in MEASURED_RELEASES
-        if get_engine_value("start_interval", other) == get_engine_value("start_interval", engine)
+        if get_engine_behavior_value("start_interval", other)
+        == get_engine_behavior_value("start_interval", engine)
         or not start_period_s
     ]
     rows = [row for other in similar_releases for row in select_trials("health", other)]
@@ -296,7 +297,8 @@ COMPARISONS = {
         lambda engine: (
             float(np.median(measured_values("start", "20.10", "core_s")))
             * float(
-                get_engine_value("start_work_s", engine) / get_engine_value("start_work_s", "20.10")
+                get_engine_behavior_value("start_work_s", engine)
+                / get_engine_behavior_value("start_work_s", "20.10")
             )
         ),
     ),

@@ -13,10 +13,10 @@ import pytest
 from netsim.core.time_units import PS_PER_S
 from netsim.scenario.engine_versions import (
     get_default_release,
-    get_engine_value,
+    get_engine_behavior_value,
     list_releases,
+    load_benchmarked_engine_versions,
     load_engine_behaviors,
-    load_measured_releases,
 )
 from netsim.simulation.dataplane.commands import CommandKind
 from tests.simulation.controlplane.measurements import SWARM_DATA_DIR, assert_matches_measurements
@@ -69,9 +69,9 @@ def test_start_cpu_factor_matches_measurements_on_two_busy_hosts() -> None:
         json.loads(line) for line in (SWARM_DATA_DIR.parent / "lab" / "busy-starts.jsonl").open()
     ][1:]
     cpu_per_start_s = [row["core_s"] / 20 for row in rows if row["on"] == "overlay"]
-    assert np.median(cpu_per_start_s) / get_engine_value("start_work_s", "20.10") == pytest.approx(
-        START_CPU_FACTOR, rel=0.1
-    )
+    assert np.median(cpu_per_start_s) / get_engine_behavior_value(
+        "start_work_s", "20.10"
+    ) == pytest.approx(START_CPU_FACTOR, rel=0.1)
 
 
 def count_nodes_missing_backends(engine: str, run: int) -> int:
@@ -197,12 +197,12 @@ def test_node_and_leader_failure_timings_match_measurement_on_every_release(engi
 
 def test_engine_behaviors_resolve_by_release() -> None:
     assert get_default_release() == "29.7"
-    assert set(load_measured_releases()) <= set(list_releases())
+    assert set(load_benchmarked_engine_versions()) <= set(list_releases())
     for behavior in load_engine_behaviors().values():
         assert behavior.steps[0].since == list_releases()[0]
         assert all(step.evidence in ("measured", "read") and step.source for step in behavior.steps)
     cuts = {
-        name: get_engine_value("cuts_at_stop", name)
+        name: get_engine_behavior_value("cuts_at_stop", name)
         for name in ("28.5", "29.0", "29.1.4", "29.1", "25.0.14", "25.0", "next")
     }
     assert cuts == {
@@ -214,7 +214,9 @@ def test_engine_behaviors_resolve_by_release() -> None:
         "25.0": False,
         "next": False,
     }
-    assert [get_engine_value("oldest_api", name) for name in ("20.10", "28.5", "29.2", "29.7")] == [
+    assert [
+        get_engine_behavior_value("oldest_api", name) for name in ("20.10", "28.5", "29.2", "29.7")
+    ] == [
         "1.12",
         "1.24",
         "1.44",

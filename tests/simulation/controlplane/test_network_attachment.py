@@ -13,7 +13,7 @@ import pytest
 
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.swarm_constants import load_swarm_constants
-from netsim.scenario.engine_versions import get_engine_value
+from netsim.scenario.engine_versions import get_engine_behavior_value
 from tests.simulation.controlplane.swarms import sample_milestone, swarm_from_yaml
 
 SERVICE_COUNT = 60
@@ -60,13 +60,15 @@ def crowded_network_yaml(engine: str, mode: str = "vip") -> str:
 @pytest.mark.parametrize("engine", ["20.10", "28.5"])
 def test_attachment_cpu_costs_match_real_engines(engine: str) -> None:
     first, second = (median_cpu_s(engine, "attach", services=0, task=task) for task in (1, 2))
-    assert get_engine_value("network_work_s", engine) == pytest.approx(first - second, rel=0.1)
+    assert get_engine_behavior_value("network_work_s", engine) == pytest.approx(
+        first - second, rel=0.1
+    )
     crowded_cost_s = median_cpu_s(engine, "attach", services=300, task=1) - median_cpu_s(
         engine, "attach", services=300, task=2
     )
     endpoint_cost_s = (crowded_cost_s - first + second) / 300
     assert 0 < endpoint_cost_s < 0.002
-    assert get_engine_value("service_work_s", engine) == pytest.approx(
+    assert get_engine_behavior_value("service_work_s", engine) == pytest.approx(
         median_cpu_s(engine, "mark") + endpoint_cost_s, rel=0.05
     )
 
@@ -84,7 +86,9 @@ def test_network_share_of_start_cost_matches_measurement() -> None:
             )
             for has_network in (True, False)
         }
-        costs_s.append((1 - used[False] / used[True]) * get_engine_value("start_work_s", engine))
+        costs_s.append(
+            (1 - used[False] / used[True]) * get_engine_behavior_value("start_work_s", engine)
+        )
     assert load_swarm_constants().attach_work_ps / PS_PER_S == pytest.approx(
         np.mean(costs_s), rel=0.2
     )
@@ -94,7 +98,7 @@ def test_newly_attached_node_programs_services_sequentially() -> None:
     """On 20.10 it takes seconds until a new task can call all services; since 24.0, a tenth."""
     median_s = {}
     for engine in ("20.10", "29.7"):
-        expected_s = SERVICE_COUNT * get_engine_value("service_work_s", engine)
+        expected_s = SERVICE_COUNT * get_engine_behavior_value("service_work_s", engine)
         delays_s = [
             b - a
             for a, b in zip(

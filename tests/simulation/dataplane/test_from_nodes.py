@@ -11,7 +11,7 @@ import netsim
 from netsim.network.build import build_model
 from netsim.network.path.trace import trace
 from netsim.scenario import Scenario
-from netsim.scenario.call_graph import list_port_publishers, resolve_endpoint
+from netsim.scenario.call_graph import list_port_publishers, resolve_target_to_endpoint
 from tests.helpers import load_scenario_text
 
 TEXT = """netsim: 1
@@ -60,8 +60,10 @@ def test_the_proxy_of_a_node_leads_to_its_own_container(scenario: Scenario) -> N
         "b",
     ]
     assert list_port_publishers(scenario, "81") == ["a", "b"]
-    assert resolve_endpoint(scenario, "localhost:8080") == "web"
-    assert [resolve_endpoint(scenario, "localhost:81", node) for node in ("n-1", "n-2", "")] == [
+    assert resolve_target_to_endpoint(scenario, "localhost:8080") == "web"
+    assert [
+        resolve_target_to_endpoint(scenario, "localhost:81", node) for node in ("n-1", "n-2", "")
+    ] == [
         "a",
         "b",
         "a",

@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import Literal
 
 from netsim.analysis.advice.capacity import MAX_LOAD_FACTOR, LoadTester
-from netsim.importers.stack.assumption_comments import replace_assumptions
+from netsim.importers.stack.assumption_comments import replace_assumed_values
 from netsim.results.schema.summary import AssumedInput, CapacityRange
 from netsim.scenario.assumptions import Assumption
 from netsim.scenario.problems import ScenarioError, format_key_path
@@ -51,13 +51,13 @@ def vary_assumptions(
         return None, {}
 
     def estimate(values: dict[Assumption, str], start: float) -> float:
-        return _estimate_capacity(tester, replace_assumptions(scenario, values), start)
+        return _estimate_capacity(tester, replace_assumed_values(scenario, values), start)
 
     test_factor = MIN_REMAINING_CAPACITY * capacity
     effects: RpsByAssumption = {}
     for assumption in variable:
         worst, best = _get_worst_and_best(assumption)
-        if _is_failing(tester, replace_assumptions(scenario, {assumption: worst}), test_factor):
+        if _is_failing(tester, replace_assumed_values(scenario, {assumption: worst}), test_factor):
             min_rps = min(capacity, estimate({assumption: worst}, test_factor)) * load_rps
             max_rps = max(capacity, estimate({assumption: best}, test_factor)) * load_rps
             is_rising = worst == assumption.low

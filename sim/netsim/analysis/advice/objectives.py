@@ -16,7 +16,7 @@ from netsim.scenario.thresholds import (
     LATENCY_STATISTICS,
     WORKLOAD_METRIC_NAMES,
     Threshold,
-    ThresholdError,
+    ThresholdSyntaxError,
     parse_threshold,
 )
 
@@ -104,7 +104,7 @@ def parse_objectives(scenario: Scenario, texts: Sequence[str], workload: str | N
         prefix = _infer_prefix(text, scenario, subject)
         try:
             threshold = parse_in_scenario(scenario, prefix + text)
-        except ThresholdError as error:
+        except ThresholdSyntaxError as error:
             column = max(1, error.column - len(prefix))
             hint = f" ({error.help})" if error.help else ""
             raise EngineError(

@@ -15,7 +15,7 @@ from netsim.analysis.advice.change import ScenarioChange, round_up_to_odd
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import parse_duration
-from netsim.scenario.call_graph import iter_calls, resolve_endpoint
+from netsim.scenario.call_graph import iter_calls, resolve_target_to_endpoint
 from netsim.scenario.problems import PathTuple, format_key_path
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.work import RetrySpec
@@ -156,7 +156,7 @@ def find_polled_services(scenario: Scenario) -> dict[str, tuple[str, int]]:
         The caller and its polling interval in picoseconds, by polled service.
     """
     return {
-        resolve_endpoint(scenario, call.to): (name, call.discovery)
+        resolve_target_to_endpoint(scenario, call.to): (name, call.discovery)
         for name, service in scenario.services.items()
         for _, call in iter_calls(service)
         if call.discovery

@@ -19,7 +19,7 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.limits import connections, dns, max_connections
 from netsim.results.schema.thresholds import Status, ThresholdResult
 from netsim.results.thresholds.evaluate import evaluate_thresholds
-from netsim.scenario.call_graph import RequestFanOut, list_consumers, list_route_handlers
+from netsim.scenario.call_graph import RequestFanOut, list_queue_consumers, list_route_handlers
 
 # Half the width of a 95% confidence interval, in standard errors.
 CI_STANDARD_ERRORS = 2.0
@@ -264,7 +264,9 @@ def _detect_queue_growth(trial: Trial, workload: str) -> _Overload | None:
                     published_per_s.get(queue, 0.0) + offered_rps * made.expected_count
                 )
     for queue, rate in published_per_s.items():
-        max_rate = sum(_estimate_max_rate(trial, name) for name in list_consumers(scenario, queue))
+        max_rate = sum(
+            _estimate_max_rate(trial, name) for name in list_queue_consumers(scenario, queue)
+        )
         growth = 1 - max_rate / rate if rate else 0.0
         if growth > 0:
             reason = message("overload.queue", queue=queue, growth=growth)

@@ -39,7 +39,7 @@ from netsim.core.messages import Message, message
 from netsim.results.schema.manifest import ScenarioIdentity
 from netsim.scenario.load_factor import scale_load
 from netsim.scenario.overrides import Overrides
-from netsim.scenario.problems import ScenarioError, suggest
+from netsim.scenario.problems import ScenarioError, suggest_valid_names
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.runner.precompile import precompile_engine
 from netsim.simulation.runner.run import catch_first_ctrl_c, resolve_engine
@@ -325,7 +325,7 @@ def _rank_severity(outcome: TrialOutcome) -> tuple[int, float]:
 
 def _check_name(kind: str, name: str | None, valid_names: Collection[str]) -> None:
     if name is not None and name not in valid_names:
-        hint = suggest(name, valid_names, f"{kind}s")
+        hint = suggest_valid_names(name, valid_names, f"{kind}s")
         raise EngineError(f'the scenario has no {kind} "{name}"' + (f"; {hint}" if hint else ""))
 
 

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from netsim.analysis.sweep.quantity import split_quantity
 from netsim.core.errors import NetsimError
 from netsim.scenario.overrides import to_yaml_text
-from netsim.scenario.problems import format_yaml_value, suggest
+from netsim.scenario.problems import format_yaml_value, suggest_valid_names
 
 DESIGNS = ("grid", "lhs", "sobol")
 #: A sweep with more points is almost certainly a mistake.
@@ -102,7 +102,8 @@ def parse_axis(value: object) -> Axis:
     for key in value:
         if key not in _RANGE_KEYS:
             raise AxisError(
-                f"a range has no key {format_yaml_value(key)}", suggest(key, _RANGE_KEYS, "keys")
+                f"a range has no key {format_yaml_value(key)}",
+                suggest_valid_names(key, _RANGE_KEYS, "keys"),
             )
     low, unit = _parse_range_end(value, "from")
     high, high_unit = _parse_range_end(value, "to")

@@ -6,7 +6,7 @@ from typing import Any
 
 from netsim.analysis.sweep.axes import DEFAULT_STEPS, DESIGNS, MAX_POINTS
 from netsim.analysis.sweep.spec import MAX_RUNS, MAX_SEED
-from netsim.scenario.json_schema import JSON_SCHEMA_DRAFT
+from netsim.scenario.json_schema import JSON_SCHEMA_DRAFT_URL
 
 
 def _build_object(properties: dict[str, Any], *required: str) -> dict[str, Any]:
@@ -63,4 +63,4 @@ def build_sweep_schema() -> dict[str, Any]:
         "runs": _build_integer(1, MAX_RUNS, "Runs per point. Default: the scenario's setting."),
     }
     root = _build_object({"sweep": _build_object(sweep_keys, "scenario", "vary")}, "sweep")
-    return {"$schema": JSON_SCHEMA_DRAFT, "title": "netsim sweep", **root}
+    return {"$schema": JSON_SCHEMA_DRAFT_URL, "title": "netsim sweep", **root}

@@ -19,7 +19,7 @@ from netsim.analysis.sweep.spec import SweepSpec, read_sweep_file
 from netsim.analysis.sweep.worker import simulate_point
 from netsim.core.errors import EngineError
 from netsim.core.messages import message
-from netsim.scenario.key_paths import filter_path_problems
+from netsim.scenario.key_paths import select_override_path_problems
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
@@ -108,7 +108,7 @@ def _check_override_paths(spec: SweepSpec, overrides: Overrides) -> None:
     try:
         load(spec.scenario, overrides)
     except ScenarioError as error:
-        if problems := filter_path_problems(error):
+        if problems := select_override_path_problems(error):
             raise ScenarioError(problems) from None
 
 

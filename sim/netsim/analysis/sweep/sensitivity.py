@@ -23,7 +23,7 @@ from netsim.analysis.sweep.summaries import P99_SUFFIX
 from netsim.core.arrays import Floats
 from netsim.core.errors import EngineError
 from netsim.core.extras import require_extra
-from netsim.scenario.problems import suggest
+from netsim.scenario.problems import suggest_valid_names
 
 DEFAULT_SAMPLES = {"morris": 10, "sobol": 64}
 MORRIS_LEVELS = 4
@@ -123,7 +123,10 @@ def rank_paths(
     metric = request.metric or next((name for name in names if name.endswith(P99_SUFFIX)), None)
     if metric is None or metric not in sweep.metric_names:
         problem = f'unknown metric "{metric}"' if metric else "the results have no p99 latency"
-        hint = suggest(metric, names, "metrics") or "pass a column of points.csv as --metric"
+        hint = (
+            suggest_valid_names(metric, names, "metrics")
+            or "pass a column of points.csv as --metric"
+        )
         raise EngineError(f"{problem}; {hint}")
     value_by_point = {tuple(p.values.values()): p.get_number(metric) for p in sweep.points}
     if missing := [point for point in sweep.points if point.get_number(metric) is None]:

@@ -6,7 +6,7 @@ from collections import defaultdict
 
 from netsim.analysis.sweep.quantity import to_base_unit
 from netsim.analysis.sweep.result import PRICE_METRIC, SweepData, SweepPoint
-from netsim.scenario.renamed_keys import translate_key_path
+from netsim.scenario.renamed_keys import rename_deprecated_keys_in_path
 
 #: Workload keys that set the demand. All other keys are choices, like the node count.
 DEMAND_KEYS = (
@@ -52,5 +52,5 @@ def find_cheapest_points(sweep: SweepData) -> list[SweepPoint | None]:
 
 
 def _is_demand_path(path: str) -> bool:
-    keys = translate_key_path(path).split(".")
+    keys = rename_deprecated_keys_in_path(path).split(".")
     return keys[0] == "load" and len(keys) > 2 and keys[2] in DEMAND_KEYS

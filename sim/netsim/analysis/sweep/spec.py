@@ -19,17 +19,17 @@ from netsim.analysis.sweep.axes import (
 )
 from netsim.analysis.sweep.constraints import ConstraintError, SweepConstraint
 from netsim.core.messages import Message, message
-from netsim.scenario.engine_versions import restore_release_at
-from netsim.scenario.key_paths import filter_path_problems
+from netsim.scenario.engine_versions import convert_float_releases_at_path
+from netsim.scenario.key_paths import select_override_path_problems
 from netsim.scenario.problems import (
     PathTuple,
     Problem,
     ScenarioError,
     format_key_path,
     format_yaml_value,
-    suggest,
+    suggest_valid_names,
 )
-from netsim.scenario.renamed_keys import translate_key_path
+from netsim.scenario.renamed_keys import rename_deprecated_keys_in_path
 from netsim.scenario.yaml_tree import YamlNode, decode_text, parse_yaml, read_text
 
 SWEEP_KEYS = ("scenario", "vary", "design", "points", "seed", "where", "runs")
@@ -114,7 +114,7 @@ class _SweepReader:
                 self._warn_renamed((key,), key, RENAMED_SWEEP_KEYS[key])
                 runs_key = key
             elif key not in SWEEP_KEYS:
-                hint = suggest(key, SWEEP_KEYS, "keys")
+                hint = suggest_valid_names(key, SWEEP_KEYS, "keys")
                 self._report(
                     (key,),
                     "UNKNOWN_KEY",
@@ -175,10 +175,10 @@ class _SweepReader:
             return {}
         axes = {}
         for path, values in varied.items():
-            if translate_key_path(path) != path:
-                self._warn_renamed(("vary", path), path, translate_key_path(path))
+            if rename_deprecated_keys_in_path(path) != path:
+                self._warn_renamed(("vary", path), path, rename_deprecated_keys_in_path(path))
             try:
-                axes[path] = parse_axis(restore_release_at(path, values))
+                axes[path] = parse_axis(convert_float_releases_at_path(path, values))
             except AxisError as error:
                 self._report(("vary", path), "BAD_VALUE", str(error), error.help)
         return axes
@@ -229,7 +229,7 @@ class _SweepReader:
         try:
             load(scenario, {path: axis.get_value(0) for path, axis in axes.items()})
         except ScenarioError as error:
-            for problem in filter_path_problems(error):
+            for problem in select_override_path_problems(error):
                 # A sweep can only vary existing values, so the hint about --add does not apply.
                 help = (problem.help or "").partition("--add ")[0].strip() or None
                 path = ("vary", problem.path)

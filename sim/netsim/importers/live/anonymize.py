@@ -11,12 +11,12 @@ from netsim.core.formatting import format_count
 from netsim.importers.live.api_models import RecordedNode, RecordedSwarm
 from netsim.importers.live.as_stack import strip_stack_prefixes
 from netsim.importers.logs.traffic import Traffic
-from netsim.scenario.images import known_image
+from netsim.scenario.images import find_well_known_image_name
 
-_LABEL_CONSTRAINT = re.compile(r"(node|engine)\.labels\.([^\s=!]+)(?:\s*([=!]=)\s*(.*))?")
+_LABEL_CONSTRAINT_PATTERN = re.compile(r"(node|engine)\.labels\.([^\s=!]+)(?:\s*([=!]=)\s*(.*))?")
 
 
-class _Placeholders(dict[tuple[str, str], str]):
+class _NamePlaceholders(dict[tuple[str, str], str]):
     """Replaces user-chosen names with numbered placeholders such as `node-1`.
 
     The same name of the same kind (node, service, network) always gets the same placeholder.
@@ -33,7 +33,7 @@ def anonymize_swarm(swarm: RecordedSwarm) -> RecordedSwarm:
 
     This covers nodes, services, networks, volumes, labels, variables and custom images.
     """
-    names = _Placeholders()
+    names = _NamePlaceholders()
     services = {full: names.get_placeholder("service", full) for full in swarm.services}
     hosts = {full.lower(): new for full, new in services.items()}
     hosts |= {
@@ -71,14 +71,14 @@ def anonymize_swarm(swarm: RecordedSwarm) -> RecordedSwarm:
     )
 
 
-def anonymize_routes(traffic: Traffic) -> Traffic:
+def anonymize_url_routes(traffic: Traffic) -> Traffic:
     """Return the same traffic with placeholders for the request paths."""
     return replace(
         traffic, routes={f"/route-{k}": item for k, item in enumerate(traffic.routes.values(), 1)}
     )
 
 
-def _anonymize_node(node: RecordedNode, names: _Placeholders) -> RecordedNode:
+def _anonymize_node(node: RecordedNode, names: _NamePlaceholders) -> RecordedNode:
     labels, engine_labels = (
         {
             names.get_placeholder("label", key): names.get_placeholder("value", value)
@@ -94,7 +94,7 @@ def _anonymize_node(node: RecordedNode, names: _Placeholders) -> RecordedNode:
     )
 
 
-def _anonymize_network_name(name: str, names: _Placeholders) -> str:
+def _anonymize_network_name(name: str, names: _NamePlaceholders) -> str:
     return (
         name
         if name in ("host", "bridge", "none", "ingress")
@@ -102,7 +102,7 @@ def _anonymize_network_name(name: str, names: _Placeholders) -> str:
     )
 
 
-def _anonymize_network(settings: Mapping[str, Any], names: _Placeholders) -> dict[str, Any]:
+def _anonymize_network(settings: Mapping[str, Any], names: _NamePlaceholders) -> dict[str, Any]:
     return (
         {**settings, "name": _anonymize_network_name(settings["name"], names)}
         if "name" in settings
@@ -111,11 +111,11 @@ def _anonymize_network(settings: Mapping[str, Any], names: _Placeholders) -> dic
 
 
 def _anonymize_service(
-    settings: Mapping[str, Any], names: _Placeholders, hosts: Mapping[str, str]
+    settings: Mapping[str, Any], names: _NamePlaceholders, hosts: Mapping[str, str]
 ) -> dict[str, Any]:
     renamed = dict(settings)
     image = settings.get("image", "")
-    renamed["image"] = known_image(image) or names.get_placeholder("image", image)
+    renamed["image"] = find_well_known_image_name(image) or names.get_placeholder("image", image)
     renamed["networks"] = {
         _anonymize_network_name(name, names): None for name in settings.get("networks", {})
     }
@@ -155,8 +155,8 @@ def _anonymize_address(text: str, hosts: Mapping[str, str]) -> str:
     return f"tcp://{hosts.get(host.removeprefix('tasks.'), 'elsewhere')}{colon}{port}"
 
 
-def _anonymize_constraint(text: str, names: _Placeholders) -> str:
-    match = _LABEL_CONSTRAINT.fullmatch(text.strip())
+def _anonymize_constraint(text: str, names: _NamePlaceholders) -> str:
+    match = _LABEL_CONSTRAINT_PATTERN.fullmatch(text.strip())
     if match is not None:
         key = f"{match[1]}.labels.{names.get_placeholder('label', match[2])}"
         return (

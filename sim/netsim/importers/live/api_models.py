@@ -20,10 +20,10 @@ from netsim.importers.live.redact import (
     select_routing_labels,
 )
 
-_NAMESPACE_LABEL = "com.docker.stack.namespace"
+_STACK_NAMESPACE_LABEL = "com.docker.stack.namespace"
 _SERVICE_NAME_LABEL = "com.docker.swarm.service.name"
 #: Ethernet, IPv4 and TCP (with timestamps) headers of one segment.
-HEADER_BYTES = 14 + 20 + 32
+PACKET_HEADER_BYTES = 14 + 20 + 32
 
 
 @dataclass(slots=True)
@@ -58,7 +58,7 @@ class RecordedNode:
 
 
 @dataclass(slots=True)
-class StatsSample:
+class ContainerStatsSample:
     """A container's resource counters since it started. Network bytes exclude the headers."""
 
     time_s: Annotated[float, Field(alias="at")]  # By the daemon's clock.
@@ -76,7 +76,9 @@ class RecordedContainer:
     name: str
     service: str
     host: str
-    samples: Annotated[list[StatsSample], Field(alias="looks")] = field(default_factory=list)
+    samples: Annotated[list[ContainerStatsSample], Field(alias="looks")] = field(
+        default_factory=list
+    )
 
 
 @dataclass(slots=True)
@@ -102,7 +104,7 @@ class RecordedSwarm:
     missing: list[str] = field(default_factory=list)
 
 
-def read_nodes(response: Iterable[Mapping[str, Any]]) -> list[RecordedNode]:
+def parse_nodes_response(response: Iterable[Mapping[str, Any]]) -> list[RecordedNode]:
     """Parse the response to `GET /nodes`, sorted by role and hostname."""
     nodes = []
     for item in response:
@@ -125,7 +127,9 @@ def read_nodes(response: Iterable[Mapping[str, Any]]) -> list[RecordedNode]:
     return sorted(nodes, key=lambda node: (node.role, node.hostname, node.id))
 
 
-def read_networks(response: Iterable[Mapping[str, Any]]) -> dict[str, tuple[str, dict[str, Any]]]:
+def parse_networks_response(
+    response: Iterable[Mapping[str, Any]],
+) -> dict[str, tuple[str, dict[str, Any]]]:
     """Parse `GET /networks` to the name and stack file settings of each network ID.
 
     Node-local networks become external networks.
@@ -155,7 +159,7 @@ def read_networks(response: Iterable[Mapping[str, Any]]) -> dict[str, tuple[str,
     return networks
 
 
-def read_services(
+def parse_services_response(
     response: Sequence[Mapping[str, Any]], networks: Mapping[str, tuple[str, Mapping[str, Any]]]
 ) -> dict[str, dict[str, Any]]:
     """Convert the Docker API's `GET /services` response to stack file settings by service name."""
@@ -163,24 +167,24 @@ def read_services(
     for item in response:
         names |= {
             alias.lower()
-            for net in _get_networks(item["Spec"])
+            for net in _get_network_attachments(item["Spec"])
             for alias in net.get("Aliases") or ()
         }
         names.add(_strip_stack_prefix(item["Spec"]).lower())
     by_name = {
-        item["Spec"]["Name"]: _convert_service(item["Spec"], networks, frozenset(names))
+        item["Spec"]["Name"]: _convert_service_to_compose(item["Spec"], networks, frozenset(names))
         for item in response
     }
     return dict(sorted(by_name.items()))
 
 
-def read_namespaces(response: Iterable[Mapping[str, Any]]) -> list[str]:
+def parse_stack_names(response: Iterable[Mapping[str, Any]]) -> list[str]:
     """Return the names of the stacks that the services belong to."""
     return sorted(
         {
             name
             for item in response
-            if (name := (item["Spec"].get("Labels") or {}).get(_NAMESPACE_LABEL))
+            if (name := (item["Spec"].get("Labels") or {}).get(_STACK_NAMESPACE_LABEL))
         }
     )
 
@@ -197,7 +201,7 @@ def count_running_tasks(
     return counts
 
 
-def read_container(response: Mapping[str, Any], host: str) -> RecordedContainer:
+def parse_container_response(response: Mapping[str, Any], host: str) -> RecordedContainer:
     """Parse one item of `GET /containers/json`."""
     name = (response.get("Names") or ["/" + response["Id"][:12]])[0].lstrip("/")
     return RecordedContainer(
@@ -205,7 +209,7 @@ def read_container(response: Mapping[str, Any], host: str) -> RecordedContainer:
     )
 
 
-def read_stats_sample(response: Mapping[str, Any]) -> StatsSample | None:
+def parse_stats_response(response: Mapping[str, Any]) -> ContainerStatsSample | None:
     """Parse `GET /containers/ID/stats`. Return None if the container is not running.
 
     All interfaces are added up, because the API does not say which network each belongs to.
@@ -222,7 +226,8 @@ def read_stats_sample(response: Mapping[str, Any]) -> StatsSample | None:
         sum(
             max(
                 0,
-                interface[f"{direction}_bytes"] - HEADER_BYTES * interface[f"{direction}_packets"],
+                interface[f"{direction}_bytes"]
+                - PACKET_HEADER_BYTES * interface[f"{direction}_packets"],
             )
             for interface in interfaces
         )
@@ -231,20 +236,22 @@ def read_stats_sample(response: Mapping[str, Any]) -> StatsSample | None:
     memory = response.get("memory_stats", {})
     stats = memory.get("stats") or {}
     cached = stats.get("total_inactive_file", stats.get("inactive_file", 0))
-    return StatsSample(at, usage / 1e9, received, sent, max(0, memory.get("usage", 0) - cached))
+    return ContainerStatsSample(
+        at, usage / 1e9, received, sent, max(0, memory.get("usage", 0) - cached)
+    )
 
 
-def _get_networks(spec: Mapping[str, Any]) -> list[Mapping[str, Any]]:
+def _get_network_attachments(spec: Mapping[str, Any]) -> list[Mapping[str, Any]]:
     return spec["TaskTemplate"].get("Networks") or spec.get("Networks") or []
 
 
 def _strip_stack_prefix(spec: Mapping[str, Any]) -> str:
     """Return a service's name without its stack prefix."""
-    namespace = (spec.get("Labels") or {}).get(_NAMESPACE_LABEL, "")
+    namespace = (spec.get("Labels") or {}).get(_STACK_NAMESPACE_LABEL, "")
     return str(spec["Name"]).removeprefix(f"{namespace}_")
 
 
-def _convert_service(
+def _convert_service_to_compose(
     spec: Mapping[str, Any],
     networks: Mapping[str, tuple[str, Mapping[str, Any]]],
     names: frozenset[str],
@@ -267,7 +274,7 @@ def _convert_service(
             networks[item["Target"]][0]: {"aliases": item["Aliases"]}
             if item.get("Aliases")
             else None
-            for item in _get_networks(spec)
+            for item in _get_network_attachments(spec)
             if item["Target"] in networks
         },
         "ports": [
@@ -286,12 +293,12 @@ def _convert_service(
         ],
         "healthcheck": _convert_healthcheck(container.get("Healthcheck") or {}),
         "stop_grace_period": _format_docker_duration(container.get("StopGracePeriod")),
-        "deploy": _drop_empty(_convert_deploy(spec, task)),
+        "deploy": _drop_empty_settings(_build_deploy_section(spec, task)),
     }
-    return _drop_empty(settings)
+    return _drop_empty_settings(settings)
 
 
-def _convert_deploy(spec: Mapping[str, Any], task: Mapping[str, Any]) -> dict[str, Any]:
+def _build_deploy_section(spec: Mapping[str, Any], task: Mapping[str, Any]) -> dict[str, Any]:
     mode, settings = next(iter(spec["Mode"].items()))
     modes = {"ReplicatedJob": "replicated-job", "GlobalJob": "global-job"}
     placement, policy = task.get("Placement") or {}, task.get("RestartPolicy") or {}
@@ -303,20 +310,20 @@ def _convert_deploy(spec: Mapping[str, Any], task: Mapping[str, Any]) -> dict[st
         if (spec.get("EndpointSpec") or {}).get("Mode") == "dnsrr"
         else None,
         "labels": select_routing_labels(spec.get("Labels")),
-        "placement": _drop_empty(
+        "placement": _drop_empty_settings(
             {
                 "constraints": placement.get("Constraints"),
                 "preferences": [{"spread": item} for item in spread],
                 "max_replicas_per_node": placement.get("MaxReplicas"),
             }
         ),
-        "resources": _drop_empty(
+        "resources": _drop_empty_settings(
             {
                 key.lower(): _convert_resources((task.get("Resources") or {}).get(key) or {})
                 for key in ("Limits", "Reservations")
             }
         ),
-        "restart_policy": _drop_empty(
+        "restart_policy": _drop_empty_settings(
             {
                 "condition": policy.get("Condition"),
                 "delay": _format_docker_duration(policy.get("Delay")),
@@ -331,7 +338,7 @@ def _convert_deploy(spec: Mapping[str, Any], task: Mapping[str, Any]) -> dict[st
 
 def _convert_resources(values: Mapping[str, Any]) -> dict[str, Any]:
     cpus, memory, pids = values.get("NanoCPUs"), values.get("MemoryBytes"), values.get("Pids")
-    return _drop_empty(
+    return _drop_empty_settings(
         {
             "cpus": f"{cpus / 1e9:g}" if cpus else None,
             "memory": f"{memory}b" if memory else None,
@@ -341,7 +348,7 @@ def _convert_resources(values: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _convert_update_config(values: Mapping[str, Any]) -> dict[str, Any]:
-    return _drop_empty(
+    return _drop_empty_settings(
         {
             "parallelism": values.get("Parallelism"),
             "delay": _format_docker_duration(values.get("Delay")),
@@ -362,7 +369,9 @@ def _convert_healthcheck(values: Mapping[str, Any]) -> dict[str, Any]:
         return {"disable": True}
     times = {"interval": "Interval", "timeout": "Timeout", "start_period": "StartPeriod"}
     durations = {word: _format_docker_duration(values.get(key)) for word, key in times.items()}
-    return _drop_empty({"test": ["CMD", "check"], **durations, "retries": values.get("Retries")})
+    return _drop_empty_settings(
+        {"test": ["CMD", "check"], **durations, "retries": values.get("Retries")}
+    )
 
 
 def _format_docker_duration(nanoseconds: int | None) -> str | None:
@@ -375,7 +384,7 @@ def _format_docker_duration(nanoseconds: int | None) -> str | None:
     return f"{nanoseconds}ns"
 
 
-def _drop_empty(settings: Mapping[str, Any]) -> dict[str, Any]:
+def _drop_empty_settings(settings: Mapping[str, Any]) -> dict[str, Any]:
     """Return the settings without those whose value is empty or zero.
 
     A zero is kept for `replicas` and `parallelism`, where it differs from the default.

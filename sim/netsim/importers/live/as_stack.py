@@ -26,7 +26,7 @@ def strip_stack_prefixes(swarm: RecordedSwarm, names: list[str]) -> dict[str, st
     return {name: short if count[short] == 1 else name for name, short in stripped.items()}
 
 
-def convert_to_stack(swarm: RecordedSwarm) -> Stack:
+def convert_swarm_to_stack(swarm: RecordedSwarm) -> Stack:
     """Convert a recorded swarm's services and networks to the form of a parsed stack file.
 
     The stack's name is removed from the start of each name, so `shop_web` becomes `web`.

@@ -17,7 +17,7 @@ from netsim.importers.stack.draft import ScenarioDraft
 from netsim.scenario.problems import format_key_path
 
 #: With fewer intervals between samples, idle CPU cannot be separated from request CPU.
-MIN_SAMPLE_INTERVALS = 5
+MIN_INTERVALS_FOR_CPU_FIT = 5
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,7 +44,7 @@ def fit_cpu_time(containers: Sequence[RecordedContainer], traffic: Traffic) -> C
     from scipy.special import stdtrit
 
     containers = [
-        container for container in containers if len(container.samples) > MIN_SAMPLE_INTERVALS
+        container for container in containers if len(container.samples) > MIN_INTERVALS_FOR_CPU_FIT
     ]
     if not containers:
         return None
@@ -111,7 +111,7 @@ def compute_request_rates(draft: ScenarioDraft) -> dict[str, float]:
     return rates
 
 
-def apply_cpu_times(
+def apply_measured_cpu_times(
     draft: ScenarioDraft,
     swarm: RecordedSwarm,
     usages: Mapping[str, tuple[str, ContainerUsage]],

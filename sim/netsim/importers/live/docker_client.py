@@ -16,14 +16,14 @@ from netsim.importers.live.api_models import (
     RecordedContainer,
     RecordedSwarm,
     count_running_tasks,
-    read_container,
-    read_namespaces,
-    read_networks,
-    read_nodes,
-    read_services,
-    read_stats_sample,
+    parse_container_response,
+    parse_networks_response,
+    parse_nodes_response,
+    parse_services_response,
+    parse_stack_names,
+    parse_stats_response,
 )
-from netsim.importers.live.errors import LiveError
+from netsim.importers.live.errors import SwarmReadError
 
 #: Heavily loaded nodes have been seen to take 50 s to respond.
 DEFAULT_TIMEOUT_S = 60.0
@@ -66,11 +66,16 @@ def record_swarm(
         on_status: Receives a progress message when the sampling starts.
 
     Raises:
-        LiveError: No manager with services responds.
+        SwarmReadError: No manager with services responds.
     """
     engines = [DaemonConnection(item) for item in hosts or [_get_default_host()]]
     with ThreadPoolExecutor(len(engines)) as pool:
-        list(pool.map(lambda item: _run_request(item, lambda: _connect(item, timeout_s)), engines))
+        list(
+            pool.map(
+                lambda item: _run_daemon_request(item, lambda: _connect_to_daemon(item, timeout_s)),
+                engines,
+            )
+        )
         swarm = _read_swarm_state(engines)
         daemon_count = format_count(sum(not item.error for item in engines), "Docker daemon")
         on_status(f"sampling {daemon_count} for {duration_s:g} s")
@@ -78,7 +83,7 @@ def record_swarm(
         begun = time.monotonic()
         for k in range(count + 1):
             time.sleep(max(0.0, begun + k * duration_s / count - time.monotonic()))
-            list(pool.map(_sample_containers, [item for item in engines if not item.error]))
+            list(pool.map(_sample_container_stats, [item for item in engines if not item.error]))
             begun = time.monotonic() if k == 0 else begun  # The first responses can be slow.
     kernels = {item.name: item.kernel for item in engines}
     for node in swarm.nodes:
@@ -101,7 +106,7 @@ def _get_default_host() -> str:
     return os.environ.get("DOCKER_HOST") or os.environ.get("DOCKER_CONTEXT") or ""
 
 
-def _connect(engine: DaemonConnection, timeout_s: float) -> None:
+def _connect_to_daemon(engine: DaemonConnection, timeout_s: float) -> None:
     from docker import APIClient
     from docker.context import ContextAPI
     from docker.utils import kwargs_from_env
@@ -114,14 +119,16 @@ def _connect(engine: DaemonConnection, timeout_s: float) -> None:
     else:
         context = ContextAPI.get_context(engine.host or None)
         if context is None:
-            raise LiveError(
+            raise SwarmReadError(
                 f"the Docker context {engine.host} does not exist: see `docker context ls`"
             )
         settings = {"base_url": context.Host, "tls": context.TLSConfig or False}
         engine.host = context.Host
     ssh = str(settings["base_url"]).startswith("ssh://")
     if ssh and find_spec("paramiko") is None:
-        raise LiveError("connecting to Docker over SSH needs the ssh extra: pip install '.[ssh]'")
+        raise SwarmReadError(
+            "connecting to Docker over SSH needs the ssh extra: pip install '.[ssh]'"
+        )
 
     class Client(APIClient):  # type: ignore[misc]
         """A client that uses the daemon's CA even if REQUESTS_CA_BUNDLE is set."""
@@ -133,7 +140,9 @@ def _connect(engine: DaemonConnection, timeout_s: float) -> None:
     engine.name = about.get("Name", "")
     engine.kernel = about.get("KernelVersion", "")
     engine.is_manager = bool((about.get("Swarm") or {}).get("ControlAvailable"))
-    containers = [read_container(item, engine.name) for item in engine.client.containers()]
+    containers = [
+        parse_container_response(item, engine.name) for item in engine.client.containers()
+    ]
     engine.containers = sorted(containers, key=lambda container: container.id)
 
 
@@ -142,31 +151,31 @@ def _read_swarm_state(engines: Sequence[DaemonConnection]) -> RecordedSwarm:
     for engine in engines:
         if engine.is_manager and not engine.error:
             swarm = RecordedSwarm()
-            _run_request(engine, partial(_query_manager, engine.client, swarm))
+            _run_daemon_request(engine, partial(_query_manager, engine.client, swarm))
             if swarm.nodes and swarm.services:
                 return swarm
     reasons = "; ".join(
         f"{item.display_name}: {item.error or 'not a manager, or no services'}" for item in engines
     )
-    raise LiveError(f"cannot reach a swarm manager ({reasons}). Select one with --host")
+    raise SwarmReadError(f"cannot reach a swarm manager ({reasons}). Select one with --host")
 
 
 def _query_manager(client: Any, swarm: RecordedSwarm) -> None:
     nodes, networks, services = client.nodes(), client.networks(), client.services()
-    swarm.nodes = read_nodes(nodes)
-    known = read_networks(networks)
-    swarm.services = read_services(services, known)
+    swarm.nodes = parse_nodes_response(nodes)
+    known = parse_networks_response(networks)
+    swarm.services = parse_services_response(services, known)
     used = {name for item in swarm.services.values() for name in item.get("networks", ())}
     swarm.networks = {
         name: settings
         for name, settings in sorted(known.values(), key=lambda pair: pair[0])
         if name in used
     }
-    swarm.namespaces = read_namespaces(services)
+    swarm.namespaces = parse_stack_names(services)
     swarm.running_tasks = count_running_tasks(client.tasks(), services)
 
 
-def _sample_containers(engine: DaemonConnection) -> None:
+def _sample_container_stats(engine: DaemonConnection) -> None:
     """Take one more sample of each running container on a daemon."""
 
     def item(container: RecordedContainer) -> None:
@@ -175,7 +184,7 @@ def _sample_containers(engine: DaemonConnection) -> None:
         if engine.error:
             return
         try:
-            sample = read_stats_sample(engine.client.stats(container.id, stream=False))
+            sample = parse_stats_response(engine.client.stats(container.id, stream=False))
         except NotFound:
             return
         if sample is not None and (
@@ -186,12 +195,13 @@ def _sample_containers(engine: DaemonConnection) -> None:
     with ThreadPoolExecutor(MAX_CONCURRENT_REQUESTS) as pool:
         list(
             pool.map(
-                lambda container: _run_request(engine, lambda: item(container)), engine.containers
+                lambda container: _run_daemon_request(engine, lambda: item(container)),
+                engine.containers,
             )
         )
 
 
-def _run_request(engine: DaemonConnection, request: Callable[[], None]) -> None:
+def _run_daemon_request(engine: DaemonConnection, request: Callable[[], None]) -> None:
     """Run an API request against a Docker daemon, and store the error if the request fails.
 
     A daemon that has failed once is not queried again.
@@ -200,7 +210,7 @@ def _run_request(engine: DaemonConnection, request: Callable[[], None]) -> None:
 
     try:
         request()
-    except LiveError:
+    except SwarmReadError:
         raise
     except (OSError, RequestException, ValueError, KeyError, TypeError) as error:
         engine.error = engine.error or describe_connection_error(error)
@@ -215,7 +225,7 @@ def describe_connection_error(error: BaseException) -> str:
 
     The HTTP and Docker libraries wrap the original exception in several others.
     """
-    chain = list(_iter_causes(error))
+    chain = list(_iter_exception_causes(error))
     for item in chain:
         if "Timeout" in type(item).__name__ or isinstance(item, TimeoutError):
             return "the request timed out"
@@ -232,7 +242,7 @@ def describe_connection_error(error: BaseException) -> str:
     return "the connection was closed"
 
 
-def _iter_causes(error: BaseException, depth: int = 0) -> Iterable[BaseException]:
+def _iter_exception_causes(error: BaseException, depth: int = 0) -> Iterable[BaseException]:
     if depth < 8:
         for inner in (
             *error.args,
@@ -241,5 +251,5 @@ def _iter_causes(error: BaseException, depth: int = 0) -> Iterable[BaseException
             error.__context__,
         ):
             if isinstance(inner, BaseException):
-                yield from _iter_causes(inner, depth + 1)
+                yield from _iter_exception_causes(inner, depth + 1)
     yield error

@@ -3,5 +3,5 @@
 from netsim.core.errors import NetsimError
 
 
-class LiveError(NetsimError, ValueError):
+class SwarmReadError(NetsimError, ValueError):
     """A running swarm or a recording cannot be read."""

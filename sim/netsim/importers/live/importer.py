@@ -9,11 +9,15 @@ from typing import Any
 
 from netsim.core.messages import Renderer
 from netsim.importers.live.api_models import RecordedSwarm
-from netsim.importers.live.as_stack import convert_to_stack, strip_stack_prefixes
-from netsim.importers.live.costs import apply_cpu_times
-from netsim.importers.live.load import apply_traffic
-from netsim.importers.live.nodes import find_common_release, group_nodes, is_known_release
-from netsim.importers.live.service_times import apply_response_times
+from netsim.importers.live.as_stack import convert_swarm_to_stack, strip_stack_prefixes
+from netsim.importers.live.costs import apply_measured_cpu_times
+from netsim.importers.live.load import apply_traffic_to_workloads
+from netsim.importers.live.nodes import (
+    build_node_groups,
+    find_most_common_engine_release,
+    is_known_engine_release,
+)
+from netsim.importers.live.service_times import fit_draft_to_response_times
 from netsim.importers.live.usage import ContainerUsage, measure_node_usage, measure_service_usage
 from netsim.importers.logs.traffic import Traffic
 from netsim.importers.stack.importer import ImportedStack, import_parsed_stack
@@ -69,19 +73,19 @@ def import_swarm(
     stack = (
         read_stack_with_env_files([os.fspath(item) for item in sources], files)
         if sources
-        else convert_to_stack(swarm)
+        else convert_swarm_to_stack(swarm)
     )
     plain = import_parsed_stack(stack, load=known, env_files=files)
     draft = plain.draft
-    draft.nodes, remarks = group_nodes(swarm)
+    draft.nodes, remarks = build_node_groups(swarm)
     draft.assumptions = [
         assumption for assumption in draft.assumptions if assumption.path[0] != "nodes"
     ]
     # The labels of the nodes are known.
     plain.findings = [finding for finding in plain.findings if finding.code != "NEEDS_LABEL"]
     draft.remarks = [*swarm.missing, *remarks, *draft.remarks]
-    engine = find_common_release(swarm)
-    if is_known_release(engine):
+    engine = find_most_common_engine_release(swarm)
+    if is_known_engine_release(engine):
         draft.swarm = {"engine": engine}
     else:
         draft.remarks.append(f"The swarm runs Docker Engine {engine}, which netsim has no data for")
@@ -95,10 +99,10 @@ def import_swarm(
         if full in names
     }
     if traffic is not None:
-        apply_traffic(draft, traffic, load)
-    apply_cpu_times(draft, swarm, usages, traffic, is_load_known=load is not None)
+        apply_traffic_to_workloads(draft, traffic, load)
+    apply_measured_cpu_times(draft, swarm, usages, traffic, is_load_known=load is not None)
     if traffic is not None:
-        apply_response_times(
+        fit_draft_to_response_times(
             draft,
             traffic,
             {names[full]: cores for full, cores in _get_cpu_limits(swarm).items() if full in names},

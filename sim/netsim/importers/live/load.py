@@ -6,7 +6,9 @@ from netsim.importers.logs.traffic import Traffic
 from netsim.importers.stack.draft import ScenarioDraft
 
 
-def apply_traffic(draft: ScenarioDraft, traffic: Traffic, load: float | None = None) -> None:
+def apply_traffic_to_workloads(
+    draft: ScenarioDraft, traffic: Traffic, load: float | None = None
+) -> None:
     """Set the response size and connection reuse of the external workloads.
 
     Args:

@@ -11,7 +11,7 @@ from netsim.scenario.engine_versions import list_releases
 from netsim.scenario.schema.nodes import parse_kernel_version
 
 
-def group_nodes(swarm: RecordedSwarm) -> tuple[dict[str, dict[str, object]], list[str]]:
+def build_node_groups(swarm: RecordedSwarm) -> tuple[dict[str, dict[str, object]], list[str]]:
     """Combine similar nodes of a recorded swarm into the node groups of a scenario.
 
     Returns the groups and remarks about them for the user. Nodes that are down are omitted.
@@ -34,12 +34,12 @@ def group_nodes(swarm: RecordedSwarm) -> tuple[dict[str, dict[str, object]], lis
             node.role,
             node.cores,
             node.memory_bytes,
-            shorten_to_release(node.engine),
+            shorten_version_to_release(node.engine),
             get_kernel_version(node),
             labels,
         )
         groups.setdefault(key, []).append(node)
-    newest = find_common_release(swarm)
+    newest = find_most_common_engine_release(swarm)
     by_name: dict[str, dict[str, object]] = {}
     for (role, cores, memory, engine, kernel, given), nodes in groups.items():
         same = sum(item.startswith(str(role)) for item in by_name)
@@ -58,13 +58,13 @@ def group_nodes(swarm: RecordedSwarm) -> tuple[dict[str, dict[str, object]], lis
             settings["labels"] = labels_here
         if given:
             settings["engine_labels"] = dict(given)  # type: ignore[call-overload]
-        if engine != newest and is_known_release(str(engine)):
+        if engine != newest and is_known_engine_release(str(engine)):
             settings["engine"] = engine
         by_name[name] = settings
     return by_name, remarks
 
 
-def shorten_to_release(version: str) -> str:
+def shorten_version_to_release(version: str) -> str:
     """Shorten a version such as 29.7.2 to its release, 29.7."""
     return ".".join(version.split(".")[:2])
 
@@ -77,15 +77,15 @@ def get_kernel_version(node: RecordedNode) -> str:
         return ""
 
 
-def find_common_release(swarm: RecordedSwarm) -> str:
+def find_most_common_engine_release(swarm: RecordedSwarm) -> str:
     """Return the Docker Engine release that most nodes run."""
     releases = sorted(
-        shorten_to_release(node.engine) for node in swarm.nodes if node.state == "ready"
+        shorten_version_to_release(node.engine) for node in swarm.nodes if node.state == "ready"
     )
     return max(releases, key=releases.count, default="")
 
 
-def is_known_release(engine: str) -> bool:
+def is_known_engine_release(engine: str) -> bool:
     """Return whether netsim has data for a Docker Engine release."""
     return engine in list_releases()
 

@@ -10,13 +10,13 @@ from typing import Any
 import numpy as np
 
 from netsim.importers.live.api_models import (
-    HEADER_BYTES,
+    PACKET_HEADER_BYTES,
+    ContainerStatsSample,
     RecordedContainer,
     RecordedSwarm,
-    StatsSample,
 )
 from netsim.importers.live.docker_client import describe_connection_error
-from netsim.importers.live.errors import LiveError
+from netsim.importers.live.errors import SwarmReadError
 from netsim.importers.logs.traffic import Traffic
 
 _SWARM_LABEL_PREFIX = "container_label_com_docker_swarm_"
@@ -31,12 +31,12 @@ _CADVISOR_METRICS = {
 }
 
 #: Labels in which various programs store the HTTP status.
-_STATUS_LABELS = ("code", "status", "status_code", "http_response_status_code")
+_HTTP_STATUS_LABELS = ("code", "status", "status_code", "http_response_status_code")
 
 SamplesByContainer = dict[str, dict[float, float]]
 
 
-def add_from_prometheus(
+def add_prometheus_samples(
     swarm: RecordedSwarm, url: str, duration_s: float, timeout_s: float = 30.0
 ) -> int:
     """Add samples for the tasks whose Docker daemon was not queried.
@@ -51,7 +51,7 @@ def add_from_prometheus(
         The number of tasks that were added.
 
     Raises:
-        LiveError: The query fails, or Prometheus has no cAdvisor metrics of services.
+        SwarmReadError: The query fails, or Prometheus has no cAdvisor metrics of services.
     """
     seen = {container.name for container in swarm.containers if len(container.samples) > 1}
     hosts = {node.id: node.hostname for node in swarm.nodes}
@@ -61,7 +61,7 @@ def add_from_prometheus(
         for kind, metric in _CADVISOR_METRICS.items()
     }
     if not series["cpu"]:
-        raise LiveError(
+        raise SwarmReadError(
             f"{url} has no {_CADVISOR_METRICS['cpu']} for any service: scrape cAdvisor on the nodes"
         )
     swarm.containers = [
@@ -80,11 +80,13 @@ def add_from_prometheus(
             for kind, samples in series.items()
         }
         received, sent = (
-            np.maximum(0, rest[direction] - HEADER_BYTES * rest[f"{direction} packets"])
+            np.maximum(0, rest[direction] - PACKET_HEADER_BYTES * rest[f"{direction} packets"])
             for direction in ("received", "sent")
         )
         samples = [
-            StatsSample(at, cpu[at], int(received[k]), int(sent[k]), int(rest["memory"][k]))
+            ContainerStatsSample(
+                at, cpu[at], int(received[k]), int(sent[k]), int(rest["memory"][k])
+            )
             for k, at in enumerate(times)
         ]
         host = hosts.get(values.get(f"{_SWARM_LABEL_PREFIX}node_id", ""), "")
@@ -110,7 +112,7 @@ def read_request_counter(
         timeout_s: The timeout of the query.
 
     Raises:
-        LiveError: The query fails or returns fewer than two samples.
+        SwarmReadError: The query fails or returns fewer than two samples.
     """
     series = _query_series(url, counter, duration_s, timeout_s)
     samples = [
@@ -119,7 +121,7 @@ def read_request_counter(
     series = [item for item, its in zip(series, samples, strict=True) if len(its) > 1]
     samples = [item for item in samples if len(item) > 1]
     if not samples:
-        raise LiveError(
+        raise SwarmReadError(
             f"{url} has fewer than two samples of {counter} in the last {duration_s:.0f} s: "
             "check the selector, or increase --duration"
         )
@@ -134,7 +136,7 @@ def read_request_counter(
             [[0.0], np.cumsum(np.where(np.diff(values) < 0, values[1:], np.diff(values)))]
         )
         counts += np.diff(np.interp(edges, times, risen))
-        if any(about["metric"].get(label, "").startswith("5") for label in _STATUS_LABELS):
+        if any(about["metric"].get(label, "").startswith("5") for label in _HTTP_STATUS_LABELS):
             errors += float(risen[-1])
     hint = "a counter has no response sizes or response times: use an access log for those"
     arrivals = np.diff(np.concatenate([[0.0], np.cumsum(counts)]).round()).astype(int).tolist()
@@ -185,14 +187,14 @@ def _query_series(
         )
         data: Any = response.json()
     except ValueError:
-        raise LiveError(f"{url} is not a Prometheus API: check the URL") from None
+        raise SwarmReadError(f"{url} is not a Prometheus API: check the URL") from None
     except requests.RequestException as error:
-        raise LiveError(
+        raise SwarmReadError(
             f"cannot query Prometheus at {url}: {describe_connection_error(error)}"
         ) from None
     if data.get("status") != "success":
         reason = data.get("error", response.status_code)
-        raise LiveError(f"Prometheus at {url} rejected the query {selector}: {reason}")
+        raise SwarmReadError(f"Prometheus at {url} rejected the query {selector}: {reason}")
     return list(data["data"]["result"])
 
 

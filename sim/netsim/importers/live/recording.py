@@ -15,17 +15,17 @@ from typing import Any
 from pydantic import TypeAdapter
 
 from netsim.importers.live.api_models import RecordedSwarm
-from netsim.importers.live.errors import LiveError
+from netsim.importers.live.errors import SwarmReadError
 from netsim.importers.logs.traffic import Traffic
 from netsim.scenario.sanitize import sanitize_strings
 
 #: The version of the file format.
-FORMAT_VERSION = 1
-SWARM_FILE, REQUESTS_FILE = "swarm.json", "requests.json"
+RECORDING_FORMAT_VERSION = 1
+SWARM_FILE_NAME, REQUESTS_FILE_NAME = "swarm.json", "requests.json"
 
 
 @dataclass(frozen=True, slots=True)
-class Recording:
+class SwarmRecording:
     """A recorded swarm and its traffic. `traffic` is None if no log was recorded."""
 
     swarm: RecordedSwarm
@@ -33,47 +33,47 @@ class Recording:
 
     def serialize_files(self) -> dict[str, str]:
         """Return the contents of the recording's files by name."""
-        files = {SWARM_FILE: _format_versioned_json(self.swarm)}
+        files = {SWARM_FILE_NAME: _format_versioned_json(self.swarm)}
         if self.traffic is not None:
-            files[REQUESTS_FILE] = _format_versioned_json(self.traffic)
+            files[REQUESTS_FILE_NAME] = _format_versioned_json(self.traffic)
         return files
 
 
-def is_recording(path: str | os.PathLike[str]) -> bool:
+def is_recording_directory(path: str | os.PathLike[str]) -> bool:
     """Return whether a path is the directory of a recording."""
-    return (Path(path) / SWARM_FILE).is_file()
+    return (Path(path) / SWARM_FILE_NAME).is_file()
 
 
-def read_recording(path: str | os.PathLike[str]) -> Recording:
+def read_recording(path: str | os.PathLike[str]) -> SwarmRecording:
     """Read the directory that `netsim record` wrote.
 
     Raises:
-        LiveError: The directory is not a recording, or has another format version.
+        SwarmReadError: The directory is not a recording, or has another format version.
     """
     try:
         swarm = TypeAdapter(RecordedSwarm).validate_python(
-            _read_versioned_json(Path(path) / SWARM_FILE)
+            _read_versioned_json(Path(path) / SWARM_FILE_NAME)
         )
-        requests = Path(path) / REQUESTS_FILE
+        requests = Path(path) / REQUESTS_FILE_NAME
         if not requests.exists():
-            return Recording(swarm)
-        return Recording(
+            return SwarmRecording(swarm)
+        return SwarmRecording(
             swarm, TypeAdapter(Traffic).validate_python(_read_versioned_json(requests))
         )
     except OSError as error:
         reason = (error.strerror or "unknown error").lower()
-        raise LiveError(
-            f"{path} is not a recording ({SWARM_FILE}: {reason}): create one with `netsim record`"
+        raise SwarmReadError(
+            f"{path} is not a recording ({SWARM_FILE_NAME}: {reason}): create one with `netsim record`"
         ) from None
     except (ValueError, TypeError, KeyError, AttributeError):
-        raise LiveError(
+        raise SwarmReadError(
             f"the recording {path} is damaged or from another version: record it again"
         ) from None
 
 
 def _read_versioned_json(path: Path) -> dict[str, Any]:
     data = sanitize_strings(json.loads(path.read_text(encoding="utf-8")))
-    if data.pop("netsim-recording") != FORMAT_VERSION:
+    if data.pop("netsim-recording") != RECORDING_FORMAT_VERSION:
         raise ValueError("another version")
     return dict(data)
 
@@ -81,6 +81,8 @@ def _read_versioned_json(path: Path) -> dict[str, Any]:
 def _format_versioned_json(content: RecordedSwarm | Traffic) -> str:
     data = TypeAdapter(type(content)).dump_python(content, by_alias=True)
     return (
-        json.dumps({"netsim-recording": FORMAT_VERSION, **data}, ensure_ascii=False, indent=1)
+        json.dumps(
+            {"netsim-recording": RECORDING_FORMAT_VERSION, **data}, ensure_ascii=False, indent=1
+        )
         + "\n"
     )

@@ -7,13 +7,13 @@ from collections.abc import Iterable, Mapping
 
 from netsim.importers.stack.addresses import find_addresses
 
-_SECRET_NAME = re.compile(
+_SECRET_NAME_PATTERN = re.compile(
     r"pass|secret|token|credential|auth|private|api.?key|access.?key|\bkey\b|cert|dsn",
     re.IGNORECASE,
 )
-_SIMPLE_VALUE = re.compile(r"[\w.:/-]{0,40}")
-_TOKEN_LIKE_VALUE = re.compile(r"(?=\w*\d)(?=\w*[A-Za-z])[\w-]{16,}")
-_ROUTING_LABEL = re.compile(
+_HARMLESS_VALUE_PATTERN = re.compile(r"[\w.:/-]{0,40}")
+_TOKEN_LIKE_VALUE_PATTERN = re.compile(r"(?=\w*\d)(?=\w*[A-Za-z])[\w-]{16,}")
+_TRAEFIK_ROUTING_LABEL_PATTERN = re.compile(
     r"traefik\.(enable|http\.routers\.[\w@-]+\.rule|http\.services\.[\w@-]+\..*server\.port)"
 )
 
@@ -23,9 +23,9 @@ def drop_secret_labels(labels: Mapping[str, str] | None) -> dict[str, str]:
     return {
         name: value
         for name, value in sorted((labels or {}).items())
-        if _SIMPLE_VALUE.fullmatch(value)
-        and not _SECRET_NAME.search(name)
-        and not _TOKEN_LIKE_VALUE.search(value)
+        if _HARMLESS_VALUE_PATTERN.fullmatch(value)
+        and not _SECRET_NAME_PATTERN.search(name)
+        and not _TOKEN_LIKE_VALUE_PATTERN.search(value)
     }
 
 
@@ -34,7 +34,7 @@ def select_routing_labels(labels: Mapping[str, str] | None) -> dict[str, str]:
     return {
         name: value
         for name, value in sorted((labels or {}).items())
-        if _ROUTING_LABEL.fullmatch(name)
+        if _TRAEFIK_ROUTING_LABEL_PATTERN.fullmatch(name)
     }
 
 

@@ -14,14 +14,14 @@ from netsim.importers.logs.traffic import Traffic
 from netsim.importers.stack.draft import ScenarioDraft
 
 #: The number of random requests in a fit, and the quantiles that are compared.
-SAMPLE_COUNT, FITTED_QUANTILES = 4000, {"p50": 0.5, "p90": 0.9, "p99": 0.99}
+RANDOM_REQUESTS_PER_FIT, FITTED_QUANTILES = 4000, {"p50": 0.5, "p90": 0.9, "p99": 0.99}
 #: The CFS bandwidth control period that Docker uses for CPU limits.
 CFS_PERIOD_S = 0.1
 #: Bounds of the coefficient of variation. A fit beyond them reflects some other effect.
-MIN_CV, MAX_CV = 0.05, 3.0
+MIN_COEFFICIENT_OF_VARIATION, MAX_COEFFICIENT_OF_VARIATION = 0.05, 3.0
 
 
-def apply_response_times(
+def fit_draft_to_response_times(
     draft: ScenarioDraft, traffic: Traffic, limits: Mapping[str, float]
 ) -> None:
     """Fit the services behind the only entry point to the response times in a log.
@@ -62,7 +62,7 @@ def apply_response_times(
     )
     for name, mean in means.items():
         draft.services[name]["work"] = {"cpu": {"lognormal": {"mean": mean, "cv": cv}}}
-        _move_comments_to_lognormal(draft, f"services.{name}.work.cpu.")
+        _move_yaml_comments_to_lognormal_mean(draft, f"services.{name}.work.cpu.")
     if waits_s > 0:
         waits = {"lognormal": {"mean": format_seconds(waits_s), "cv": wait_cv}}
         draft.services[entry_point]["work"]["io_wait"] = waits  # type: ignore[index]
@@ -89,8 +89,8 @@ def fit_service_times(
 
     rng = np.random.default_rng(1)
     normal, begins = (
-        rng.standard_normal((len(cpu_times_s) + 1, SAMPLE_COUNT)),
-        CFS_PERIOD_S * rng.random((len(cpu_times_s), SAMPLE_COUNT)),
+        rng.standard_normal((len(cpu_times_s) + 1, RANDOM_REQUESTS_PER_FIT)),
+        CFS_PERIOD_S * rng.random((len(cpu_times_s), RANDOM_REQUESTS_PER_FIT)),
     )
     expected = np.log([times[name] for name in FITTED_QUANTILES])
     free_s = max(times["p50"] - sum(cpu_times_s), times["p50"] / 100)
@@ -100,14 +100,18 @@ def fit_service_times(
         return np.exp(np.sqrt(width) * row - width / 2)
 
     def decode_parameters(point: Any) -> tuple[float, float, float]:
-        cv, wait_cv = np.clip(np.exp(point[[0, 2]]), MIN_CV, MAX_CV)
+        cv, wait_cv = np.clip(
+            np.exp(point[[0, 2]]), MIN_COEFFICIENT_OF_VARIATION, MAX_COEFFICIENT_OF_VARIATION
+        )
         return float(cv), float(free_s * np.exp(point[1])), float(wait_cv)
 
     def compute_error(point: Any) -> float:
         cv, waits_s, wait_cv = decode_parameters(point)
         total = waits_s * scale_to_lognormal(wait_cv, normal[-1])
         for cost, row, start_s, cores in zip(cpu_times_s, normal, begins, limits, strict=False):
-            total += compute_throttled_time(cost * scale_to_lognormal(cv, row), start_s, cores)
+            total += compute_elapsed_s_under_cpu_limit(
+                cost * scale_to_lognormal(cv, row), start_s, cores
+            )
         return float(
             ((np.log(np.quantile(total, list(FITTED_QUANTILES.values()))) - expected) ** 2).sum()
         )
@@ -128,7 +132,7 @@ def fit_service_times(
     )
 
 
-def compute_throttled_time(work: Any, start_s: Any, cores: float) -> Any:
+def compute_elapsed_s_under_cpu_limit(work: Any, start_s: Any, cores: float) -> Any:
     """Return the elapsed seconds of work that is throttled by a CPU limit.
 
     Args:
@@ -144,7 +148,7 @@ def compute_throttled_time(work: Any, start_s: Any, cores: float) -> Any:
     return np.where(work <= first, work, left + periods * CFS_PERIOD_S + rest)
 
 
-def _move_comments_to_lognormal(draft: ScenarioDraft, path: str) -> None:
+def _move_yaml_comments_to_lognormal_mean(draft: ScenarioDraft, path: str) -> None:
     """Update a draft's YAML comments after a CPU time changes from exponential to lognormal.
 
     Comments are stored by key path, and the mean has a different path in each distribution.

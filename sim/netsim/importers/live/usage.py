@@ -48,7 +48,7 @@ class ContainerUsage:
         )
 
 
-def measure_usage(container: RecordedContainer) -> ContainerUsage | None:
+def measure_container_usage(container: RecordedContainer) -> ContainerUsage | None:
     """Return a container's usage, or None if it restarted or has fewer than two samples."""
     if len(container.samples) < 2:
         return None
@@ -66,7 +66,11 @@ def measure_usage(container: RecordedContainer) -> ContainerUsage | None:
 
 
 def _sum_usage(containers: Iterable[RecordedContainer]) -> ContainerUsage | None:
-    usages = [usage for container in containers if (usage := measure_usage(container)) is not None]
+    usages = [
+        usage
+        for container in containers
+        if (usage := measure_container_usage(container)) is not None
+    ]
     if not usages:
         return None
     return ContainerUsage(

@@ -12,16 +12,18 @@ import numpy as np
 from numpy.typing import NDArray
 
 from netsim.core.arrays import Floats
-from netsim.importers.logs.fast_reader import parse_each
+from netsim.importers.logs.fast_reader import parse_texts_to_array
 from netsim.importers.logs.formats import LogFormat
 
 _SECONDS_PER_UNIT = {"s": 1.0, "ms": 1e-3, "us": 1e-6, "ns": 1e-9}
-_MONTHS = {
+_MONTH_NUMBER_BY_NAME = {
     name: k for k, name in enumerate(b"Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec".split(), 1)
 }
-_ID_SEGMENT = re.compile(r"\d+|[0-9a-fA-F-]{16,}|(?=[^/]*\d)[\w.~=%-]{12,}|.*[@%:].*|.{40,}")
+_ID_PATH_SEGMENT_PATTERN = re.compile(
+    r"\d+|[0-9a-fA-F-]{16,}|(?=[^/]*\d)[\w.~=%-]{12,}|.*[@%:].*|.{40,}"
+)
 #: Routes beyond this number are counted as `/*`.
-MAX_ROUTES = 20_000
+MAX_DISTINCT_URL_ROUTES = 20_000
 
 
 @dataclass(slots=True)
@@ -53,7 +55,7 @@ class RequestColumns:
     is_new_connection: NDArray[np.bool_]
 
 
-class _TimestampCache(dict[bytes, float]):
+class _ParsedTimestampCache(dict[bytes, float]):
     """Converts timestamps such as `20/Dec/2026:07:30:51 +0000` to Unix time, with a cache.
 
     A timestamp without a time zone is taken as UTC.
@@ -63,7 +65,11 @@ class _TimestampCache(dict[bytes, float]):
         if not text:
             return np.nan
         if text[2:3] == b"/":
-            day, month, year = int(text[:2]), _MONTHS.get(text[3:6], 1), int(text[7:11])
+            day, month, year = (
+                int(text[:2]),
+                _MONTH_NUMBER_BY_NAME.get(text[3:6], 1),
+                int(text[7:11]),
+            )
             clock = text[12:20]
         else:
             year, month, day, clock = int(text[:4]), int(text[5:7]), int(text[8:10]), text[11:19]
@@ -78,7 +84,7 @@ class _TimestampCache(dict[bytes, float]):
         return seconds
 
 
-class RouteIndex(dict[bytes, int]):
+class RouteNumberByUrlPath(dict[bytes, int]):
     """Assigns a number to each URL route in an access log, and maps request paths to it.
 
     Path segments that look like IDs become `*`, so `/users/1` and `/users/2` are one route.
@@ -92,22 +98,23 @@ class RouteIndex(dict[bytes, int]):
         text = path.decode("utf-8", "replace")
         text = re.sub(r"^[a-z]+://[^/]*", "", text) or "/"
         name = "/".join(
-            "*" if _ID_SEGMENT.fullmatch(part) else part for part in text.split("/")[:6]
+            "*" if _ID_PATH_SEGMENT_PATTERN.fullmatch(part) else part
+            for part in text.split("/")[:6]
         )
         number = self.names.setdefault(
-            name if len(self.names) < MAX_ROUTES else "/*", len(self.names)
+            name if len(self.names) < MAX_DISTINCT_URL_ROUTES else "/*", len(self.names)
         )
-        if len(self) < 50 * MAX_ROUTES:
+        if len(self) < 50 * MAX_DISTINCT_URL_ROUTES:
             self[path] = number
         return number
 
 
-class FieldParser:
+class LogFieldParser:
     """Converts the text fields extracted from access log lines to numeric arrays."""
 
     def __init__(self, log_format: LogFormat) -> None:
         self.log_format, self.program_info = log_format, log_format.program_info
-        self.seconds, self.routes = _TimestampCache(), RouteIndex()
+        self.seconds, self.routes = _ParsedTimestampCache(), RouteNumberByUrlPath()
         left = self.program_info.get("left") or {}
         self.aborted_statuses = tuple(left.get("status", ()))
         self.aborted_flags = re.compile(left["flags"].encode()) if "flags" in left else None
@@ -147,10 +154,12 @@ class FieldParser:
         if self.aborted_flags is not None and "flags" in fields:
             search = self.aborted_flags.search
             left |= (
-                parse_each(fields["flags"], lambda text: search(text) is not None, np.bool_)
+                parse_texts_to_array(
+                    fields["flags"], lambda text: search(text) is not None, np.bool_
+                )
                 & ~stream
             )
-        routes = parse_each(fields["path"], self.routes.__getitem__, np.int64)
+        routes = parse_texts_to_array(fields["path"], self.routes.__getitem__, np.int64)
         size = parse_numbers(fields["size"]) if "size" in fields else np.full(count, np.nan)
         first = float(
             self.log_format.units.get("nth") or 0
@@ -162,7 +171,7 @@ class FieldParser:
         columns = RequestColumns(
             arrival, total, backend, queue, size, status, routes, left, stream, opened
         )
-        requested = parse_each(fields["path"], bool, np.bool_)
+        requested = parse_texts_to_array(fields["path"], bool, np.bool_)
         # Squid logs a connection without a request with the method "-".
         if self.log_format.program == "squid":
             requested &= np.array(fields["method"], dtype="S8") != b"-"
@@ -193,7 +202,7 @@ class FieldParser:
         if unit == "s":
             times = parse_numbers(texts)
         elif unit == "clf":
-            times = parse_each(texts, self.seconds.__getitem__, np.float64)
+            times = parse_texts_to_array(texts, self.seconds.__getitem__, np.float64)
         elif unit == "haproxy":
             times = np.array([self.seconds[text[:20]] + float(text[20:] or 0) for text in texts])
         else:

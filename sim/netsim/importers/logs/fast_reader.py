@@ -15,17 +15,20 @@ from typing import Any
 
 import numpy as np
 
-from netsim.importers.logs.formats import LogFormat, load_log_programs
+from netsim.importers.logs.formats import LogFormat, load_log_format_catalog
 
 #: Field types that are text. All others are numbers.
-_TEXT_FIELDS = ("request", "at clf", "flags", "method", "path")
+_TEXT_FIELD_TYPES = ("request", "at clf", "flags", "method", "path")
 #: Field types that pandas cannot split reliably.
-_UNSPLITTABLE_FIELDS = ("at iso", "at haproxy")
-_PATH, _REQUEST_LINE = re.compile(rb'[^ ?"\n]*'), re.compile(rb'[A-Z]+ ([^ ?"\n]*)')
+_FIELD_TYPES_REQUIRING_REGEX = ("at iso", "at haproxy")
+_URL_PATH_PATTERN, _HTTP_REQUEST_LINE_PATTERN = (
+    re.compile(rb'[^ ?"\n]*'),
+    re.compile(rb'[A-Z]+ ([^ ?"\n]*)'),
+)
 
 
 @dataclass(frozen=True, slots=True)
-class EncodedTexts(Sequence[bytes]):
+class DictionaryEncodedColumn(Sequence[bytes]):
     """A column of log fields that stores each distinct text only once.
 
     `texts` holds the distinct values, and `codes` holds an index into `texts` for each line.
@@ -44,25 +47,25 @@ class EncodedTexts(Sequence[bytes]):
         return map(self.texts.__getitem__, self.codes.tolist())
 
 
-def parse_each(texts: Sequence[bytes], read: Callable[[bytes], Any], kind: Any) -> Any:
+def parse_texts_to_array(texts: Sequence[bytes], read: Callable[[bytes], Any], kind: Any) -> Any:
     """Apply a parser to every text and return an array. Repeated texts are parsed once."""
-    if isinstance(texts, EncodedTexts):
+    if isinstance(texts, DictionaryEncodedColumn):
         return np.fromiter(map(read, texts.texts), kind, len(texts.texts))[texts.codes]
     return np.fromiter(map(read, texts), kind, len(texts))
 
 
 @cache
-def _locate_columns(program: str, text: str) -> tuple[int, dict[str, int]] | None:
+def _locate_field_columns(program: str, text: str) -> tuple[int, dict[str, int]] | None:
     """Return the number of columns in a log format and the column index of each field.
 
     Returns None if lines in this format cannot be split into columns reliably.
     """
-    program_info = load_log_programs()[program]
+    program_info = load_log_format_catalog()[program]
     token = re.compile(program_info["token"])
     count, places = 0, dict[str, int]()
     for part in re.findall(r'"[^"]*"|\S+', text):
         kind = program_info["fields"].get(part.strip('[]"'), "")
-        if kind in _UNSPLITTABLE_FIELDS or (
+        if kind in _FIELD_TYPES_REQUIRING_REGEX or (
             not kind and any(item in program_info["fields"] for item in token.findall(part))
         ):
             return None
@@ -72,13 +75,15 @@ def _locate_columns(program: str, text: str) -> tuple[int, dict[str, int]] | Non
     return count, places
 
 
-def split_block(block: bytes, log_format: LogFormat) -> dict[str, Any] | None:
+def split_log_block_into_fields(block: bytes, log_format: LogFormat) -> dict[str, Any] | None:
     """Split a block of access log lines into fields with pandas, which is faster than a regex.
 
     Returns None if the result could differ from that of the log format's regex.
     """
     known = (
-        None if log_format.pattern is None else _locate_columns(log_format.program, log_format.name)
+        None
+        if log_format.pattern is None
+        else _locate_field_columns(log_format.program, log_format.name)
     )
     if known is None or b"\n\n" in block or block.startswith(b"\n"):
         return None
@@ -92,7 +97,8 @@ def split_block(block: bytes, log_format: LogFormat) -> dict[str, Any] | None:
         return None
     columns = {places[kind]: kind for kind in kinds}
     types: dict[int, Any] = {
-        place: "category" if kind in _TEXT_FIELDS else np.float64 for place, kind in columns.items()
+        place: "category" if kind in _TEXT_FIELD_TYPES else np.float64
+        for place, kind in columns.items()
     }
     if "at clf" in kinds:
         types[places["at clf"] + 1] = "category"
@@ -101,27 +107,30 @@ def split_block(block: bytes, log_format: LogFormat) -> dict[str, Any] | None:
         return None
     fields: dict[str, Any] = {}
     for place, kind in columns.items():
-        if kind not in _TEXT_FIELDS:
+        if kind not in _TEXT_FIELD_TYPES:
             fields[kinds[kind]] = table[place].to_numpy()
             continue
-        texts = _decode_categories(table[place])
+        texts = _convert_categorical_column(table[place])
         if "" in table[place].cat.categories:  # A truncated line.
             return None
         if kind == "at clf":
-            zones = _decode_categories(table[place + 1]).texts
+            zones = _convert_categorical_column(table[place + 1]).texts
             if len(zones) != 1:
                 return None
-            texts = EncodedTexts(
+            texts = DictionaryEncodedColumn(
                 [item and item.strip(b"[") + b" " + zones[0].strip(b"]") for item in texts.texts],
                 texts.codes,
             )
         elif kind == "request":
-            requested = [_REQUEST_LINE.match(item) for item in texts.texts]
-            texts = EncodedTexts(
+            requested = [_HTTP_REQUEST_LINE_PATTERN.match(item) for item in texts.texts]
+            texts = DictionaryEncodedColumn(
                 [b"" if item is None else item[1] for item in requested], texts.codes
             )
         elif kind == "path":
-            texts = EncodedTexts([_PATH.match(item)[0] for item in texts.texts], texts.codes)  # type: ignore[index]
+            texts = DictionaryEncodedColumn(
+                [_URL_PATH_PATTERN.match(item)[0] for item in texts.texts],
+                texts.codes,  # type: ignore[index]
+            )
         fields[kinds[kind]] = texts
     return fields
 
@@ -155,12 +164,12 @@ def _read_columns(block: bytes, count: int, types: dict[int, Any]) -> Any:
     return table
 
 
-def _decode_categories(column: Any) -> EncodedTexts:
-    """Convert a pandas categorical column to `EncodedTexts`, with missing values as empty text."""
+def _convert_categorical_column(column: Any) -> DictionaryEncodedColumn:
+    """Convert a pandas categorical column to `DictionaryEncodedColumn`, with missing values as empty text."""
     texts, codes = (
         [item.encode("latin-1") for item in column.cat.categories],
         column.cat.codes.to_numpy(np.int64),
     )
     if (codes < 0).any():
         texts, codes = [*texts, b""], np.where(codes < 0, len(texts), codes)
-    return EncodedTexts(texts, codes)
+    return DictionaryEncodedColumn(texts, codes)

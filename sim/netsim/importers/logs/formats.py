@@ -10,11 +10,13 @@ from typing import Any
 from netsim.core.data_files import load_data_table
 from netsim.core.errors import NetsimError
 
-_REQUEST_LINE = r'(?:(?P<method>[A-Z]+) (?P<path>[^ ?"\n]*))?[^"\n]*+'
-_CLF_TIMESTAMP = r"\[?(?P<{0}>\d\d/[A-Z][a-z]{{2}}/\d{{4}}:\d\d:\d\d:\d\d [+-]\d{{4}})\]?"
-_NUMBER = r"(?P<{0}>-?\d[\d.]*|-)"
+_HTTP_REQUEST_LINE_PATTERN = r'(?:(?P<method>[A-Z]+) (?P<path>[^ ?"\n]*))?[^"\n]*+'
+_COMMON_LOG_TIMESTAMP_PATTERN = (
+    r"\[?(?P<{0}>\d\d/[A-Z][a-z]{{2}}/\d{{4}}:\d\d:\d\d:\d\d [+-]\d{{4}})\]?"
+)
+_NUMBER_FIELD_PATTERN = r"(?P<{0}>-?\d[\d.]*|-)"
 _FIELD_PATTERNS = {
-    "at clf": _CLF_TIMESTAMP,
+    "at clf": _COMMON_LOG_TIMESTAMP_PATTERN,
     "at haproxy": r"(?P<{0}>\d\d/[A-Z][a-z]{{2}}/\d{{4}}:\d\d:\d\d:\d\d\.\d{{3}})",
     "at iso": r"(?P<{0}>\d{{4}}-\d\d-\d\dT\d\d:\d\d:\d\d[\d.]*(?:Z|[+-]\d\d:?\d\d))",
     "backend list": r"(?P<{0}>(?:-|[\d.]+)(?:(?:, | : )(?:-|[\d.]+))*)",
@@ -24,10 +26,10 @@ _FIELD_PATTERNS = {
     "flags": r"(?P<{0}>\S*)",
 }
 #: Timestamp types in order of preference.
-_TIMESTAMP_PREFERENCE = ("start ms", "at s", "at iso", "at haproxy", "at clf")
+_TIMESTAMP_TYPES_BY_PREFERENCE = ("start ms", "at s", "at iso", "at haproxy", "at clf")
 
 
-class LogError(NetsimError, ValueError):
+class LogReadError(NetsimError, ValueError):
     """An access log or load test result cannot be read."""
 
 
@@ -52,12 +54,12 @@ class LogFormat:
     @property
     def program_info(self) -> dict[str, Any]:
         """The program's entry in `data/access_logs.yaml`."""
-        program_info: dict[str, Any] = load_log_programs()[self.program]
+        program_info: dict[str, Any] = load_log_format_catalog()[self.program]
         return program_info
 
 
 @cache
-def load_log_programs() -> dict[str, Any]:
+def load_log_format_catalog() -> dict[str, Any]:
     """Return the contents of `data/access_logs.yaml`."""
     return load_data_table("access_logs.yaml")
 
@@ -70,14 +72,16 @@ def compile_log_format(program: str, text: str) -> LogFormat:
         text: The name of one of its built-in formats, or a format such as `$msec "$request"`.
 
     Raises:
-        LogError: The program is unknown, or the format has no usable field.
+        LogReadError: The program is unknown, or the format has no usable field.
     """
-    program_info = load_log_programs().get(program)
+    program_info = load_log_format_catalog().get(program)
     if program_info is None or "token" not in program_info:
         known = ", ".join(
-            name for name, item in load_log_programs().items() if "token" in item and name != "any"
+            name
+            for name, item in load_log_format_catalog().items()
+            if "token" in item and name != "any"
         )
-        raise LogError(f"unknown program {program} in --log-format: use one of {known}")
+        raise LogReadError(f"unknown program {program} in --log-format: use one of {known}")
     text = program_info["formats"].get(text, text)
     several = [
         re.escape(item)
@@ -86,9 +90,9 @@ def compile_log_format(program: str, text: str) -> LogFormat:
     ]
     tokens = re.compile("|".join([*sorted(several, key=len, reverse=True), program_info["token"]]))
     given = [program_info["fields"].get(item, "") for item in tokens.findall(text)]
-    kinds = _select_fields(given)
+    kinds = _blank_duplicate_fields(given)
     if not any(kinds):
-        raise LogError(
+        raise LogReadError(
             f"the log format {text} has no {program} field that netsim can use, "
             f"such as {next(iter(program_info['fields']))}"
         )
@@ -102,23 +106,27 @@ def compile_log_format(program: str, text: str) -> LogFormat:
         name, _, unit = kind.partition(" ")
         if record.startswith("at ") and not kind:
             pieces.append(
-                re.sub(r"\?P<[^>]*>", "?:", _FIELD_PATTERNS.get(record, _NUMBER).format("other"))
+                re.sub(
+                    r"\?P<[^>]*>",
+                    "?:",
+                    _FIELD_PATTERNS.get(record, _NUMBER_FIELD_PATTERN).format("other"),
+                )
                 + literal
             )
         elif not kind:
-            pieces.append(_build_skip_pattern(literal))
+            pieces.append(_build_skip_to_literal_pattern(literal))
         elif name == "request":
-            pieces.append(_REQUEST_LINE + literal)
+            pieces.append(_HTTP_REQUEST_LINE_PATTERN + literal)
             units |= {"method": "", "path": ""}
         else:
-            pieces.append(_FIELD_PATTERNS.get(kind, _NUMBER).format(name) + literal)
+            pieces.append(_FIELD_PATTERNS.get(kind, _NUMBER_FIELD_PATTERN).format(name) + literal)
             units[name] = unit
     return LogFormat(
         program, text, units, re.compile("".join(pieces).encode() + rb"[^\n]*", re.MULTILINE)
     )
 
 
-def _build_skip_pattern(literal: str) -> str:
+def _build_skip_to_literal_pattern(literal: str) -> str:
     """Return a regex that skips over text up to the given literal.
 
     The regex never backtracks, so a malformed log line is rejected quickly.
@@ -128,7 +136,7 @@ def _build_skip_pattern(literal: str) -> str:
     return f"(?>[^\\n]*?{literal})" if literal else ""
 
 
-def _select_fields(kinds: list[str]) -> list[str]:
+def _blank_duplicate_fields(kinds: list[str]) -> list[str]:
     """Choose which occurrence to read of each field that a log format contains more than once.
 
     The most precise occurrence wins, or else the first. The others become empty strings.
@@ -144,7 +152,7 @@ def _select_fields(kinds: list[str]) -> list[str]:
             chosen[name] = k
         elif name == "at":
             chosen[name] = min(
-                chosen[name], k, key=lambda item: _TIMESTAMP_PREFERENCE.index(kinds[item])
+                chosen[name], k, key=lambda item: _TIMESTAMP_TYPES_BY_PREFERENCE.index(kinds[item])
             )
         elif unit and order[unit] < order[kinds[chosen[name]].partition(" ")[2]]:
             chosen[name] = k
@@ -158,7 +166,7 @@ def list_default_formats() -> tuple[LogFormat, ...]:
     """Return the default formats of all programs, those with the most fields first."""
     formats = [
         compile_log_format(program, name)
-        for program, program_info in load_log_programs().items()
+        for program, program_info in load_log_format_catalog().items()
         if "token" in program_info
         for name in program_info["formats"]
     ]
@@ -170,7 +178,7 @@ def list_default_formats() -> tuple[LogFormat, ...]:
     ]
     formats += [
         build_json_format(program)
-        for program, program_info in load_log_programs().items()
+        for program, program_info in load_log_format_catalog().items()
         if "json" in program_info and "file" not in program_info
     ]
     return tuple(sorted(formats, key=lambda item: -len(item.units)))
@@ -178,6 +186,6 @@ def list_default_formats() -> tuple[LogFormat, ...]:
 
 def build_json_format(program: str) -> LogFormat:
     """Return the format of a program that logs one JSON object per request."""
-    paths = load_log_programs()[program]["json"]
+    paths = load_log_format_catalog()[program]["json"]
     units = {kind.partition(" ")[0]: kind.partition(" ")[2] for kind in paths.values()}
     return LogFormat(program, "json", units, None, paths)

@@ -10,8 +10,8 @@ from typing import Any
 
 import numpy as np
 
-from netsim.importers.logs.columns import RouteIndex
-from netsim.importers.logs.traffic import MAX_REPORTED_ROUTES, Traffic, mask_rare_segments
+from netsim.importers.logs.columns import RouteNumberByUrlPath
+from netsim.importers.logs.traffic import MAX_REPORTED_ROUTES, Traffic, redact_rare_url_segments
 
 #: The names of each latency statistic (in ms) in the output formats of k6 and Locust.
 _K6_LATENCY_KEYS = {
@@ -37,10 +37,10 @@ def read_k6_summary(path: Path) -> Traffic:
         if requested.get("rate")
         else (data.get("config") or {}).get("duration") or data["state"]["testRunDurationMs"] / 1000
     )
-    latency = _extract_latency(times, _K6_LATENCY_KEYS)
+    latency = _extract_latency_statistics(times, _K6_LATENCY_KEYS)
     received = known.get("data_received", {}).get("count")
-    traffic = _make_test_traffic(
-        "k6", count, _count_failed(known.get("http_req_failed", {})), seconds, latency
+    traffic = _make_load_test_traffic(
+        "k6", count, _count_failed_k6_requests(known.get("http_req_failed", {})), seconds, latency
     )
     traffic.response_bytes = _round_to_four_digits(received / count) if received and count else None
     traffic.hints += [
@@ -61,7 +61,7 @@ def _get_k6_metrics(data: Mapping[str, Any]) -> dict[str, dict[str, Any]]:
     return {name: dict(item.get("values", item)) for name, item in rows.items()}
 
 
-def _count_failed(rate: Mapping[str, Any]) -> int:
+def _count_failed_k6_requests(rate: Mapping[str, Any]) -> int:
     """Return the number of failed requests from k6's failure rate metric.
 
     k6 counts the true values of a rate as "passes" or "matches", which here means failures.
@@ -88,7 +88,9 @@ def read_locust_tables(path: Path) -> Traffic:
         )
         seconds = float(values[-1]["Timestamp"]) - float(values[0]["Timestamp"])
     count, failed = (int(last[f"{before}{what} Count"]) for what in ("Request", "Failure"))
-    traffic = _make_test_traffic("locust", count, failed, seconds, _extract_latency(last, names))
+    traffic = _make_load_test_traffic(
+        "locust", count, failed, seconds, _extract_latency_statistics(last, names)
+    )
     traffic.response_bytes = _round_to_four_digits(float(last[f"{before}Average Content Size"]))
     if values:
         traffic.start_s, traffic.step_s, traffic.counts = _count_arrivals_per_second(values)
@@ -113,9 +115,9 @@ def _summarize_locust_routes(
 
     If several rows belong to one route, its latency is omitted: percentiles cannot be merged.
     """
-    routes, requested = RouteIndex(), [int(item["Request Count"]) for item in rows]
+    routes, requested = RouteNumberByUrlPath(), [int(item["Request Count"]) for item in rows]
     numbers = [routes[item["Name"].partition("?")[0].encode()] for item in rows]
-    values = mask_rare_segments(
+    values = redact_rare_url_segments(
         list(routes.names), np.bincount(numbers, requested, len(routes.names))
     )
     by_route: dict[str, dict[str, Any]] = {}
@@ -128,7 +130,7 @@ def _summarize_locust_routes(
         route = {
             "share": round(share, 5),
             "size": _round_to_four_digits(size),
-            "latency": _extract_latency(item, names),
+            "latency": _extract_latency_statistics(item, names),
             "errors": errors,
         }
         before = by_route.get(values[number])
@@ -167,7 +169,7 @@ def _count_arrivals_per_second(
     return float(times[0]), 1.0, np.diff(by).astype(int).tolist()
 
 
-def _make_test_traffic(
+def _make_load_test_traffic(
     program: str, count: int, failed: int, seconds: float, latency: dict[str, float] | None
 ) -> Traffic:
     """Create the `Traffic` summary of a load test that has a duration but no start time."""
@@ -190,7 +192,7 @@ def _make_test_traffic(
     )
 
 
-def _extract_latency(
+def _extract_latency_statistics(
     statistics: Mapping[str, Any], names: Mapping[str, Sequence[str]]
 ) -> dict[str, float] | None:
     """Return the available mean and percentiles in seconds, or None if there are none."""

@@ -18,25 +18,25 @@ from typing import Any, BinaryIO
 import numpy as np
 
 from netsim.core.process_pool import count_usable_cores, create_process_pool
-from netsim.importers.logs.columns import FieldParser, RequestColumns
-from netsim.importers.logs.fast_reader import split_block
+from netsim.importers.logs.columns import LogFieldParser, RequestColumns
+from netsim.importers.logs.fast_reader import split_log_block_into_fields
 from netsim.importers.logs.formats import (
-    LogError,
     LogFormat,
+    LogReadError,
     compile_log_format,
     list_default_formats,
-    load_log_programs,
+    load_log_format_catalog,
 )
 from netsim.importers.logs.json_logs import extract_json_fields
 from netsim.scenario.sanitize import sanitize_strings
 
 #: The size of a block, and of the sample from which the format is detected.
-BLOCK_BYTES, DETECTION_BYTES = 16 << 20, 256 << 10
+READ_BLOCK_BYTES, FORMAT_DETECTION_SAMPLE_BYTES = 16 << 20, 256 << 10
 #: Larger files are read by several processes.
-PARALLEL_THRESHOLD_BYTES = 200 << 20
-_ANSI_COLOR = re.compile(rb"\x1b\[[\d;]*m")
+PARALLEL_READ_THRESHOLD_BYTES = 200 << 20
+_ANSI_COLOR_PATTERN = re.compile(rb"\x1b\[[\d;]*m")
 #: The prefix that `docker service logs` adds to each line.
-_TASK_PREFIX = re.compile(rb"^[\w.-]+@[\w.-]+ +\| ", re.MULTILINE)
+_SERVICE_LOG_PREFIX_PATTERN = re.compile(rb"^[\w.-]+@[\w.-]+ +\| ", re.MULTILINE)
 
 
 @dataclass(slots=True)
@@ -59,7 +59,7 @@ class AccessLog:
 
 
 @dataclass(slots=True)
-class _ParsedBlock:
+class _ParsedLogBlock:
     """The requests in one block of a log. `columns` is None if no line matches."""
 
     columns: RequestColumns | None
@@ -76,7 +76,7 @@ def read_log(path: str | os.PathLike[str], log_format: str | None = None) -> Acc
         log_format: `PROGRAM` or `PROGRAM=FORMAT`. By default, the format is detected.
 
     Raises:
-        LogError: The file cannot be read, or no line matches the format.
+        LogReadError: The file cannot be read, or no line matches the format.
     """
     parts, lines, matched = [], 0, 0
     names: dict[str, int] = {}
@@ -89,7 +89,7 @@ def read_log(path: str | os.PathLike[str], log_format: str | None = None) -> Acc
                 if log_format
                 else detect_log_format(first, os.fspath(path))
             )
-            large = os.path.getsize(path) > PARALLEL_THRESHOLD_BYTES
+            large = os.path.getsize(path) > PARALLEL_READ_THRESHOLD_BYTES
             for part in _parse_blocks(
                 chain([first], blocks), forms, count_usable_cores() if large else 1
             ):
@@ -101,11 +101,11 @@ def read_log(path: str | os.PathLike[str], log_format: str | None = None) -> Acc
                     part.columns.route = own[part.columns.route]
                     parts.append(part.columns)
     except (OSError, EOFError) as error:
-        raise LogError(
+        raise LogReadError(
             f"cannot read {path}: {(getattr(error, 'strerror', None) or str(error)).lower()}"
         ) from None
     if not parts:
-        raise LogError(
+        raise LogReadError(
             f"none of the {lines} lines in {path} matches the {forms.program} format {forms.name}: "
             "check --log-format"
         )
@@ -120,7 +120,7 @@ def read_log(path: str | os.PathLike[str], log_format: str | None = None) -> Acc
 
 def _parse_blocks(
     blocks: Iterable[bytes], log_format: LogFormat, cores: int
-) -> Iterator[_ParsedBlock]:
+) -> Iterator[_ParsedLogBlock]:
     """Parse blocks of access log lines, and yield the results in their original order.
 
     With several CPUs, worker processes parse the next few blocks in parallel.
@@ -129,7 +129,7 @@ def _parse_blocks(
         for block in blocks:
             yield _parse_block(block, log_format)
         return
-    waiting: deque[Future[_ParsedBlock]] = deque()
+    waiting: deque[Future[_ParsedLogBlock]] = deque()
     with create_process_pool(cores, gc.disable) as pool:
         for block in blocks:
             waiting.append(pool.submit(_parse_block, block, log_format))
@@ -139,22 +139,24 @@ def _parse_blocks(
             yield waiting.popleft().result()
 
 
-def _parse_block(block: bytes, log_format: LogFormat) -> _ParsedBlock:
+def _parse_block(block: bytes, log_format: LogFormat) -> _ParsedLogBlock:
     fields, lines = _extract_fields(block, log_format, use_pandas=True)
     matched = len(next(iter(fields.values()), ()))
-    reader = FieldParser(log_format)
+    reader = LogFieldParser(log_format)
     columns = reader.read(fields) if matched else None
-    return _ParsedBlock(columns, list(reader.routes.names), lines, matched)
+    return _ParsedLogBlock(columns, list(reader.routes.names), lines, matched)
 
 
 def detect_log_format(text: bytes, name: str = "the log") -> LogFormat:
     """Return the default format that matches the most lines, preferring more fields.
 
     Raises:
-        LogError: No default format matches.
+        LogReadError: No default format matches.
     """
-    text = _ANSI_COLOR.sub(
-        b"", text[:DETECTION_BYTES].rpartition(b"\n")[0] or text[:DETECTION_BYTES]
+    text = _ANSI_COLOR_PATTERN.sub(
+        b"",
+        text[:FORMAT_DETECTION_SAMPLE_BYTES].rpartition(b"\n")[0]
+        or text[:FORMAT_DETECTION_SAMPLE_BYTES],
     )
     best, most = None, 0
     for log_format in list_default_formats():
@@ -162,7 +164,7 @@ def detect_log_format(text: bytes, name: str = "the log") -> LogFormat:
         if count > most * 1.1:
             best, most = log_format, count
     if best is None:
-        raise LogError(
+        raise LogReadError(
             f"cannot detect the format of {name}: specify it, for example with "
             "--log-format 'nginx=$msec $request_time \"$request\" $status'"
         )
@@ -176,14 +178,14 @@ def _resolve_log_format(log_format: str, first: bytes) -> LogFormat:
     that best matches the start of the log.
     """
     program, _, text = log_format.partition("=")
-    program_info = load_log_programs().get(program) or {}
+    program_info = load_log_format_catalog().get(program) or {}
     if text or not program_info.get("formats"):
         return compile_log_format(program, text)
     formats = [compile_log_format(program, name) for name in program_info["formats"]]
     return max(
         formats,
         key=lambda item: len(
-            next(iter(_extract_fields(first[:DETECTION_BYTES], item)[0].values()), ())
+            next(iter(_extract_fields(first[:FORMAT_DETECTION_SAMPLE_BYTES], item)[0].values()), ())
         ),
     )
 
@@ -197,13 +199,13 @@ def _open_log(path: str | os.PathLike[str]) -> BinaryIO | gzip.GzipFile:
 def _iter_blocks(file: Any) -> Iterator[bytes]:
     """Yield large blocks that end at line boundaries."""
     rest = b""
-    while block := file.read(BLOCK_BYTES):
+    while block := file.read(READ_BLOCK_BYTES):
         total, newline, tail = (rest + block).rpartition(b"\n")
         rest = tail if newline else rest + block
         if newline:
             yield total + b"\n"
-        elif len(rest) > 4 * BLOCK_BYTES:
-            raise LogError(
+        elif len(rest) > 4 * READ_BLOCK_BYTES:
+            raise LogReadError(
                 "the file has no line breaks: pass an access log with one request per line"
             )
     if rest:
@@ -215,14 +217,14 @@ def _extract_fields(
 ) -> tuple[dict[str, Sequence[bytes]], int]:
     """Return one sequence per field for the matching lines, and the total number of lines."""
     if b"\x1b[" in block:
-        block = _ANSI_COLOR.sub(b"", block)
-    if _TASK_PREFIX.match(block):
-        block = _TASK_PREFIX.sub(b"", block)
+        block = _ANSI_COLOR_PATTERN.sub(b"", block)
+    if _SERVICE_LOG_PREFIX_PATTERN.match(block):
+        block = _SERVICE_LOG_PREFIX_PATTERN.sub(b"", block)
     lines = block.count(b"\n") - block.count(b"\n\n") + (not block.endswith(b"\n"))
     if log_format.pattern is None:
         fields, others = extract_json_fields(_iter_json_records(block), log_format)
         return fields, lines - others
-    columns = split_block(block, log_format) if use_pandas else None
+    columns = split_log_block_into_fields(block, log_format) if use_pandas else None
     if columns is not None:
         return columns, lines
     rows = log_format.pattern.findall(block)

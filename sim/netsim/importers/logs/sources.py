@@ -15,15 +15,15 @@ from datetime import datetime
 from pathlib import Path
 from typing import Any
 
-from netsim.importers.logs.columns import FieldParser
-from netsim.importers.logs.formats import LogError, build_json_format
+from netsim.importers.logs.columns import LogFieldParser
+from netsim.importers.logs.formats import LogReadError, build_json_format
 from netsim.importers.logs.json_logs import extract_json_fields
 from netsim.importers.logs.load_test_summaries import read_k6_summary, read_locust_tables
 from netsim.importers.logs.reader import AccessLog, read_log
 from netsim.importers.logs.traffic import Traffic, summarize_log
 
 #: The number of bytes at the start of a file from which its kind is detected.
-DETECTION_BYTES = 4096
+FILE_KIND_DETECTION_BYTES = 4096
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,25 +46,27 @@ def read_traffic(path: str | os.PathLike[str], log_format: str | None = None) ->
         log_format: The format of an access log, as for `read_log`. By default, it is detected.
 
     Raises:
-        LogError: The file cannot be read or has an unknown format.
+        LogReadError: The file cannot be read or has an unknown format.
     """
     place = Path(path)
     try:
         with place.open("rb") as file:
-            first = file.read(DETECTION_BYTES).removeprefix(b"\xef\xbb\xbf")
-        for source in FILE_KINDS if log_format is None else ():
+            first = file.read(FILE_KIND_DETECTION_BYTES).removeprefix(b"\xef\xbb\xbf")
+        for source in TRAFFIC_FILE_KINDS if log_format is None else ():
             if source.signature.match(first):
-                return _read_known_kind(source, place)
+                return _read_traffic_file_of_kind(source, place)
     except OSError as error:
-        raise LogError(f"cannot read {path}: {(error.strerror or 'an error').lower()}") from None
+        raise LogReadError(
+            f"cannot read {path}: {(error.strerror or 'an error').lower()}"
+        ) from None
     return summarize_log(read_log(path, log_format))
 
 
-def _read_known_kind(source: TrafficFileKind, path: Path) -> Traffic:
+def _read_traffic_file_of_kind(source: TrafficFileKind, path: Path) -> Traffic:
     try:
         return source.read(path)
     except (ValueError, TypeError, LookupError, AttributeError, ArithmeticError):
-        raise LogError(
+        raise LogReadError(
             f"{path} looks like {source.name}, but it is incomplete or has no requests: "
             "create it again and let the program finish"
         ) from None
@@ -73,28 +75,28 @@ def _read_known_kind(source: TrafficFileKind, path: Path) -> Traffic:
 def _read_har(path: Path) -> Traffic:
     """Read one page load from a HAR file, without cached and third-party requests."""
     entries = json.loads(path.read_text(encoding="utf-8-sig"))["log"]["entries"]
-    hosts = [_get_host(item) for item in entries]
+    hosts = [_get_har_request_host(item) for item in entries]
     own = [
         item
         for item, host in zip(entries, hosts, strict=True)
-        if host == hosts[0] and not _is_cached(item)
+        if host == hosts[0] and not _is_served_from_browser_cache(item)
     ]
-    log = _summarize_records("har", map(_fill_body_size, own), len(own))
+    log = _summarize_request_records("har", map(_fill_missing_har_body_size, own), len(own))
     if len(own) < len(entries):
         log.hints.append(f"cached and third-party requests were ignored: {len(entries) - len(own)}")
     return replace(log, start_s=0.0, step_s=1.0, counts=[], low_load_latency_s=None)
 
 
-def _get_host(entry: Any) -> str:
+def _get_har_request_host(entry: Any) -> str:
     return str(entry["request"]["url"]).partition("://")[2].partition("/")[0].rpartition("@")[2]
 
 
-def _is_cached(entry: Any) -> bool:
+def _is_served_from_browser_cache(entry: Any) -> bool:
     """Return whether a response came from the browser's cache."""
     return bool(entry.get("_fromCache") or (entry.get("cache") or {}).get("beforeRequest"))
 
 
-def _fill_body_size(entry: Any) -> Any:
+def _fill_missing_har_body_size(entry: Any) -> Any:
     """Fill in a HAR entry's response body size if the browser did not measure it (size -1)."""
     response = entry["response"]
     if response.get("bodySize", -1) < 0:
@@ -116,10 +118,12 @@ def _read_k6_csv(path: Path) -> Traffic:
                 )
                 yield {**row, "timestamp": seconds}
 
-    return _summarize_records("k6-csv", rows())
+    return _summarize_request_records("k6-csv", rows())
 
 
-def _summarize_records(program: str, objects: Iterable[Any], count: int | None = None) -> Traffic:
+def _summarize_request_records(
+    program: str, objects: Iterable[Any], count: int | None = None
+) -> Traffic:
     """Build a `Traffic` summary from one JSON-like record per request.
 
     `count` is the total number of requests, if it is known.
@@ -128,7 +132,7 @@ def _summarize_records(program: str, objects: Iterable[Any], count: int | None =
     fields, _ = extract_json_fields(objects, log_format)
     if not fields:
         raise ValueError("no request")
-    reader = FieldParser(log_format)
+    reader = LogFieldParser(log_format)
     columns = reader.read(fields)
     lines = len(columns.status) if count is None else count
     return summarize_log(
@@ -138,7 +142,7 @@ def _summarize_records(program: str, objects: Iterable[Any], count: int | None =
     )
 
 
-FILE_KINDS = (
+TRAFFIC_FILE_KINDS = (
     TrafficFileKind(
         "a k6 summary",
         re.compile(

@@ -15,11 +15,11 @@ from netsim.importers.logs.reader import AccessLog
 
 SECONDS_PER_HOUR = 3600.0
 #: The maximum number of time steps. Longer logs get longer steps.
-MAX_STEPS = 100_000
+MAX_TIME_STEPS = 100_000
 #: Only this many routes are kept, those with the most requests.
 MAX_REPORTED_ROUTES = 20
 #: A path segment with fewer requests is replaced by `*`.
-MIN_SEGMENT_REQUESTS = 5
+MIN_REQUESTS_PER_URL_SEGMENT = 5
 
 
 @dataclass(slots=True)
@@ -143,8 +143,8 @@ def summarize_log(log: AccessLog) -> Traffic:
         int(columns.is_aborted.sum()),
         int(columns.is_stream.sum()),
         response_bytes=_compute_mean(columns.size_bytes[plain]),
-        latency_s=summarize_times(columns.total_s[plain]),
-        backend_latency_s=summarize_times(columns.backend_s[plain]),
+        latency_s=compute_mean_and_percentiles(columns.total_s[plain]),
+        backend_latency_s=compute_mean_and_percentiles(columns.backend_s[plain]),
         connections=int(columns.is_new_connection.sum()) if "nth" in log.log_format.units else None,
         is_client_side=log.log_format.program_info.get("seen_by") == "clients",
         hints=list_missing_fields(log.log_format),
@@ -154,20 +154,20 @@ def summarize_log(log: AccessLog) -> Traffic:
         first, last = float(np.floor(known.min())), float(known.max())
         traffic.start_s, traffic.step_s = (
             first,
-            float(max(1, np.ceil((last - first + 1) / MAX_STEPS))),
+            float(max(1, np.ceil((last - first + 1) / MAX_TIME_STEPS))),
         )
         counts = np.bincount(((known - first) // traffic.step_s).astype(np.int64))
         traffic.counts = counts.tolist()
-        traffic.low_load_latency_s = summarize_times(
+        traffic.low_load_latency_s = compute_mean_and_percentiles(
             columns.total_s[
-                plain & _mask_low_load(columns.arrival_s, first, traffic.step_s, counts)
+                plain & _select_low_load_requests(columns.arrival_s, first, traffic.step_s, counts)
             ]
         )
-    traffic.routes = _summarize_routes(columns, log.routes, plain)
+    traffic.routes = _summarize_url_routes(columns, log.routes, plain)
     return traffic
 
 
-def _mask_low_load(arrival: Any, first: float, step: float, counts: Any) -> Any:
+def _select_low_load_requests(arrival: Any, first: float, step: float, counts: Any) -> Any:
     """Return a boolean mask that selects the requests that arrived while the load was low.
 
     These are the half of all requests that fall into the time steps with the fewest arrivals.
@@ -178,10 +178,10 @@ def _mask_low_load(arrival: Any, first: float, step: float, counts: Any) -> Any:
     return (step_counts <= np.median(step_counts)) & ~np.isnan(arrival)
 
 
-def _summarize_routes(
+def _summarize_url_routes(
     columns: RequestColumns, names: list[str], plain: Any
 ) -> dict[str, dict[str, Any]]:
-    values = mask_rare_segments(names, np.bincount(columns.route, minlength=len(names)))
+    values = redact_rare_url_segments(names, np.bincount(columns.route, minlength=len(names)))
     numbers = {name: k for k, name in enumerate(dict.fromkeys(values))}
     route = np.array([numbers[name] for name in values])[columns.route]
     counts, kept = np.bincount(route, minlength=len(numbers)), list(numbers)
@@ -191,13 +191,13 @@ def _summarize_routes(
         routes[kept[k]] = {
             "share": round(float(counts[k] / counts.sum()), 5),
             "size": _compute_mean(columns.size_bytes[mine & plain]),
-            "latency": summarize_times(columns.total_s[mine & plain]),
+            "latency": compute_mean_and_percentiles(columns.total_s[mine & plain]),
             "errors": int((columns.status[mine] >= 500).sum()),
         }
     return routes
 
 
-def mask_rare_segments(names: list[str], counts: Any) -> list[str]:
+def redact_rare_url_segments(names: list[str], counts: Any) -> list[str]:
     """Replace rarely requested URL path segments with `*`, as they can be user names or secrets."""
     parts = [name.split("/") for name in names]
     for place in range(1, max(map(len, parts), default=0)):
@@ -209,7 +209,7 @@ def mask_rare_segments(names: list[str], counts: Any) -> list[str]:
             if (
                 place < len(item)
                 and item[place]
-                and seen[tuple(item[: place + 1])] < MIN_SEGMENT_REQUESTS
+                and seen[tuple(item[: place + 1])] < MIN_REQUESTS_PER_URL_SEGMENT
             ):
                 item[place] = "*"
     return ["/".join(item) for item in parts]
@@ -251,7 +251,7 @@ def list_missing_fields(log_format: LogFormat) -> list[str]:
     return values
 
 
-def summarize_times(values: Any) -> dict[str, float] | None:
+def compute_mean_and_percentiles(values: Any) -> dict[str, float] | None:
     """Return the mean, p50, p90 and p99 of the values that are not NaN, or None."""
     values = values[~np.isnan(values)]
     if not len(values):

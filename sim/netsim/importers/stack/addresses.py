@@ -5,32 +5,36 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 
-_HOST = r"[A-Za-z0-9][A-Za-z0-9_.-]*"
-_URL = re.compile(r"[a-z][a-z0-9+.-]*:(?://)+(?:[^/@\s,]*@)?([^/?#\s\"'`;|)]+)", re.IGNORECASE)
-_AFTER_CREDENTIALS = re.compile(rf"@(?:[a-z]+)?\(?({_HOST}(?::\d+)?)\)?")
-_HOST_AND_PORT = re.compile(rf"(?<![\w.@/:-])({_HOST}):(\d{{2,5}})(?![\w.])")
-_HOST_OPTION = re.compile(
-    rf"(?:^|\s)(?:-h|-H|--host|--hostname|--server)[= ]\s*({_HOST})(?::(\d+))?(?=\s|$)"
+_HOSTNAME_PATTERN = r"[A-Za-z0-9][A-Za-z0-9_.-]*"
+_URL_PATTERN = re.compile(
+    r"[a-z][a-z0-9+.-]*:(?://)+(?:[^/@\s,]*@)?([^/?#\s\"'`;|)]+)", re.IGNORECASE
 )
-_NETCAT_PROBE = re.compile(rf"\bnc (?:-\w+ )*({_HOST}) (\d{{2,5}})")
-_ID_AND_HOST = re.compile(rf"(?<![\w.:-])\d{{1,2}}:({_HOST})(?![\w:])")
-_KEY_VALUE_ADDRESS = re.compile(
+_HOST_AFTER_CREDENTIALS_PATTERN = re.compile(rf"@(?:[a-z]+)?\(?({_HOSTNAME_PATTERN}(?::\d+)?)\)?")
+_HOST_AND_PORT_PATTERN = re.compile(rf"(?<![\w.@/:-])({_HOSTNAME_PATTERN}):(\d{{2,5}})(?![\w.])")
+_HOST_CLI_OPTION_PATTERN = re.compile(
+    rf"(?:^|\s)(?:-h|-H|--host|--hostname|--server)[= ]\s*({_HOSTNAME_PATTERN})(?::(\d+))?(?=\s|$)"
+)
+_NETCAT_COMMAND_PATTERN = re.compile(rf"\bnc (?:-\w+ )*({_HOSTNAME_PATTERN}) (\d{{2,5}})")
+_NUMERIC_ID_AND_HOST_PATTERN = re.compile(rf"(?<![\w.:-])\d{{1,2}}:({_HOSTNAME_PATTERN})(?![\w:])")
+_KEY_VALUE_ADDRESS_PATTERN = re.compile(
     r"(?:host|hostname|server|data source|addr|address|endpoint|upstream|backend)"
-    rf"[\w.-]*\s*[=:]\s*['\"]?({_HOST})(?::(\d+))?",
+    rf"[\w.-]*\s*[=:]\s*['\"]?({_HOSTNAME_PATTERN})(?::(\d+))?",
     re.IGNORECASE,
 )
-_HOST_LIST = re.compile(rf"{_HOST}(?::\d+)?(?:[,;\s]+{_HOST}(?::\d+)?)*")
+_HOST_LIST_PATTERN = re.compile(
+    rf"{_HOSTNAME_PATTERN}(?::\d+)?(?:[,;\s]+{_HOSTNAME_PATTERN}(?::\d+)?)*"
+)
 #: Names of variables and options that hold an address: DB_HOST, --redis.server, ELASTIC_NODES.
-_ADDRESS_KEY = re.compile(
+_ADDRESS_VARIABLE_NAME_PATTERN = re.compile(
     r"(?:^|[_.\s-])(?:HOSTS?|HOSTNAME|SERVERS?|ADDR|ADDRESS(?:ES)?|URLS?|URIS?|ENDPOINTS?|"
     r"BROKERS?|NODES?|BACKENDS?|UPSTREAMS?|TARGETS?|PEERS?|SEEDS?|MASTER|PRIMARY|LEADER|DSN|"
     r"CONNECT|DISCOVERY|BOOTSTRAP|GATEWAY|PROXY|SERVICE|H)\d*"
     r"(?:$|[_.\s-](?:NAME|ADDR|HOST|URL|TCP|IP|API|INTERNAL|\d+)$)",
     re.IGNORECASE,
 )
-_CAMEL_CASE_BOUNDARY = re.compile(r"(?<=[a-z])(?=[A-Z])")
+_CAMEL_CASE_BOUNDARY_PATTERN = re.compile(r"(?<=[a-z])(?=[A-Z])")
 #: Names of variables that hold the address of a client or of the service itself, not of a callee.
-_NON_CALLEE_KEY = re.compile(
+_OWN_OR_CLIENT_ADDRESS_VARIABLE_PATTERN = re.compile(
     r"ALLOWED|TRUSTED|CORS|ORIGIN|ADVERTISE|CALLBACK|REDIRECT|NO_PROXY|VIRTUAL_HOST|COOKIE|CSRF|"
     r"WHITELIST|LISTEN|BIND|CLUSTER_NAME|FORWARDED_ALLOW|LETSENCRYPT|NODE_NAME|CERT|SUBJECT",
     re.IGNORECASE,
@@ -44,28 +48,28 @@ def find_addresses(text: str, key: str = "") -> Iterator[tuple[str, int | None]]
         text: The value of a variable or option, or a line of a configuration file.
         key: The name of the variable or option, if there is one.
     """
-    if _NON_CALLEE_KEY.search(key):
+    if _OWN_OR_CLIENT_ADDRESS_VARIABLE_PATTERN.search(key):
         return
     plain = text.strip().strip("\"'")
     if (
         key
-        and _ADDRESS_KEY.search(_CAMEL_CASE_BOUNDARY.sub("_", key))
-        and _HOST_LIST.fullmatch(plain)
+        and _ADDRESS_VARIABLE_NAME_PATTERN.search(_CAMEL_CASE_BOUNDARY_PATTERN.sub("_", key))
+        and _HOST_LIST_PATTERN.fullmatch(plain)
     ):
         for part in re.split(r"[,;\s]+", plain):
             yield _split_host_port(part)
-    for match in _URL.finditer(text):
+    for match in _URL_PATTERN.finditer(text):
         for part in match[1].split(","):
             yield _split_host_port(part.rpartition("@")[2])
-    for pattern in (_AFTER_CREDENTIALS, _KEY_VALUE_ADDRESS):
+    for pattern in (_HOST_AFTER_CREDENTIALS_PATTERN, _KEY_VALUE_ADDRESS_PATTERN):
         for match in pattern.finditer(text):
             yield _split_host_port(match[1])
-    for pattern in (_HOST_AND_PORT, _NETCAT_PROBE):
+    for pattern in (_HOST_AND_PORT_PATTERN, _NETCAT_COMMAND_PATTERN):
         for match in pattern.finditer(text):
             yield match[1], int(match[2])
-    for match in _HOST_OPTION.finditer(text):
+    for match in _HOST_CLI_OPTION_PATTERN.finditer(text):
         yield match[1], None
-    for match in _ID_AND_HOST.finditer(text):
+    for match in _NUMERIC_ID_AND_HOST_PATTERN.finditer(text):
         yield match[1], None
 
 

@@ -14,12 +14,12 @@ from netsim.scenario.schema.root import Scenario
 from netsim.scenario.yaml_tree import YamlNode
 
 # Scenarios that were imported earlier have the marker "guess".
-_ASSUMPTION_COMMENT = re.compile(
+_ASSUMPTION_COMMENT_PATTERN = re.compile(
     r"^(.*?)# (?:assumed|guess) (\S+)(?: \((\S+) to ([^)]+)\))?: (.*)$"
 )
 
 
-def format_comment(assumption: Assumption) -> str:
+def format_assumption_comment(assumption: Assumption) -> str:
     """Return the comment that marks an assumed value, without the leading `#`."""
     bounds = (
         f" ({assumption.low} to {assumption.high})" if assumption.low != assumption.high else ""
@@ -37,7 +37,7 @@ def parse_assumptions(text: str, tree: YamlNode) -> tuple[Assumption, ...]:
         places.setdefault(node.line, []).append((path, str(node.value)))
     assumptions = []
     for number, line in enumerate(text.splitlines(), 1):
-        match = _ASSUMPTION_COMMENT.match(line)
+        match = _ASSUMPTION_COMMENT_PATTERN.match(line)
         if match is None:
             continue
         _, value, low, high, reason = match.groups()
@@ -48,7 +48,7 @@ def parse_assumptions(text: str, tree: YamlNode) -> tuple[Assumption, ...]:
     return tuple(assumptions)
 
 
-def get_text_at(tree: YamlNode, path: PathTuple) -> str | None:
+def get_value_text_at_path(tree: YamlNode, path: PathTuple) -> str | None:
     """Return the value at a path of a scenario as text, or None if there is none."""
     node: YamlNode | None = tree
     for part in path:
@@ -67,7 +67,7 @@ def _iter_scalars(node: YamlNode, path: PathTuple) -> Iterator[tuple[PathTuple, 
         yield path, node
 
 
-def replace_assumptions(scenario: Scenario, values: Mapping[Assumption, str]) -> Scenario | None:
+def replace_assumed_values(scenario: Scenario, values: Mapping[Assumption, str]) -> Scenario | None:
     """Return a copy of a scenario with other values for some assumptions.
 
     Args:

@@ -11,10 +11,10 @@ from contextlib import suppress
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import UnitError, parse_duration
-from netsim.importers.stack.assumption_comments import get_text_at
-from netsim.importers.stack.draft import OUTER_PROXY_NAME
+from netsim.importers.stack.assumption_comments import get_value_text_at_path
+from netsim.importers.stack.draft import EXTERNAL_PROXY_SERVICE_NAME
 from netsim.importers.stack.finding_log import make_finding
-from netsim.importers.stack.normalize import get_entries
+from netsim.importers.stack.normalize import get_mapping_entries
 from netsim.scenario.assumptions import Assumption
 from netsim.scenario.findings import Finding
 from netsim.scenario.yaml_tree import YamlNode
@@ -34,22 +34,26 @@ def summarize_assumptions(
     nodes = [item for item in assumptions if item.path[0] == "nodes"]
     load = [item for item in assumptions if item.path[0] == "load"]
     users = [
-        item for item in load if get_text_at(tree, (*item.path[:2], "from")) == "outside"
+        item for item in load if get_value_text_at_path(tree, (*item.path[:2], "from")) == "outside"
     ] or load
     inputs = [
         message(
             "stack.assumed_nodes",
-            count=int(_leading_number(get_text_at(tree, (*item.path[:2], "count")) or "1")),
+            count=int(
+                _parse_leading_number(
+                    get_value_text_at_path(tree, (*item.path[:2], "count")) or "1"
+                )
+            ),
             group=item.path[1],
-            cpus=_leading_number(item.value),
+            cpus=_parse_leading_number(item.value),
         )
         for item in nodes
     ]
-    rate_per_s = sum(_leading_number(item.value) for item in users)
+    rate_per_s = sum(_parse_leading_number(item.value) for item in users)
     if users:
         inputs.append(message("stack.assumed_load", rate_per_s=rate_per_s))
-    if OUTER_PROXY_NAME in get_entries(tree.get_child("services")) and load:
-        inputs.append(message("stack.assumed_proxy", service=OUTER_PROXY_NAME))
+    if EXTERNAL_PROXY_SERVICE_NAME in get_mapping_entries(tree.get_child("services")) and load:
+        inputs.append(message("stack.assumed_proxy", service=EXTERNAL_PROXY_SERVICE_NAME))
     inputs += _describe_largest_cpu_time(assumptions)
     if not inputs:
         return
@@ -73,6 +77,6 @@ def _describe_largest_cpu_time(assumptions: Sequence[Assumption]) -> Iterator[Me
         yield message("stack.assumed_cpu", cpu_s=cpu_ps / PS_PER_S, services=services)
 
 
-def _leading_number(text: str) -> float:
+def _parse_leading_number(text: str) -> float:
     number = re.match(r"\d+\.?\d*", text)
     return float(number[0]) if number else 0.0

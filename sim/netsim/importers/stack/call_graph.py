@@ -14,30 +14,32 @@ from dataclasses import dataclass, field
 
 from netsim.importers.stack.addresses import find_addresses
 from netsim.importers.stack.loader import Stack
-from netsim.importers.stack.normalize import get_items
+from netsim.importers.stack.normalize import get_list_items
 from netsim.importers.stack.roles import (
-    STORES,
-    WATCHERS,
-    asks_what_it_waits_for,
-    product_of,
-    role_of,
-    usually_asks,
+    DATA_STORE_ROLES,
+    MONITORING_ROLES,
+    get_typical_callee_roles,
+    infer_product_name,
+    infer_service_role,
+    is_known_to_call_all_dependencies,
 )
 from netsim.importers.stack.service import StackService
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.yaml_tree import YamlNode, read_text
 
-EXPLICIT, INFERRED, ASSUMED = "explicit", "inferred", "assumed"
+CONFIDENCE_EXPLICIT, CONFIDENCE_INFERRED, CONFIDENCE_ASSUMED = "explicit", "inferred", "assumed"
 #: Only this many characters of a configuration file are searched.
-MAX_CONFIG_CHARS = 500_000
-_CONFIG_FILE_NAME = re.compile(
+MAX_CONFIG_FILE_CHARS = 500_000
+_CONFIG_FILE_NAME_PATTERN = re.compile(
     r"\.(conf|cfg|ya?ml|json|toml|ini|properties|env|tmpl|template|xml|js|hcl)$|Caddyfile|nginx",
     re.IGNORECASE,
 )
-_OPTION = re.compile(r"--?([A-Za-z][\w.-]*)(?:=(.*))?", re.DOTALL)
-_VARIABLE_USE = re.compile(r"\$\{?(\w+)")
-_WRITES_CONFIG = re.compile(r"set-config|config set|\becho\b|\bsed\b|envsubst|\btee\b|printf")
-_TRAEFIK_LABEL = re.compile(
+_CLI_OPTION_PATTERN = re.compile(r"--?([A-Za-z][\w.-]*)(?:=(.*))?", re.DOTALL)
+_SHELL_VARIABLE_PATTERN = re.compile(r"\$\{?(\w+)")
+_CONFIG_WRITING_COMMAND_PATTERN = re.compile(
+    r"set-config|config set|\becho\b|\bsed\b|envsubst|\btee\b|printf"
+)
+_TRAEFIK_LABEL_PATTERN = re.compile(
     r"traefik\.(enable$|http\.|tcp\.|udp\.|frontend|port|backend|\w+\.frontend|\w+\.port)"
 )
 
@@ -52,7 +54,7 @@ class StackCall:
         evidence: The text in the file that shows the call.
         file: The file that contains the evidence.
         line: The line of the evidence.
-        confidence: `EXPLICIT`, `INFERRED` or `ASSUMED`.
+        confidence: `CONFIDENCE_EXPLICIT`, `CONFIDENCE_INFERRED` or `CONFIDENCE_ASSUMED`.
         kind: "request", "queue", or "background" for calls that no user request waits for.
         port: The port of the called service, if the evidence names one.
     """
@@ -99,7 +101,7 @@ class CallCollector:
     def _classify_call(self, source: str, to: str) -> str:
         if self.roles[to] == "queue":
             return "queue"
-        watching = self.roles[source] in WATCHERS and self.roles[source] not in (
+        watching = self.roles[source] in MONITORING_ROLES and self.roles[source] not in (
             "dashboard",
             "tool",
         )
@@ -125,7 +127,7 @@ class CallCollector:
 def infer_calls(stack: Stack) -> list[StackCall]:
     """Return all calls between the services of a stack, in file order."""
     graph = CallCollector(
-        stack, {name: role_of(service) for name, service in stack.services.items()}
+        stack, {name: infer_service_role(service) for name, service in stack.services.items()}
     )
     _add_explicit_calls(graph)
     _add_traefik_calls(graph)
@@ -153,7 +155,7 @@ def map_aliases_to_services(stack: Stack) -> dict[str, str]:
     return owners | {name.lower(): name for name in stack.services}
 
 
-def _resolve_host(names: dict[str, str], host: str) -> str | None:
+def _resolve_host_to_service(names: dict[str, str], host: str) -> str | None:
     """Return the service for a host name such as `web`, `tasks.web` or `shop_web`, or None."""
     plain = host.lower().rstrip(".").removeprefix("tasks.")
     if plain in names:
@@ -167,17 +169,24 @@ def _resolve_host(names: dict[str, str], host: str) -> str | None:
 def _add_explicit_calls(graph: CallCollector) -> None:
     names = map_aliases_to_services(graph.stack)
     for name, service in graph.stack.services.items():
-        stored = _find_config_only_variables(service)
+        stored = _find_variables_only_written_to_config(service)
         for key, text, node in _iter_setting_texts(graph.stack, service):
             if key in stored:
                 continue
             for host, port in find_addresses(text, key):
-                target = _resolve_host(names, host)
+                target = _resolve_host_to_service(names, host)
                 if target is not None:
-                    graph.add(name, target, node, f"{key}: {text}" if key else text, EXPLICIT, port)
+                    graph.add(
+                        name,
+                        target,
+                        node,
+                        f"{key}: {text}" if key else text,
+                        CONFIDENCE_EXPLICIT,
+                        port,
+                    )
 
 
-def _find_config_only_variables(service: StackService) -> set[str]:
+def _find_variables_only_written_to_config(service: StackService) -> set[str]:
     """Return the environment variables that a startup script only writes to a config file.
 
     An address in such a variable does not show that the service itself calls that address.
@@ -192,13 +201,16 @@ def _find_config_only_variables(service: StackService) -> set[str]:
     )
     used = [line for line in lines if "$" in line]
     stores = {
-        name for line in used for name in _VARIABLE_USE.findall(line) if _WRITES_CONFIG.search(line)
+        name
+        for line in used
+        for name in _SHELL_VARIABLE_PATTERN.findall(line)
+        if _CONFIG_WRITING_COMMAND_PATTERN.search(line)
     }
     asked = {
         name
         for line in used
-        for name in _VARIABLE_USE.findall(line)
-        if not _WRITES_CONFIG.search(line)
+        for name in _SHELL_VARIABLE_PATTERN.findall(line)
+        if not _CONFIG_WRITING_COMMAND_PATTERN.search(line)
     }
     everything = set(service.get_mapping("environment")) if stores and not asked else set()
     return (stores | everything) - asked
@@ -213,7 +225,7 @@ def _iter_setting_texts(stack: Stack, service: StackService) -> Iterator[tuple[s
         before = ""
         for node in service.get_scalars(word):
             text = str(node.value)
-            option = _OPTION.fullmatch(text)
+            option = _CLI_OPTION_PATTERN.fullmatch(text)
             if option is not None and option[2] is not None:
                 yield option[1], option[2], node
             elif option is None:
@@ -224,7 +236,7 @@ def _iter_setting_texts(stack: Stack, service: StackService) -> Iterator[tuple[s
             text = read_text(path)
         except ScenarioError:
             continue
-        for number, line in enumerate(text[:MAX_CONFIG_CHARS].splitlines(), 1):
+        for number, line in enumerate(text[:MAX_CONFIG_FILE_CHARS].splitlines(), 1):
             if not line.lstrip().startswith(("#", "//", ";")):
                 key, _, value = line.partition("=")
                 yield (key.strip() if value else ""), line, YamlNode(path, number, 1, line)
@@ -232,7 +244,7 @@ def _iter_setting_texts(stack: Stack, service: StackService) -> Iterator[tuple[s
 
 def _iter_config_files(stack: Stack, service: StackService) -> Iterator[tuple[str, YamlNode]]:
     """Yield the local configuration files that the service mounts or uses as configs."""
-    for node in get_items(service.get_node("configs")):
+    for node in get_list_items(service.get_node("configs")):
         source = node.get_child("source")
         entry = stack.sections["configs"].get(str(source.value)) if source is not None else None
         file = entry.value.get_child("file") if entry is not None else None
@@ -241,24 +253,28 @@ def _iter_config_files(stack: Stack, service: StackService) -> Iterator[tuple[st
     for mount in service.mounts:
         if mount.kind == "bind" and mount.source.startswith("."):
             path = os.path.join(stack.folder, mount.source)
-            if os.path.isfile(path) and _CONFIG_FILE_NAME.search(path):
+            if os.path.isfile(path) and _CONFIG_FILE_NAME_PATTERN.search(path):
                 yield path, mount.node
             elif os.path.isdir(path):
                 for name in sorted(os.listdir(path))[:50]:
-                    if _CONFIG_FILE_NAME.search(name) and os.path.isfile(os.path.join(path, name)):
+                    if _CONFIG_FILE_NAME_PATTERN.search(name) and os.path.isfile(
+                        os.path.join(path, name)
+                    ):
                         yield os.path.join(path, name), mount.node
 
 
 def _add_traefik_calls(graph: CallCollector) -> None:
     """Add a call from Traefik to each service with Traefik labels on a shared network."""
     proxies = [
-        name for name, service in graph.stack.services.items() if product_of(service) == "traefik"
+        name
+        for name, service in graph.stack.services.items()
+        if infer_product_name(service) == "traefik"
     ]
     for name, service in graph.stack.services.items():
         labels = {
             key: node
             for key, node in service.get_mapping("deploy", "labels").items()
-            if _TRAEFIK_LABEL.match(key)
+            if _TRAEFIK_LABEL_PATTERN.match(key)
         }
         routed = next(
             (node for key, node in labels.items() if "rule" in key),
@@ -284,7 +300,7 @@ def _add_traefik_calls(graph: CallCollector) -> None:
                     name,
                     routed,
                     f"a Traefik label of {name}",
-                    EXPLICIT,
+                    CONFIDENCE_EXPLICIT,
                     int(port) if port.isdigit() else None,
                 )
 
@@ -303,37 +319,37 @@ def _add_inferred_calls(graph: CallCollector) -> None:
             if str(node.value).partition(":")[0] in graph.stack.services
         ]
         for target, node in depends:
-            calls_all = asks_what_it_waits_for(service)
-            if calls_all or _is_dependency_called(
+            calls_all = is_known_to_call_all_dependencies(service)
+            if calls_all or _is_dependency_likely_called(
                 graph, name, target, [name for name, _ in depends]
             ):
-                graph.add(name, target, node, f"depends_on: {target}", INFERRED)
+                graph.add(name, target, node, f"depends_on: {target}", CONFIDENCE_INFERRED)
     for name, service in graph.stack.services.items():
         _add_calls_from_variable_names(graph, service)
-        _add_typical_calls(graph, service)
+        _add_calls_typical_for_image(graph, service)
         if graph.roles[name] == "tunnel":
-            _add_tunnel_call(graph, name)
+            _add_tunnel_to_proxy_call(graph, name)
         if graph.roles[name] == "proxy" and not [
-            to for to in graph.list_callees(name) if graph.roles[to] not in WATCHERS
+            to for to in graph.list_callees(name) if graph.roles[to] not in MONITORING_ROLES
         ]:
             _add_proxy_calls(graph, name)
 
 
-def _is_dependency_called(
+def _is_dependency_likely_called(
     graph: CallCollector, name: str, target: str, dependencies: Iterable[str]
 ) -> bool:
     """Return whether a service that depends on `target` is likely to call it."""
     role, other = graph.roles[name], graph.roles[target]
-    if (target, name) in graph.calls or role in (*STORES, "exporter", "agent"):
+    if (target, name) in graph.calls or role in (*DATA_STORE_ROLES, "exporter", "agent"):
         return False
     if role == "metrics":
         return other in ("exporter", "agent") or other == "app"
     if role == "dashboard":
         return other in ("metrics", "search", "database", "app")
-    if other in STORES:
-        product = product_of(graph.stack.services[target])
+    if other in DATA_STORE_ROLES:
+        product = infer_product_name(graph.stack.services[target])
         if any(
-            product and product_of(graph.stack.services[name]) == product
+            product and infer_product_name(graph.stack.services[name]) == product
             for name in graph.list_callees(name)
         ):
             return False  # It already calls another store of the same product.
@@ -342,18 +358,18 @@ def _is_dependency_called(
             target in graph.list_callees(name) for name in dependencies if name != target
         )
     if role == "proxy":
-        return other not in ("tunnel", *WATCHERS) or other == "dashboard"
+        return other not in ("tunnel", *MONITORING_ROLES) or other == "dashboard"
     return role in ("tracing", "app") and (
         other == "tracing" or (other == "app" and not graph.list_callers(target))
     )
 
 
-def _add_typical_calls(graph: CallCollector, service: StackService) -> None:
+def _add_calls_typical_for_image(graph: CallCollector, service: StackService) -> None:
     """Add the calls that an image exists to make, such as Grafana to Prometheus.
 
     The callee must be unambiguous, except that Prometheus calls all exporters.
     """
-    for role in usually_asks(service):
+    for role in get_typical_callee_roles(service):
         candidates = [
             name
             for name, other in graph.roles.items()
@@ -367,7 +383,9 @@ def _add_typical_calls(graph: CallCollector, service: StackService) -> None:
             continue
         for name in candidates:
             node = service.get_node("image") or service.location
-            graph.add(service.name, name, node, f"{service.image} normally calls it", ASSUMED)
+            graph.add(
+                service.name, name, node, f"{service.image} normally calls it", CONFIDENCE_ASSUMED
+            )
 
 
 def _add_calls_from_variable_names(graph: CallCollector, service: StackService) -> None:
@@ -377,8 +395,10 @@ def _add_calls_from_variable_names(graph: CallCollector, service: StackService) 
     """
     if graph.roles[service.name] != "app":
         return
-    used = {product_of(graph.stack.services[name]) for name in graph.list_callees(service.name)}
-    stored = _find_config_only_variables(service)
+    used = {
+        infer_product_name(graph.stack.services[name]) for name in graph.list_callees(service.name)
+    }
+    stored = _find_variables_only_written_to_config(service)
     for key, node in service.get_mapping("environment").items():
         if key in stored:
             continue
@@ -386,17 +406,17 @@ def _add_calls_from_variable_names(graph: CallCollector, service: StackService) 
         stores = [
             name
             for name, other in graph.stack.services.items()
-            if product_of(other) == product
-            and graph.roles[name] in STORES
+            if infer_product_name(other) == product
+            and graph.roles[name] in DATA_STORE_ROLES
             and other.task_count
             and graph.stack.list_shared_networks(name, service.name)
         ]
         if product and stores and product not in used:
             target = max(stores, key=lambda name: len(os.path.commonprefix([name, service.name])))
-            graph.add(service.name, target, node, f"{key} is set", INFERRED)
+            graph.add(service.name, target, node, f"{key} is set", CONFIDENCE_INFERRED)
 
 
-def _add_tunnel_call(graph: CallCollector, tunnel: str) -> None:
+def _add_tunnel_to_proxy_call(graph: CallCollector, tunnel: str) -> None:
     """Add a call from a tunnel such as cloudflared to the stack's proxy."""
     proxies = [
         name
@@ -410,7 +430,7 @@ def _add_tunnel_call(graph: CallCollector, tunnel: str) -> None:
             proxies[0],
             service.get_node("image") or service.location,
             f"{tunnel} is a tunnel in front of a proxy",
-            INFERRED,
+            CONFIDENCE_INFERRED,
         )
 
 
@@ -430,4 +450,6 @@ def _add_proxy_calls(graph: CallCollector, proxy: str) -> None:
             and service.task_count
         ):
             node = graph.stack.services[proxy].location
-            graph.add(proxy, name, node, f"{proxy} is the only proxy for {name}", INFERRED)
+            graph.add(
+                proxy, name, node, f"{proxy} is the only proxy for {name}", CONFIDENCE_INFERRED
+            )

@@ -12,11 +12,11 @@ from netsim.core.messages import Message, message
 from netsim.importers.stack.interpolation import load_compose_schema
 from netsim.importers.stack.ports import parse_ports
 from netsim.importers.stack.scalars import is_duration
-from netsim.scenario.problems import MAX_LISTED_NAMES, PathTuple, find_closest_name
+from netsim.scenario.problems import MAX_NAMES_IN_SUGGESTION, PathTuple, find_closest_name
 from netsim.scenario.yaml_tree import YamlNode
 
-_TYPE_EXPRESSION = re.compile(r"(?:(list|names) of )?(.+?)(?: @(3\.\d+))?")
-_PYTHON_TYPES = {
+_TYPE_EXPRESSION_PATTERN = re.compile(r"(?:(list|names) of )?(.+?)(?: @(3\.\d+))?")
+_PYTHON_TYPES_BY_JSON_TYPE = {
     "integer": (int,),
     "number": (int, float),
     "string": (str,),
@@ -24,9 +24,9 @@ _PYTHON_TYPES = {
     "null": (type(None),),
 }
 #: Types of lists whose items must be unique.
-_UNIQUE_LIST_TYPES = ("strings", "pairs", "published")
-_UPDATE_ORDERS = ('"start-first"', '"stop-first"')
-_VALID_NAME = re.compile(r"[a-zA-Z0-9._-]+")
+_LIST_TYPES_WITH_UNIQUE_ITEMS = ("strings", "pairs", "published")
+_ROLLING_UPDATE_ORDERS = ('"start-first"', '"stop-first"')
+_VALID_NAME_PATTERN = re.compile(r"[a-zA-Z0-9._-]+")
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,7 +73,7 @@ def parse_type_expression(text: str) -> tuple[ComposeType, ...]:
     """Parse a type expression such as `string | list of mount @3.2`."""
     parsed = []
     for item in text.split(" | "):
-        match = _TYPE_EXPRESSION.fullmatch(item)
+        match = _TYPE_EXPRESSION_PATTERN.fullmatch(item)
         assert match is not None
         parsed.append(
             ComposeType(match[2], match[1] or "", parse_compose_version(match[3] or "3.0"))
@@ -169,7 +169,7 @@ class _SchemaValidator:
                 yield from self.validate(
                     item, kind.name if kind.container else "string", (*path, k)
                 )
-            if kind.name in _UNIQUE_LIST_TYPES:
+            if kind.name in _LIST_TYPES_WITH_UNIQUE_ITEMS:
                 yield from _find_duplicates(value, path, place)
         elif kind.container == "names":
             assert isinstance(value, dict)
@@ -178,7 +178,7 @@ class _SchemaValidator:
                 if (
                     kind.name[0].islower()
                     and " or " not in kind.name
-                    and not _VALID_NAME.fullmatch(name)
+                    and not _VALID_NAME_PATTERN.fullmatch(name)
                 ):
                     yield SchemaViolation(
                         path,
@@ -212,9 +212,9 @@ class _SchemaValidator:
                 place,
                 fix=message("stack_fix.duration_unit"),
             )
-        elif kind.name == "order" and f'"{value}"' not in _UPDATE_ORDERS:
+        elif kind.name == "order" and f'"{value}"' not in _ROLLING_UPDATE_ORDERS:
             yield SchemaViolation(
-                path, f"must be one of the following: {', '.join(_UPDATE_ORDERS)}", place
+                path, f"must be one of the following: {', '.join(_ROLLING_UPDATE_ORDERS)}", place
             )
         elif kind.name == "port" and isinstance(reason := parse_ports(str(value)), str):
             fix = message(
@@ -252,7 +252,8 @@ class _SchemaValidator:
             elif not ("..." in known or ("x-" in known and name.startswith("x-"))):
                 fix = (
                     message(
-                        "stack_fix.newer_version", version=_format_first_version(settings[name])
+                        "stack_fix.newer_version",
+                        version=_format_minimum_compose_version(settings[name]),
                     )
                     if name in settings
                     else _suggest_key(name, [key for key in settings if key in known])
@@ -267,7 +268,7 @@ def _suggest_key(name: str, valid_keys: list[str]) -> Message | None:
         return message("stack_fix.did_you_mean", name=closest)
     return (
         message("stack_fix.valid_keys", keys=valid_keys)
-        if len(valid_keys) <= MAX_LISTED_NAMES
+        if len(valid_keys) <= MAX_NAMES_IN_SUGGESTION
         else None
     )
 
@@ -287,7 +288,7 @@ def _find_duplicates(
             )
 
 
-def _format_first_version(text: str) -> str:
+def _format_minimum_compose_version(text: str) -> str:
     return ".".join(str(part) for part in parse_type_expression(text)[-1].since)
 
 
@@ -298,7 +299,7 @@ def _has_json_type(node: YamlNode, name: str) -> bool:
         return isinstance(value, bool) and name == "boolean"
     if name == "integer" and isinstance(value, float):
         return value.is_integer()
-    return isinstance(value, _PYTHON_TYPES[name])
+    return isinstance(value, _PYTHON_TYPES_BY_JSON_TYPE[name])
 
 
 def _get_docker_type_name(kind: ComposeType) -> str:

@@ -10,14 +10,14 @@ from netsim.core.messages import Message, message
 from netsim.importers.stack.finding_log import make_finding
 from netsim.importers.stack.interpolation import read_env_file
 from netsim.importers.stack.loader import Stack
-from netsim.scenario.findings import REFUSED, WILL_NOT_DEPLOY, Finding
+from netsim.scenario.findings import FINDING_REFUSED_BY_DOCKER, FINDING_WILL_NOT_DEPLOY, Finding
 
 #: An image reference, following Docker's reference grammar.
-_IMAGE_REFERENCE = re.compile(
+_IMAGE_REFERENCE_PATTERN = re.compile(
     r"([\w.-]+(:\d+)?/)?[a-z0-9]+([._/-]+[a-z0-9]+)*(:\w[\w.-]{0,127})?(@[\w+.-]+:[0-9a-fA-F]+)?"
 )
-_SECRET_NAME = re.compile(r"SECRET|PASS|TOKEN|KEY|SALT|CREDENTIAL", re.IGNORECASE)
-EMPTY_SECRET = "EMPTY_SECRET"
+_SECRET_NAME_PATTERN = re.compile(r"SECRET|PASS|TOKEN|KEY|SALT|CREDENTIAL", re.IGNORECASE)
+FINDING_EMPTY_SECRET = "EMPTY_SECRET"
 
 
 def find_deploy_errors(stack: Stack) -> Iterator[Finding]:
@@ -25,11 +25,13 @@ def find_deploy_errors(stack: Stack) -> Iterator[Finding]:
     for name, service in stack.services.items():
         empty = _list_unset_variables(stack, ("services", name, "image"))
         node = service.get_node("image")
-        if empty and node is not None and not _IMAGE_REFERENCE.fullmatch(service.image):
+        if empty and node is not None and not _IMAGE_REFERENCE_PATTERN.fullmatch(service.image):
             detail = message(
                 "stack.invalid_image", service=name, image=service.image, variables=empty
             )
-            yield make_finding(REFUSED, node, detail, _suggest_export(stack, empty))
+            yield make_finding(
+                FINDING_REFUSED_BY_DOCKER, node, detail, _suggest_exporting_variables(stack, empty)
+            )
     for section in ("configs", "secrets"):
         for name, entry in stack.sections[section].items():
             file = entry.value.get_child("file")
@@ -39,12 +41,14 @@ def find_deploy_errors(stack: Stack) -> Iterator[Finding]:
                 detail = message(
                     "stack.missing_file", path=file.value, kind=section[:-1], name=name
                 )
-                yield make_finding(REFUSED, file, detail, message("stack_fix.create_file"))
+                yield make_finding(
+                    FINDING_REFUSED_BY_DOCKER, file, detail, message("stack_fix.create_file")
+                )
 
 
 def summarize_deploy_errors(stack: Stack, findings: Sequence[Finding]) -> Iterator[Finding]:
     """Yield one finding that lists the steps needed before Docker accepts the stack, if any."""
-    refused = [finding for finding in findings if finding.code == REFUSED]
+    refused = [finding for finding in findings if finding.code == FINDING_REFUSED_BY_DOCKER]
     if not refused:
         return
     in_images = {
@@ -59,19 +63,19 @@ def summarize_deploy_errors(stack: Stack, findings: Sequence[Finding]) -> Iterat
     first = (others or refused)[0]
     detail = message(
         "stack.will_not_deploy",
-        export=_suggest_export(stack, needed) if unset and needed else None,
+        export=_suggest_exporting_variables(stack, needed) if unset and needed else None,
         missing_files=list(dict.fromkeys(item.detail.params["path"] for item in missing)),
         line=first.line,
         error=first.detail if others else None,
         fix=first.fix if others else None,
         more=len(others[1:]),
     )
-    yield make_finding(WILL_NOT_DEPLOY, (refused[0].file, refused[0].line), detail)
+    yield make_finding(FINDING_WILL_NOT_DEPLOY, (refused[0].file, refused[0].line), detail)
 
 
 def find_empty_secrets(stack: Stack) -> Iterator[Finding]:
     """Yield a finding if variables that look like passwords or keys are not set."""
-    names = [name for name in stack.unset if _SECRET_NAME.search(name)]
+    names = [name for name in stack.unset if _SECRET_NAME_PATTERN.search(name)]
     if names:
         users = [
             name
@@ -80,11 +84,14 @@ def find_empty_secrets(stack: Stack) -> Iterator[Finding]:
         ]
         detail = message("stack.empty_secrets", variables=names, services=users)
         yield make_finding(
-            EMPTY_SECRET, stack.unset[names[0]], detail, _suggest_export(stack, names)
+            FINDING_EMPTY_SECRET,
+            stack.unset[names[0]],
+            detail,
+            _suggest_exporting_variables(stack, names),
         )
 
 
-def _suggest_export(stack: Stack, names: Sequence[str]) -> Message:
+def _suggest_exporting_variables(stack: Stack, names: Sequence[str]) -> Message:
     """Suggest how to set variables for `docker stack deploy`, which does not read `.env`."""
     dotenv = read_env_file(os.path.join(stack.folder, ".env"))
     others = [name for name in names if not dotenv.get(name)]

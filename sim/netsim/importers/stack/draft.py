@@ -11,21 +11,21 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 
 from netsim.core.formatting import format_list
-from netsim.importers.stack.call_graph import INFERRED, StackCall
+from netsim.importers.stack.call_graph import CONFIDENCE_INFERRED, StackCall
 from netsim.importers.stack.entry_points import CallTree, StackEntryPoint, build_call_tree
 from netsim.importers.stack.loader import Stack
-from netsim.importers.stack.nodes import assume_nodes
-from netsim.importers.stack.roles import role_of
+from netsim.importers.stack.nodes import estimate_cluster_nodes
+from netsim.importers.stack.roles import infer_service_role
 from netsim.importers.stack.translate import StackTranslator, sanitize_network_name
 from netsim.scenario.assumptions import Assumption
-from netsim.scenario.images import image_facts
+from netsim.scenario.images import load_image_catalog
 
 #: Assumed load in req/s, for ordinary stacks and for stacks that serve a language model.
 DEFAULT_RPS, DEFAULT_LLM_RPS = 50.0, 1.0
 #: Assumed client timeout, for ordinary stacks and for stacks that serve a language model.
-DEFAULT_TIMEOUT, DEFAULT_LLM_TIMEOUT = "10s", "2m"
+DEFAULT_CLIENT_TIMEOUT, DEFAULT_LLM_CLIENT_TIMEOUT = "10s", "2m"
 #: Name of the service that stands for a reverse proxy in another stack.
-OUTER_PROXY_NAME = "outer-proxy"
+EXTERNAL_PROXY_SERVICE_NAME = "outer-proxy"
 
 
 @dataclass(slots=True)
@@ -62,7 +62,7 @@ class ScenarioDraft:
         self.assumptions.append(Assumption(tuple(path.split(".")), value, low, high, reason))
 
 
-def draft_scenario(
+def build_scenario_draft(
     stack: Stack,
     translator: StackTranslator,
     graph: Sequence[StackCall],
@@ -78,7 +78,7 @@ def draft_scenario(
         size: The number of nodes and the CPUs per node, or None to assume them.
         load: The total load in req/s, or None to assume it.
     """
-    machines = assume_nodes(stack, size)
+    machines = estimate_cluster_nodes(stack, size)
     draft = ScenarioDraft(machines.groups)
     reason = "; ".join(["nodes are not in the stack file", *machines.reasons])
     for group, settings in machines.groups.items() if size is None else ():
@@ -90,12 +90,12 @@ def draft_scenario(
     for name in machines.unschedulable:
         draft.services.setdefault(translator.names[name], {})["replicas"] = 0
         draft.remarks.append(f"{name} has 0 replicas here, because no node meets its constraints")
-    models = any(role_of(stack.services[name]) == "model" for name in tree.calls)
+    models = any(infer_service_role(stack.services[name]) == "model" for name in tree.calls)
     _add_workloads(draft, stack, translator, tree, load, DEFAULT_LLM_RPS if models else DEFAULT_RPS)
     if models:
         for settings in draft.load.values():
-            settings["timeout"] = DEFAULT_LLM_TIMEOUT
-    _add_remarks(draft, stack, tree)
+            settings["timeout"] = DEFAULT_LLM_CLIENT_TIMEOUT
+    _add_header_remarks(draft, stack, tree)
     return draft
 
 
@@ -109,11 +109,11 @@ def _add_services(
             entry_point.is_background and entry_point.service == name
             for entry_point in tree.entry_points
         ):
-            role = role_of(service)
-            low, value, high = image_facts()["roles"][role]["cpu"]
+            role = infer_service_role(service)
+            low, value, high = load_image_catalog()["roles"][role]["cpu"]
             settings["work"] = {"cpu": {"exponential": {"mean": value}}}
             path = f"services.{translator.names[name]}.work.cpu.exponential.mean"
-            reason = f"CPU time per request of {image_facts()['roles'][role]['description']}"
+            reason = f"CPU time per request of {load_image_catalog()['roles'][role]['description']}"
             draft.assume(path, value, reason, (low, high))
             calls = [replace(call, to=translator.names[call.to]) for call in tree.calls[name]]
             if len(calls) < 2 or role != "proxy":
@@ -145,10 +145,12 @@ def _add_workloads(
     reason = "" if load else "the load is not in the stack file"
     entry_points = tree.entry_points
     if outer:
-        _add_outer_proxy(draft, stack, translator, outer)
+        _add_external_proxy_service(draft, stack, translator, outer)
         first = outer[0]
         entry_points = [
-            StackEntryPoint(OUTER_PROXY_NAME, 80, first.line, f"{first.service}: {first.evidence}")
+            StackEntryPoint(
+                EXTERNAL_PROXY_SERVICE_NAME, 80, first.line, f"{first.service}: {first.evidence}"
+            )
         ]
     for entry_point in entry_points:
         name = (
@@ -212,13 +214,13 @@ def _add_workload(
         "to": target,
         "rate": value,
         "connection": {"pool": 1000 if source == "outside" else 200},
-        "timeout": DEFAULT_TIMEOUT,
+        "timeout": DEFAULT_CLIENT_TIMEOUT,
     }
     if reason:
         draft.assume(f"load.{name}.rate", value, reason)
 
 
-def _add_outer_proxy(
+def _add_external_proxy_service(
     draft: ScenarioDraft,
     stack: Stack,
     translator: StackTranslator,
@@ -239,7 +241,7 @@ def _add_outer_proxy(
             if not set(map(sanitize_network_name, service.networks)) & set(networks)
             else []
         )
-    low, value, high = image_facts()["roles"]["proxy"]["cpu"]
+    low, value, high = load_image_catalog()["roles"]["proxy"]["cpu"]
     settings: dict[str, object] = {
         "networks": networks,
         "ports": ["80:80"],
@@ -248,27 +250,27 @@ def _add_outer_proxy(
     if len(entry_points) > 1:
         settings["routes"] = _split_routes_equally(
             draft,
-            OUTER_PROXY_NAME,
+            EXTERNAL_PROXY_SERVICE_NAME,
             [translator.names[entry_point.service] for entry_point in entry_points],
         )
-    draft.services[OUTER_PROXY_NAME] = settings
-    path = f"services.{OUTER_PROXY_NAME}.work.cpu.exponential.mean"
+    draft.services[EXTERNAL_PROXY_SERVICE_NAME] = settings
+    path = f"services.{EXTERNAL_PROXY_SERVICE_NAME}.work.cpu.exponential.mean"
     draft.assume(path, value, "CPU time per request of a proxy", (low, high))
     if len(entry_points) == 1:
         first = entry_points[0]
         call = StackCall(
-            OUTER_PROXY_NAME,
+            EXTERNAL_PROXY_SERVICE_NAME,
             translator.names[first.service],
             first.evidence,
             stack.services[first.service].location[0],
             first.line,
-            INFERRED,
+            CONFIDENCE_INFERRED,
             "request",
         )
-        draft.calls[OUTER_PROXY_NAME] = [call]
+        draft.calls[EXTERNAL_PROXY_SERVICE_NAME] = [call]
 
 
-def _add_remarks(draft: ScenarioDraft, stack: Stack, tree: CallTree) -> None:
+def _add_header_remarks(draft: ScenarioDraft, stack: Stack, tree: CallTree) -> None:
     for call in tree.cyclic_calls:
         draft.remarks.append(
             f"The call from {call.source} to {call.to} "

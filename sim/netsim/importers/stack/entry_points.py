@@ -7,13 +7,13 @@ from dataclasses import dataclass, field
 
 from netsim.importers.stack.call_graph import StackCall
 from netsim.importers.stack.loader import Stack
-from netsim.importers.stack.roles import role_of
+from netsim.importers.stack.roles import infer_service_role
 from netsim.importers.stack.service import StackPort, StackService
 
 #: Roles of services that serve users.
 _USER_FACING_ROLES = ("proxy", "app", "pages", "model")
 #: Ports that users typically connect to, the most likely first.
-_COMMON_PORTS = (80, 443, 8080, 8443, 8000, 3000)
+_COMMON_WEB_PORTS = (80, 443, 8080, 8443, 8000, 3000)
 
 
 @dataclass(frozen=True, slots=True)
@@ -94,7 +94,7 @@ def _find_entry_points(
     ported = [
         StackEntryPoint(name, port.published, port.node.line, f"port {port.published} is published")
         for name, service in services.items()
-        if role_of(service) in _USER_FACING_ROLES
+        if infer_service_role(service) in _USER_FACING_ROLES
         and (port := pick_public_port(service)) is not None
     ]
     first = [candidate for candidate in ported if candidate.service not in called] or ported
@@ -114,7 +114,7 @@ def _find_entry_points(
     workers = [
         candidate
         for candidate in services
-        if role_of(services[candidate]) == "app" and candidate not in called
+        if infer_service_role(services[candidate]) == "app" and candidate not in called
     ]
     working = [
         candidate for candidate in workers if any(call.source == candidate for call in calls)
@@ -142,7 +142,9 @@ def pick_public_port(service: StackService) -> StackPort | None:
     ports = [port for port in service.ports if port.published and port.protocol == "tcp"]
     return min(
         ports,
-        key=lambda p: _COMMON_PORTS.index(p.published) if p.published in _COMMON_PORTS else 99,
+        key=lambda p: (
+            _COMMON_WEB_PORTS.index(p.published) if p.published in _COMMON_WEB_PORTS else 99
+        ),
         default=None,
     )
 
@@ -174,6 +176,6 @@ def _find_external_network_entry_point(
         for network, entry in service.networks.items()
         if stack.is_external("networks", network)
     ]
-    if role_of(service) not in _USER_FACING_ROLES or not outer:
+    if infer_service_role(service) not in _USER_FACING_ROLES or not outer:
         return None
     return StackEntryPoint(name, None, outer[0], "a proxy can reach it on an external network")

@@ -3,30 +3,45 @@
 from __future__ import annotations
 
 from netsim.core.messages import Message, message
-from netsim.scenario.findings import REFUSED, WILL_NOT_DEPLOY, Finding, Severity
+from netsim.scenario.findings import (
+    FINDING_REFUSED_BY_DOCKER,
+    FINDING_WILL_NOT_DEPLOY,
+    Finding,
+    Severity,
+)
 from netsim.scenario.yaml_tree import YamlNode
 
 #: A YAML value, or a file name and a line number.
-Location = YamlNode | tuple[str, int]
+SourceLocation = YamlNode | tuple[str, int]
 
 #: Code of a finding about a setting that `docker stack deploy` accepts but ignores.
-IGNORED = "IGNORED"
+FINDING_IGNORED_SETTING = "IGNORED"
 
 #: Findings whose code is not listed are warnings.
-_SEVERITIES: dict[str, Severity] = {
-    **dict.fromkeys((REFUSED, WILL_NOT_DEPLOY, "HEALTH_OWN_NAME", "NO_NODE"), "error"),
+_SEVERITY_BY_FINDING_CODE: dict[str, Severity] = {
     **dict.fromkeys(
-        (IGNORED, "ASSUMED", "DEVICES", "NEEDED_BEFORE", "NEEDS_LABEL", "OVERRIDDEN"), "note"
+        (FINDING_REFUSED_BY_DOCKER, FINDING_WILL_NOT_DEPLOY, "HEALTH_OWN_NAME", "NO_NODE"), "error"
+    ),
+    **dict.fromkeys(
+        (
+            FINDING_IGNORED_SETTING,
+            "ASSUMED",
+            "DEVICES",
+            "NEEDED_BEFORE",
+            "NEEDS_LABEL",
+            "OVERRIDDEN",
+        ),
+        "note",
     ),
 }
 
 
 def make_finding(
-    code: str, location: Location, detail: Message, fix: Message | None = None
+    code: str, location: SourceLocation, detail: Message, fix: Message | None = None
 ) -> Finding:
     """Create a `Finding` about a problem in a stack file. The code determines the severity."""
     file, line = location if isinstance(location, tuple) else (location.file, location.line)
-    severity = _SEVERITIES.get(code, "warning")
+    severity = _SEVERITY_BY_FINDING_CODE.get(code, "warning")
     return Finding(code=code, severity=severity, file=file, line=line, detail=detail, fix=fix)
 
 
@@ -34,14 +49,16 @@ class FindingLog(list[Finding]):
     """The problems found while reading a stack file, in order and without duplicates."""
 
     def add(
-        self, code: str, location: Location, detail: Message, fix: Message | None = None
+        self, code: str, location: SourceLocation, detail: Message, fix: Message | None = None
     ) -> None:
         """Record a finding unless it is already in the log."""
         finding = make_finding(code, location, detail, fix)
         if finding not in self:
             self.append(finding)
 
-    def refuse(self, location: Location, detail: Message | str, fix: Message | None = None) -> None:
+    def refuse(
+        self, location: SourceLocation, detail: Message | str, fix: Message | None = None
+    ) -> None:
         """Record a reason why Docker rejects the stack.
 
         Args:
@@ -50,4 +67,4 @@ class FindingLog(list[Finding]):
             fix: What to do about it.
         """
         quoted = message("stack.docker_error", error=detail) if isinstance(detail, str) else detail
-        self.add(REFUSED, location, quoted, fix)
+        self.add(FINDING_REFUSED_BY_DOCKER, location, quoted, fix)

@@ -9,14 +9,18 @@ from typing import Any
 
 from netsim.core.messages import Renderer
 from netsim.importers.stack.call_graph import StackCall, infer_calls
-from netsim.importers.stack.draft import ScenarioDraft, draft_scenario
+from netsim.importers.stack.draft import ScenarioDraft, build_scenario_draft
 from netsim.importers.stack.finding_log import FindingLog
 from netsim.importers.stack.include import read_stack_with_env_files
 from netsim.importers.stack.lint import collect_findings
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.nodes import parse_cluster_size
 from netsim.importers.stack.translate import StackTranslator
-from netsim.importers.stack.writer import format_blocks, join_blocks, merge_with_previous_import
+from netsim.importers.stack.writer import (
+    format_draft_as_yaml_blocks,
+    join_yaml_blocks_with_checksums,
+    merge_with_previous_import,
+)
 from netsim.scenario.assumptions import Assumption
 from netsim.scenario.findings import Finding
 from netsim.scenario.problems import Problem, ScenarioError, format_key_path
@@ -66,13 +70,13 @@ class ImportedStack:
         files = (
             []
             if self.is_standalone
-            else [_make_relative(path, folder) for path in self.stack.files]
+            else [_make_relative_path(path, folder) for path in self.stack.files]
         )
-        parts = format_blocks(
-            self.draft, files, [_make_relative(path, folder) for path in self.env_files]
+        parts = format_draft_as_yaml_blocks(
+            self.draft, files, [_make_relative_path(path, folder) for path in self.env_files]
         )
         return (
-            (join_blocks(parts), [])
+            (join_yaml_blocks_with_checksums(parts), [])
             if previous is None
             else merge_with_previous_import(parts, previous)
         )
@@ -158,7 +162,7 @@ def import_parsed_stack(
         {name: entry.value.to_python() for name, entry in part.items()}
         for part in (translator.translate_services(), translator.translate_networks())
     )
-    draft = draft_scenario(stack, translator, graph, size, load)
+    draft = build_scenario_draft(stack, translator, graph, size, load)
     all_findings = collect_findings(stack, graph, findings)
     return ImportedStack(
         stack, graph, draft, all_findings, tuple(env_files), translator.names, services, networks
@@ -170,6 +174,6 @@ def generate_scenario_yaml(path: str) -> str:
     return import_stack(path).to_yaml(os.path.dirname(path))[0]
 
 
-def _make_relative(path: str, folder: str) -> str:
+def _make_relative_path(path: str, folder: str) -> str:
     """Return a path relative to a directory, with forward slashes."""
     return os.path.relpath(path, folder or ".").replace(os.sep, "/")

@@ -6,14 +6,14 @@ import os
 from dataclasses import dataclass, replace
 
 from netsim.core.messages import message
-from netsim.importers.stack.assumption_comments import get_text_at, parse_assumptions
+from netsim.importers.stack.assumption_comments import get_value_text_at_path, parse_assumptions
 from netsim.importers.stack.assumption_summary import summarize_assumptions
 from netsim.importers.stack.call_graph import infer_calls
 from netsim.importers.stack.finding_log import FindingLog
 from netsim.importers.stack.interpolation import read_env_file
 from netsim.importers.stack.lint import collect_findings
 from netsim.importers.stack.loader import Stack, parse_stack
-from netsim.importers.stack.normalize import get_entries, get_items
+from netsim.importers.stack.normalize import get_list_items, get_mapping_entries
 from netsim.importers.stack.translate import StackTranslator
 from netsim.scenario.assumptions import Assumption
 from netsim.scenario.findings import Finding
@@ -29,7 +29,7 @@ from netsim.scenario.yaml_tree import YamlEntry, YamlNode, read_text
 
 
 @dataclass(frozen=True, slots=True)
-class StackContribution:
+class IncludedStackMetadata:
     """The text, findings and assumptions collected while merging stack files into a scenario.
 
     Attributes:
@@ -46,13 +46,15 @@ class StackContribution:
     files: tuple[str, ...] = ()
     source: str = ""
 
-    def update_assumptions(self, tree: YamlNode) -> StackContribution:
+    def update_assumptions(self, tree: YamlNode) -> IncludedStackMetadata:
         """Return a copy without the assumed values that `--set` options have replaced.
 
         The copy has an additional finding that summarizes the remaining assumptions.
         """
         assumptions = tuple(
-            item for item in self.assumptions if get_text_at(tree, item.path) == item.value
+            item
+            for item in self.assumptions
+            if get_value_text_at_path(tree, item.path) == item.value
         )
         summary = (
             tuple(summarize_assumptions(tree, assumptions, self.files, self.source))
@@ -66,9 +68,9 @@ class StackContribution:
         return replace(self, findings=findings + summary, assumptions=assumptions)
 
 
-def include_stack(
+def merge_stack_into_scenario(
     tree: YamlNode, written: str, source: str, problems: list[Problem]
-) -> StackContribution:
+) -> IncludedStackMetadata:
     """Add the services and networks of a scenario's stack files to its tree.
 
     Args:
@@ -81,31 +83,31 @@ def include_stack(
     folder = os.path.dirname(source)
     files = [os.path.join(folder, name) for name in _list_file_names(tree, "stack")]
     if not files:
-        return StackContribution(assumptions=assumptions)
+        return IncludedStackMetadata(assumptions=assumptions)
     try:
         texts = [(path, read_text(path)) for path in files]
         stack = parse_stack(
             texts,
-            read_variables(
+            read_environment_variables(
                 [os.path.join(folder, name) for name in _list_file_names(tree, "env_file")]
             ),
         )
     except ScenarioError as error:
         problems += error.problems
-        return StackContribution()
+        return IncludedStackMetadata()
     findings = FindingLog(stack.findings)
     translator = StackTranslator(stack, findings)
     services, networks = translator.translate_services(), translator.translate_networks()
     _merge_section(tree, "services", services, findings)
     _merge_section(tree, "networks", networks, findings)
-    for name, entry in get_entries(tree.get_child("services")).items():
+    for name, entry in get_mapping_entries(tree.get_child("services")).items():
         close = None if name in services else find_closest_name(name, services)
         if close:
             detail = message("stack.not_in_stack", service=name)
             fix = message("stack_fix.did_you_mean", name=close)
             findings.add("NOT_IN_STACK", (entry.value.file, entry.line), detail, fix)
     summary = tuple(collect_findings(stack, infer_calls(stack), findings))
-    return StackContribution(
+    return IncludedStackMetadata(
         "".join(text for _, text in texts), summary, assumptions, tuple(files), source
     )
 
@@ -122,7 +124,7 @@ def read_scenario_stack(scenario: Scenario) -> Stack | None:
     return read_stack_with_env_files(files, env)
 
 
-def read_variables(files: list[str]) -> dict[str, str]:
+def read_environment_variables(files: list[str]) -> dict[str, str]:
     """Return the variables in env files, overridden by those of the environment."""
     values: dict[str, str] = {}
     for path in files:
@@ -133,12 +135,14 @@ def read_variables(files: list[str]) -> dict[str, str]:
 
 def read_stack_with_env_files(files: list[str], env_files: list[str]) -> Stack:
     """Read stack files, taking variables from the environment and from env files."""
-    return parse_stack([(path, read_text(path)) for path in files], read_variables(env_files))
+    return parse_stack(
+        [(path, read_text(path)) for path in files], read_environment_variables(env_files)
+    )
 
 
 def _list_file_names(tree: YamlNode, key: str) -> list[str]:
     node = tree.get_child(key)
-    nodes = [] if node is None else get_items(node) or [node]
+    nodes = [] if node is None else get_list_items(node) or [node]
     return [item.value for item in nodes if isinstance(item.value, str) and item.value]
 
 
@@ -169,7 +173,9 @@ def _merge_settings(
         elif isinstance(first.value.value, dict) and (
             entry.value.value is None or isinstance(entry.value.value, dict)
         ):
-            below = _merge_settings(first.value.value, get_entries(entry.value), here, findings)
+            below = _merge_settings(
+                first.value.value, get_mapping_entries(entry.value), here, findings
+            )
             entries[name] = replace(entry, value=replace(entry.value, value=below))
         else:
             entries[name] = entry

@@ -15,12 +15,14 @@ from typing import Any
 
 from netsim.core.data_files import load_data_table
 from netsim.core.messages import Message, message
-from netsim.importers.stack.finding_log import IGNORED, FindingLog
+from netsim.importers.stack.finding_log import FINDING_IGNORED_SETTING, FindingLog
 from netsim.scenario.problems import PathTuple, ScenarioError
 from netsim.scenario.yaml_tree import Scalar, YamlEntry, YamlNode, read_text
 
-_EXPRESSION = r"[_a-zA-Z][_a-zA-Z0-9]*(?::?[-?][^}]*)?"
-_VARIABLE = re.compile(rf"\$(?:(\$)|({_EXPRESSION})|\{{({_EXPRESSION})\}}|())")
+_VARIABLE_EXPRESSION_PATTERN = r"[_a-zA-Z][_a-zA-Z0-9]*(?::?[-?][^}]*)?"
+_VARIABLE_REFERENCE_PATTERN = re.compile(
+    rf"\$(?:(\$)|({_VARIABLE_EXPRESSION_PATTERN})|\{{({_VARIABLE_EXPRESSION_PATTERN})\}}|())"
+)
 _TRUE_WORDS, _FALSE_WORDS = ("y", "yes", "true", "on"), ("n", "no", "false", "off")
 
 
@@ -31,7 +33,7 @@ def load_compose_schema() -> Any:
 
 
 @dataclass(slots=True)
-class Interpolator:
+class VariableInterpolator:
     """Substitutes variables in a YAML tree and tracks those that are missing.
 
     Attributes:
@@ -76,7 +78,10 @@ class Interpolator:
         if in_dotenv:
             detail = message("stack.dotenv_not_read", variables=in_dotenv)
             self.findings.add(
-                IGNORED, self.unset[in_dotenv[0]], detail, message("stack_fix.source_dotenv")
+                FINDING_IGNORED_SETTING,
+                self.unset[in_dotenv[0]],
+                detail,
+                message("stack_fix.source_dotenv"),
             )
         if others:
             detail = message("stack.unset_variables", variables=others)
@@ -98,7 +103,7 @@ class Interpolator:
             name = match[2] or match[3]
             if not name:
                 error = (
-                    f"invalid interpolation format for {format_docker_path(path)}",
+                    f"invalid interpolation format for {format_key_path_like_docker(path)}",
                     message("stack_fix.escape_dollar"),
                 )
                 return ""
@@ -106,10 +111,10 @@ class Interpolator:
             if name in self.unset:
                 self.unset_paths.setdefault(name, []).append(path)
             fix = message("stack_fix.export", from_dotenv=False, variables=self.required[-1:])
-            error = (f"{format_docker_path(path)}: {missing}", fix) if missing else None
+            error = (f"{format_key_path_like_docker(path)}: {missing}", fix) if missing else None
             return filled
 
-        text = _VARIABLE.sub(value, str(node.value))
+        text = _VARIABLE_REFERENCE_PATTERN.sub(value, str(node.value))
         if error:
             self.findings.refuse(node, *error)
         return text
@@ -143,7 +148,7 @@ class Interpolator:
         if value is None:
             fix = message("stack_fix.use_type", expected=kind, value=text)
             self.findings.refuse(
-                node, f"{format_docker_path(path)}: failed to cast to expected type", fix
+                node, f"{format_key_path_like_docker(path)}: failed to cast to expected type", fix
             )
         return value
 
@@ -187,6 +192,6 @@ def _cast_text(text: str, kind: str) -> Scalar:
         return None
 
 
-def format_docker_path(path: PathTuple) -> str:
+def format_key_path_like_docker(path: PathTuple) -> str:
     """Format a path as the Docker CLI does: `services.web.command.[]`."""
     return ".".join("[]" if isinstance(part, int) else part for part in path)

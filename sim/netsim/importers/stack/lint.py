@@ -8,36 +8,50 @@ from collections.abc import Iterator, Sequence
 from netsim.core.messages import Message, message
 from netsim.core.units import UnitError
 from netsim.importers.stack.addresses import find_addresses
-from netsim.importers.stack.call_graph import EXPLICIT, StackCall, map_aliases_to_services
+from netsim.importers.stack.call_graph import (
+    CONFIDENCE_EXPLICIT,
+    StackCall,
+    map_aliases_to_services,
+)
 from netsim.importers.stack.deploy_checks import (
-    EMPTY_SECRET,
+    FINDING_EMPTY_SECRET,
     find_deploy_errors,
     find_empty_secrets,
     summarize_deploy_errors,
 )
 from netsim.importers.stack.finding_log import make_finding
 from netsim.importers.stack.loader import Stack
-from netsim.importers.stack.roles import STORES, WATCHERS, keeps_data, product_of, role_of
-from netsim.importers.stack.service import Mount, StackService
-from netsim.scenario.findings import REFUSED, Finding
+from netsim.importers.stack.roles import (
+    DATA_STORE_ROLES,
+    MONITORING_ROLES,
+    infer_product_name,
+    infer_service_role,
+    is_stateful_service,
+)
+from netsim.importers.stack.service import StackService, VolumeMount
+from netsim.scenario.findings import FINDING_REFUSED_BY_DOCKER, Finding
 from netsim.scenario.schema.services import parse_constraint
 
 #: Mount targets that hold persistent data.
-_DATA_PATH = re.compile(r"/var/lib/|/data\b|/db\b|/bitnami|/storage|/var/opt")
-_DOCKER_SOCKET = "/var/run/docker.sock"
+_DATA_DIRECTORY_PATTERN = re.compile(r"/var/lib/|/data\b|/db\b|/bitnami|/storage|/var/opt")
+_DOCKER_SOCKET_PATH = "/var/run/docker.sock"
 #: Names of variables that list the members of a cluster.
-_MEMBER_LIST_KEY = re.compile(r"HOSTS|SEED|JOIN|PEER|NODES|CLUSTER|DISCOVERY|MEMBER", re.IGNORECASE)
+_CLUSTER_MEMBERS_VARIABLE_PATTERN = re.compile(
+    r"HOSTS|SEED|JOIN|PEER|NODES|CLUSTER|DISCOVERY|MEMBER", re.IGNORECASE
+)
 #: Startup commands that can take minutes.
-_SLOW_COMMAND = re.compile(
+_SLOW_STARTUP_COMMAND_PATTERN = re.compile(
     r"[\w:]{0,30}(migrate|precompile)\b|(npm|yarn|pip|bundle) (ci|install|build)|npm run build"
 )
 #: Mount targets that are configuration rather than data: single files and system directories.
-_CONFIG_PATH = re.compile(r"\.\w{2,10}$|file$|^/(etc|host|rootfs|proc|sys|dev|run|var/run)\b")
+_CONFIG_PATH_PATTERN = re.compile(
+    r"\.\w{2,10}$|file$|^/(etc|host|rootfs|proc|sys|dev|run|var/run)\b"
+)
 _SYSTEM_DIRECTORIES = ("/etc", "/proc", "/sys", "/dev", "/run", "/var/run", "/usr", "/lib")
 #: Roles whose ports should not be reachable from outside the swarm.
-_PRIVATE_ROLES = ("database", "cache", "queue", "search", "docker")
+_INTERNAL_ONLY_SERVICE_ROLES = ("database", "cache", "queue", "search", "docker")
 #: Programs that use the Swarm API through the Docker socket.
-_SWARM_API_CLIENTS = (
+_PROGRAMS_USING_SWARM_API = (
     "traefik",
     "portainer",
     "visualizer",
@@ -57,7 +71,7 @@ def collect_findings(
     Errors that prevent deployment come first in the result.
     """
     unique = list(dict.fromkeys([*findings, *find_deploy_errors(stack), *lint_stack(stack, calls)]))
-    first = {REFUSED: 0, EMPTY_SECRET: 1, "NEEDED_BEFORE": 2}
+    first = {FINDING_REFUSED_BY_DOCKER: 0, FINDING_EMPTY_SECRET: 1, "NEEDED_BEFORE": 2}
     return [
         *summarize_deploy_errors(stack, unique),
         *sorted(unique, key=lambda finding: first.get(finding.code, 3)),
@@ -71,13 +85,13 @@ def lint_stack(stack: Stack, calls: Sequence[StackCall]) -> list[Finding]:
         *_find_self_referencing_health_checks(stack),
         *_find_unmet_constraints(stack),
         *_find_unreachable_callees(stack, calls),
-        *_find_diverging_replicas(stack),
-        *_find_local_data(stack),
+        *_find_replicas_with_conflicting_data(stack),
+        *_find_data_on_node_local_disks(stack),
         *_find_shared_local_volumes(stack),
         *_find_ambiguous_traefik_networks(stack),
-        *_find_slow_starts(stack),
-        *_find_single_replicas(stack),
-        *_find_update_downtime(stack),
+        *_find_slow_starts_without_start_period(stack),
+        *_find_single_replica_services(stack),
+        *_find_rolling_update_downtime(stack),
         *_find_exposed_ports(stack),
         *_find_swarm_api_clients_on_workers(stack),
         *_find_relative_bind_mounts(stack),
@@ -169,20 +183,28 @@ def _find_unmet_constraints(stack: Stack) -> Iterator[Finding]:
 
 def _find_unreachable_callees(stack: Stack, calls: Sequence[StackCall]) -> Iterator[Finding]:
     for call in calls:
-        if call.confidence == EXPLICIT and not stack.list_shared_networks(call.source, call.to):
+        if call.confidence == CONFIDENCE_EXPLICIT and not stack.list_shared_networks(
+            call.source, call.to
+        ):
             detail = message("stack.no_common_network", caller=call.source, callee=call.to)
             networks = list(stack.services[call.source].networks)
             fix = message("stack_fix.attach_network", service=call.to, networks=networks)
             yield make_finding("NO_COMMON_NETWORK", (call.file, call.line), detail, fix)
 
 
-def _find_local_data(stack: Stack) -> Iterator[Finding]:
+def _find_data_on_node_local_disks(stack: Stack) -> Iterator[Finding]:
     """Find services that keep data on one node's disk. Data stores come first."""
-    for name, service in sorted(stack.services.items(), key=lambda item: not keeps_data(item[1])):
+    for name, service in sorted(
+        stack.services.items(), key=lambda item: not is_stateful_service(item[1])
+    ):
         mount = next(
             (item for item in service.mounts if _is_local_data_mount(stack, service, item)), None
         )
-        if mount is None and role_of(service) not in WATCHERS and service.task_count < 2:
+        if (
+            mount is None
+            and infer_service_role(service) not in MONITORING_ROLES
+            and service.task_count < 2
+        ):
             own = _find_writable_local_mount(stack, service)
             mount = own if own is not None and own.kind == "volume" else None
         if mount is None or "global" in service.mode:
@@ -206,10 +228,10 @@ def _find_local_data(stack: Stack) -> Iterator[Finding]:
 
 def _find_shared_local_volumes(stack: Stack) -> Iterator[Finding]:
     """Find local volumes that services on different nodes expect to share."""
-    users: dict[str, list[tuple[StackService, Mount]]] = {}
+    users: dict[str, list[tuple[StackService, VolumeMount]]] = {}
     for service in stack.services.values():
         for mount in service.mounts:
-            if mount.kind == "volume" and mount.source and _is_node_local(stack, mount):
+            if mount.kind == "volume" and mount.source and _is_node_local_mount(stack, mount):
                 users.setdefault(mount.source, []).append((service, mount))
     for volume, mounts in users.items():
         names = list(dict.fromkeys(service.name for service, _ in mounts))
@@ -222,11 +244,15 @@ def _find_shared_local_volumes(stack: Stack) -> Iterator[Finding]:
             )
 
 
-def _find_update_downtime(stack: Stack) -> Iterator[Finding]:
+def _find_rolling_update_downtime(stack: Stack) -> Iterator[Finding]:
     """Find services whose rolling update makes requests fail."""
     with_downtime, without_health_check = list[StackService](), list[StackService]()
     for service in stack.services.values():
-        if service.mode != "replicated" or not service.task_count or role_of(service) in WATCHERS:
+        if (
+            service.mode != "replicated"
+            or not service.task_count
+            or infer_service_role(service) in MONITORING_ROLES
+        ):
             continue
         first = service.get_text("deploy", "update_config", "order") == "start-first"
         if service.task_count == 1 and not first:
@@ -238,7 +264,7 @@ def _find_update_downtime(stack: Stack) -> Iterator[Finding]:
         stateless = [
             item.name
             for item in with_downtime
-            if not keeps_data(item) and not _find_writable_local_mount(stack, item)
+            if not is_stateful_service(item) and not _find_writable_local_mount(stack, item)
         ]
         fix = message("stack_fix.start_first", services=stateless) if stateless else None
         yield _make_service_finding(
@@ -255,7 +281,7 @@ def _find_update_downtime(stack: Stack) -> Iterator[Finding]:
         )
 
 
-def _find_slow_starts(stack: Stack) -> Iterator[Finding]:
+def _find_slow_starts_without_start_period(stack: Stack) -> Iterator[Finding]:
     """Find slow startup commands whose health check has no start period."""
     for name, service in stack.services.items():
         command = " ".join(
@@ -263,7 +289,7 @@ def _find_slow_starts(stack: Stack) -> Iterator[Finding]:
             for key in ("entrypoint", "command")
             for node in service.get_scalars(key)
         )
-        work, check = _SLOW_COMMAND.search(command), service.get_node("healthcheck")
+        work, check = _SLOW_STARTUP_COMMAND_PATTERN.search(command), service.get_node("healthcheck")
         if (
             work
             and check is not None
@@ -297,12 +323,14 @@ def _find_ambiguous_traefik_networks(stack: Stack) -> Iterator[Finding]:
             yield _make_service_finding("TRAEFIK_NETWORK", service, routed.line, detail, fix)
 
 
-def _is_local_data_mount(stack: Stack, service: StackService, mount: Mount) -> bool:
-    known = role_of(service) in (*STORES, "metrics") and bool(_DATA_PATH.search(mount.target))
-    return known and _is_node_local(stack, mount)
+def _is_local_data_mount(stack: Stack, service: StackService, mount: VolumeMount) -> bool:
+    known = infer_service_role(service) in (*DATA_STORE_ROLES, "metrics") and bool(
+        _DATA_DIRECTORY_PATTERN.search(mount.target)
+    )
+    return known and _is_node_local_mount(stack, mount)
 
 
-def _is_node_local(stack: Stack, mount: Mount) -> bool:
+def _is_node_local_mount(stack: Stack, mount: VolumeMount) -> bool:
     """Return whether data written to a mount stays on the node's own disk."""
     if mount.kind == "volume":
         entry = stack.sections["volumes"].get(mount.source)
@@ -312,31 +340,33 @@ def _is_node_local(stack: Stack, mount: Mount) -> bool:
             options is not None and options.value
         )
     inside = mount.target.startswith("/etc") or "socket" in mount.target
-    return mount.kind == "bind" and not inside and mount.source != _DOCKER_SOCKET
+    return mount.kind == "bind" and not inside and mount.source != _DOCKER_SOCKET_PATH
 
 
-def _find_writable_local_mount(stack: Stack, service: StackService) -> Mount | None:
+def _find_writable_local_mount(stack: Stack, service: StackService) -> VolumeMount | None:
     """Return a writable node-local mount of a service that is not configuration, or None."""
     for mount in service.mounts:
         read_only = mount.node.get_child("read_only")
         settings = mount.kind == "bind" and (
-            _CONFIG_PATH.search(mount.target)
+            _CONFIG_PATH_PATTERN.search(mount.target)
             or mount.source.startswith(_SYSTEM_DIRECTORIES)
             or mount.source == "/"
         )
         written = not settings and (read_only is None or read_only.value is not True)
-        if mount.source and written and _is_node_local(stack, mount):
+        if mount.source and written and _is_node_local_mount(stack, mount):
             return mount
     return None
 
 
-def _find_diverging_replicas(stack: Stack) -> Iterator[Finding]:
+def _find_replicas_with_conflicting_data(stack: Stack) -> Iterator[Finding]:
     """Find replicas that keep separate data or write to the same directory."""
     for name, service in stack.services.items():
-        store, mount = keeps_data(service), _find_writable_local_mount(stack, service)
+        store, mount = is_stateful_service(service), _find_writable_local_mount(stack, service)
         if service.mode != "replicated" or service.task_count < 2 or not (store or mount):
             continue
-        if role_of(service) in WATCHERS or _is_clustered(stack, service):
+        if infer_service_role(service) in MONITORING_ROLES or _has_clustered_replicas(
+            stack, service
+        ):
             continue
         line = service.entry.line if mount is None else mount.node.line
         fix = message("stack_fix.one_replica") if store else None
@@ -361,7 +391,7 @@ def _find_diverging_replicas(stack: Stack) -> Iterator[Finding]:
         yield _make_service_finding("COPIED_DATA", service, line, detail, fix)
 
 
-def _is_clustered(stack: Stack, service: StackService) -> bool:
+def _has_clustered_replicas(stack: Stack, service: StackService) -> bool:
     """Return whether a service's replicas appear to form a cluster.
 
     The evidence is a setting of the service that refers to the service's own name.
@@ -378,12 +408,12 @@ def _is_clustered(stack: Stack, service: StackService) -> bool:
     members = [
         str(node.value)
         for key, node in service.get_mapping("environment").items()
-        if _MEMBER_LIST_KEY.search(key)
+        if _CLUSTER_MEMBERS_VARIABLE_PATTERN.search(key)
     ]
     return service.name in named or f"tasks.{service.name}" in text or any(map(own.search, members))
 
 
-def _find_single_replicas(stack: Stack) -> Iterator[Finding]:
+def _find_single_replica_services(stack: Stack) -> Iterator[Finding]:
     """Find services with one replica, which are down until Swarm reschedules the task."""
     single_replica = [
         service
@@ -391,14 +421,14 @@ def _find_single_replicas(stack: Stack) -> Iterator[Finding]:
         if service.mode == "replicated"
         and service.task_count == 1
         and not find_pinning_constraint(service)
-        and role_of(service) not in WATCHERS
+        and infer_service_role(service) not in MONITORING_ROLES
     ]
     if not single_replica:
         return
     stateful = [
         item.name
         for item in single_replica
-        if keeps_data(item) or _find_writable_local_mount(stack, item)
+        if is_stateful_service(item) or _find_writable_local_mount(stack, item)
     ]
     stateless = [item.name for item in single_replica if item.name not in stateful]
     detail = message("stack.single_replica", services=[item.name for item in single_replica])
@@ -410,8 +440,12 @@ def _find_single_replicas(stack: Stack) -> Iterator[Finding]:
 
 def _find_exposed_ports(stack: Stack) -> Iterator[Finding]:
     for name, service in stack.services.items():
-        role = role_of(service)
-        ports = [port for port in service.ports if role in _PRIVATE_ROLES and port.published]
+        role = infer_service_role(service)
+        ports = [
+            port
+            for port in service.ports
+            if role in _INTERNAL_ONLY_SERVICE_ROLES and port.published
+        ]
         if ports:
             detail = message(
                 "stack.open_port", service=name, ports=[port.published for port in ports], role=role
@@ -423,9 +457,11 @@ def _find_exposed_ports(stack: Stack) -> Iterator[Finding]:
 def _find_swarm_api_clients_on_workers(stack: Stack) -> Iterator[Finding]:
     """Find services that need the Swarm API but can be scheduled on a worker."""
     for name, service in stack.services.items():
-        socket = next((mount for mount in service.mounts if mount.source == _DOCKER_SOCKET), None)
-        manages = product_of(service) in _SWARM_API_CLIENTS or any(
-            part in service.image for part in _SWARM_API_CLIENTS
+        socket = next(
+            (mount for mount in service.mounts if mount.source == _DOCKER_SOCKET_PATH), None
+        )
+        manages = infer_product_name(service) in _PROGRAMS_USING_SWARM_API or any(
+            part in service.image for part in _PROGRAMS_USING_SWARM_API
         )
         if socket is None or not manages or "agent" in service.image:
             continue

@@ -13,17 +13,22 @@ from dataclasses import dataclass, field, replace
 
 from netsim.core.messages import message
 from netsim.importers.stack.compose_schema import find_schema_violations
-from netsim.importers.stack.finding_log import IGNORED, FindingLog
-from netsim.importers.stack.interpolation import Interpolator, load_compose_schema
+from netsim.importers.stack.finding_log import FINDING_IGNORED_SETTING, FindingLog
+from netsim.importers.stack.interpolation import VariableInterpolator, load_compose_schema
 from netsim.importers.stack.merge import merge_services
-from netsim.importers.stack.normalize import Normalizer, get_entries, get_items, normalize_pairs
+from netsim.importers.stack.normalize import (
+    ServiceSyntaxNormalizer,
+    get_list_items,
+    get_mapping_entries,
+    normalize_key_value_pairs,
+)
 from netsim.importers.stack.scalars import DOCKER_YAML_DIALECT, format_scalar
 from netsim.importers.stack.service import StackService
 from netsim.scenario.findings import Finding
 from netsim.scenario.problems import PathTuple, Problem, ScenarioError
 from netsim.scenario.yaml_tree import YamlEntry, YamlNode, decode_text, parse_yaml, read_text
 
-RESOURCE_SECTIONS = ("networks", "volumes", "configs", "secrets")
+TOP_LEVEL_RESOURCE_SECTIONS = ("networks", "volumes", "configs", "secrets")
 
 
 @dataclass(slots=True)
@@ -101,12 +106,16 @@ def parse_stack(
 ) -> Stack:
     """Read and merge stack files given as pairs of file name and text. See `read_stack`."""
     findings = FindingLog()
-    interpolator = Interpolator(dict(os.environ) if variables is None else variables, findings)
-    normalizer = Normalizer(
+    interpolator = VariableInterpolator(
+        dict(os.environ) if variables is None else variables, findings
+    )
+    normalizer = ServiceSyntaxNormalizer(
         os.path.dirname(os.path.abspath(texts[0][0])), interpolator.values, findings
     )
     services: dict[str, YamlEntry] = {}
-    sections: dict[str, dict[str, YamlEntry]] = {section: {} for section in RESOURCE_SECTIONS}
+    sections: dict[str, dict[str, YamlEntry]] = {
+        section: {} for section in TOP_LEVEL_RESOURCE_SECTIONS
+    }
     version, written = None, ""
     for file, text in texts:
         tree = _parse_yaml(file, text, findings)
@@ -124,12 +133,13 @@ def parse_stack(
         _log_ignored_keys(tree, findings)
         own = {
             name: replace(entry, value=normalizer.normalize_service(entry.value))
-            for name, entry in get_entries(tree.get_child("services")).items()
-            if isinstance(entry.value.value, dict) and not _has_profile(name, entry, findings)
+            for name, entry in get_mapping_entries(tree.get_child("services")).items()
+            if isinstance(entry.value.value, dict)
+            and not _has_compose_profile(name, entry, findings)
         }
         services = merge_services(services, own) if services else own
-        for section in RESOURCE_SECTIONS:
-            sections[section] |= get_entries(tree.get_child(section))
+        for section in TOP_LEVEL_RESOURCE_SECTIONS:
+            sections[section] |= get_mapping_entries(tree.get_child(section))
     interpolator.log_unset_variables(normalizer.folder)
     by_name = {name: StackService(name, entry) for name, entry in services.items()}
     return Stack(
@@ -179,9 +189,9 @@ def _get_compose_version(tree: YamlNode) -> str:
 
 
 def _log_forbidden_keys(tree: YamlNode, findings: FindingLog) -> None:
-    for name, service in get_entries(tree.get_child("services")).items():
+    for name, service in get_mapping_entries(tree.get_child("services")).items():
         for key in load_compose_schema()["forbidden"]:
-            entry = get_entries(service.value).get(key)
+            entry = get_mapping_entries(service.value).get(key)
             if entry is not None:
                 text = f"services.{name}.{key}: Configuration contains forbidden properties"
                 findings.refuse(
@@ -208,30 +218,37 @@ def _log_schema_violations(tree: YamlNode, version: str, findings: FindingLog) -
 
 def _log_ignored_keys(tree: YamlNode, findings: FindingLog) -> None:
     """Log the settings that `docker stack` accepts but ignores."""
-    for name, service in get_entries(tree.get_child("services")).items():
+    for name, service in get_mapping_entries(tree.get_child("services")).items():
         for key in load_compose_schema()["ignored"]:
-            entry = get_entries(service.value).get(key)
+            entry = get_mapping_entries(service.value).get(key)
             if entry is not None and entry.value.value not in (None, False):
                 detail = message("stack.ignored_key", key=key, service=name)
                 fix = message("stack_fix.ignored_key", key=key)
-                findings.add(IGNORED, (entry.value.file, entry.line), detail, fix)
-        outer = normalize_pairs(service.value.get_child("labels") or YamlNode("", 0, 0, {}))
+                findings.add(FINDING_IGNORED_SETTING, (entry.value.file, entry.line), detail, fix)
+        outer = normalize_key_value_pairs(
+            service.value.get_child("labels") or YamlNode("", 0, 0, {})
+        )
         traefik = next(
-            (entry for key, entry in get_entries(outer).items() if key.startswith("traefik.")), None
+            (
+                entry
+                for key, entry in get_mapping_entries(outer).items()
+                if key.startswith("traefik.")
+            ),
+            None,
         )
         if traefik is not None:
             detail = message("stack.ignored_labels", service=name)
             findings.add(
-                IGNORED,
+                FINDING_IGNORED_SETTING,
                 (traefik.value.file, traefik.line),
                 detail,
                 message("stack_fix.move_labels"),
             )
 
 
-def _has_profile(name: str, entry: YamlEntry, findings: FindingLog) -> bool:
+def _has_compose_profile(name: str, entry: YamlEntry, findings: FindingLog) -> bool:
     profiles = entry.value.get_child("profiles")
-    if profiles is None or not get_items(profiles):
+    if profiles is None or not get_list_items(profiles):
         return False
-    findings.add(IGNORED, profiles, message("stack.has_profile", service=name))
+    findings.add(FINDING_IGNORED_SETTING, profiles, message("stack.has_profile", service=name))
     return True

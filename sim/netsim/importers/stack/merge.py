@@ -11,22 +11,26 @@ from __future__ import annotations
 import re
 from dataclasses import replace
 
-from netsim.importers.stack.normalize import get_entries, get_items, with_value
+from netsim.importers.stack.normalize import (
+    copy_node_with_value,
+    get_list_items,
+    get_mapping_entries,
+)
 from netsim.scenario.yaml_tree import YamlEntry, YamlNode
 
 #: Lists in which a later item replaces an earlier one that has the same value for this key.
-_LIST_MERGE_KEYS = {
+_MERGE_KEY_BY_LIST_NAME = {
     "ports": "published",
     "volumes": "target",
     "configs": "source",
     "secrets": "source",
 }
 #: Lists that replace the earlier list.
-_REPLACED_LISTS = ("command", "entrypoint")
+_LISTS_REPLACED_ON_MERGE = ("command", "entrypoint")
 #: Numbers for which 0 does override.
-_ZERO_OVERRIDES = ("replicas", "parallelism", "max_attempts", "retries")
+_KEYS_WHERE_ZERO_OVERRIDES = ("replicas", "parallelism", "max_attempts", "retries")
 #: Mappings in which an empty string does override.
-_EMPTY_OVERRIDES = ("labels", "sysctls", "options")
+_KEYS_WHERE_EMPTY_STRING_OVERRIDES = ("labels", "sysctls", "options")
 #: Durations, for which zero does not override.
 _DURATION_KEYS = (
     "delay",
@@ -37,7 +41,7 @@ _DURATION_KEYS = (
     "start_period",
     "start_interval",
 )
-ZERO_DURATION = re.compile(r"(0+(\.0*)?(ns|us|µs|ms|s|m|h)?)+")
+ZERO_DURATION_PATTERN = re.compile(r"(0+(\.0*)?(ns|us|µs|ms|s|m|h)?)+")
 
 
 def merge_services(
@@ -56,12 +60,12 @@ def merge_services(
 
 
 def _merge_service(base: YamlNode, override: YamlNode) -> YamlNode:
-    return with_value(override, _merge_mappings(base, override))
+    return copy_node_with_value(override, _merge_mappings(base, override))
 
 
 def _merge_mappings(base: YamlNode, override: YamlNode, name: str = "") -> dict[str, YamlEntry]:
-    settings = dict(get_entries(base))
-    for key, entry in get_entries(override).items():
+    settings = dict(get_mapping_entries(base))
+    for key, entry in get_mapping_entries(override).items():
         first = settings.get(key)
         settings[key] = (
             entry
@@ -70,16 +74,18 @@ def _merge_mappings(base: YamlNode, override: YamlNode, name: str = "") -> dict[
         )
         if first is not None and settings[key].value is first.value:
             settings[key] = first
-    for key, word in _LIST_MERGE_KEYS.items():
+    for key, word in _MERGE_KEY_BY_LIST_NAME.items():
         if (
             not name
             and key in settings
-            and key in get_entries(base)
-            and key not in get_entries(override)
+            and key in get_mapping_entries(base)
+            and key not in get_mapping_entries(override)
         ):
             settings[key] = replace(
                 settings[key],
-                value=_merge_lists_by_key(settings[key].value, with_value(override, []), word),
+                value=_merge_lists_by_key(
+                    settings[key].value, copy_node_with_value(override, []), word
+                ),
             )
     return settings
 
@@ -89,24 +95,24 @@ def _merge_values(key: str, base: YamlNode, override: YamlNode, parent: str) -> 
 
     `parent` is the key of the enclosing mapping.
     """
-    if key in _LIST_MERGE_KEYS and not parent:
-        return _merge_lists_by_key(base, override, _LIST_MERGE_KEYS[key])
+    if key in _MERGE_KEY_BY_LIST_NAME and not parent:
+        return _merge_lists_by_key(base, override, _MERGE_KEY_BY_LIST_NAME[key])
     if isinstance(override.value, list):
-        if key in _REPLACED_LISTS or key == "aliases":
+        if key in _LISTS_REPLACED_ON_MERGE or key == "aliases":
             return override if override.value or key == "aliases" else base
-        return with_value(override, [*get_items(base), *override.value])
+        return copy_node_with_value(override, [*get_list_items(base), *override.value])
     if isinstance(override.value, dict):
         if not isinstance(base.value, dict) or (
             key == "logging" and _get_logging_driver(base) != _get_logging_driver(override)
         ):
             return override
-        return with_value(override, _merge_mappings(base, override, key))
-    if parent in _EMPTY_OVERRIDES or key in _ZERO_OVERRIDES:
+        return copy_node_with_value(override, _merge_mappings(base, override, key))
+    if parent in _KEYS_WHERE_EMPTY_STRING_OVERRIDES or key in _KEYS_WHERE_ZERO_OVERRIDES:
         return base if override.value is None else override
     return (
         override
         if override.value
-        and not (key in _DURATION_KEYS and ZERO_DURATION.fullmatch(str(override.value)))
+        and not (key in _DURATION_KEYS and ZERO_DURATION_PATTERN.fullmatch(str(override.value)))
         else base
     )
 
@@ -122,10 +128,12 @@ def _merge_lists_by_key(base: YamlNode, override: YamlNode, word: str) -> YamlNo
     Ports are identified by number alone, so 53/udp replaces 53/tcp.
     """
     by_key: dict[str, YamlNode] = {}
-    for item in (*get_items(base), *get_items(override)):
+    for item in (*get_list_items(base), *get_list_items(override)):
         key = item.get_child(word)
         by_key[str((key.value if key is not None else None) or 0)] = item
     order = sorted(
         by_key, key=lambda key: (int(key) if word == "published" and key.isdigit() else 0, key)
     )
-    return with_value(override if override.value else base, [by_key[key] for key in order])
+    return copy_node_with_value(
+        override if override.value else base, [by_key[key] for key in order]
+    )

@@ -8,12 +8,12 @@ from dataclasses import dataclass, field
 
 from netsim.importers.stack.lint import parse_constraints
 from netsim.importers.stack.loader import Stack
-from netsim.importers.stack.roles import STORES, role_of
+from netsim.importers.stack.roles import DATA_STORE_ROLES, infer_service_role
 from netsim.importers.stack.service import StackService
 
 #: Assumed number of nodes and CPUs per node.
 DEFAULT_CLUSTER_SIZE = (3, 4)
-_CLUSTER_SIZE = re.compile(r"(\d{1,4})\s*x\s*(\d{1,4})")
+_CLUSTER_SIZE_PATTERN = re.compile(r"(\d{1,4})\s*x\s*(\d{1,4})")
 
 
 @dataclass(slots=True)
@@ -33,7 +33,7 @@ class AssumedNodes:
 
 def parse_cluster_size(text: str) -> tuple[int, int] | None:
     """Parse `3x4` as three nodes with four CPUs each. Return None for other text."""
-    match = _CLUSTER_SIZE.fullmatch(text.strip().lower())
+    match = _CLUSTER_SIZE_PATTERN.fullmatch(text.strip().lower())
     return (
         (int(match[1]), int(match[2]))
         if match is not None and int(match[1]) and int(match[2])
@@ -41,7 +41,7 @@ def parse_cluster_size(text: str) -> tuple[int, int] | None:
     )
 
 
-def assume_nodes(stack: Stack, size: tuple[int, int] | None) -> AssumedNodes:
+def estimate_cluster_nodes(stack: Stack, size: tuple[int, int] | None) -> AssumedNodes:
     """Choose the cluster nodes on which to simulate a stack.
 
     `size` is the node count and the CPUs per node. If it is None, the cluster gets at least as many
@@ -78,7 +78,7 @@ def assume_nodes(stack: Stack, size: tuple[int, int] | None) -> AssumedNodes:
         count, reason = 5, [*reason, "constraints require worker nodes"]
     groups = _build_node_groups(count, cores, hosts, rules, workers=workers and count > 1)
     for settings in groups.values():
-        labels = _assign_labels(services, rules, int(str(settings["count"])))
+        labels = _assign_required_node_labels(services, rules, int(str(settings["count"])))
         if labels:
             settings["labels"] = labels
         engines = {
@@ -89,7 +89,7 @@ def assume_nodes(stack: Stack, size: tuple[int, int] | None) -> AssumedNodes:
         }
         if engines:
             settings["engine_labels"] = engines
-    lost = [item.name for item in services if _is_unschedulable(rules[item.name])]
+    lost = [item.name for item in services if _has_unsatisfiable_constraints(rules[item.name])]
     return AssumedNodes(groups, reason, lost)
 
 
@@ -157,7 +157,7 @@ def _build_node_groups(
     return groups
 
 
-def _assign_labels(
+def _assign_required_node_labels(
     services: list[StackService], rules: dict[str, list[tuple[str, str, str, int]]], count: int
 ) -> dict[str, object]:
     """Return the node labels that constraints require.
@@ -173,7 +173,9 @@ def _assign_labels(
                 label = key.removeprefix("node.labels.")
                 if value not in values.setdefault(label, []):
                     values[label].append(value)
-                stores[label] = stores.get(label, True) and role_of(item) in STORES
+                stores[label] = (
+                    stores.get(label, True) and infer_service_role(item) in DATA_STORE_ROLES
+                )
     labels: dict[str, object] = {}
     for label, label_values in values.items():
         if len(label_values) > 1:
@@ -187,7 +189,7 @@ def _assign_labels(
     return labels
 
 
-def _is_unschedulable(rules: list[tuple[str, str, str, int]]) -> bool:
+def _has_unsatisfiable_constraints(rules: list[tuple[str, str, str, int]]) -> bool:
     """Return whether no node can meet all of a service's constraints."""
     expected: dict[str, str] = {}
     for key, operator, value, _ in rules:

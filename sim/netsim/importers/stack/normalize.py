@@ -13,41 +13,43 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from netsim.core.messages import message
-from netsim.importers.stack.finding_log import IGNORED, FindingLog
+from netsim.importers.stack.finding_log import FINDING_IGNORED_SETTING, FindingLog
 from netsim.importers.stack.ports import parse_ports
 from netsim.importers.stack.scalars import format_scalar, parse_memory_bytes
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.yaml_tree import Scalar, YamlEntry, YamlNode, read_text
 
 
-def with_value(node: YamlNode, value: Scalar | list[YamlNode] | dict[str, YamlEntry]) -> YamlNode:
+def copy_node_with_value(
+    node: YamlNode, value: Scalar | list[YamlNode] | dict[str, YamlEntry]
+) -> YamlNode:
     """Return a YAML node that has a new value but the file position of `node`."""
     return replace(node, value=value)
 
 
-def make_mapping(node: YamlNode, values: Mapping[str, Scalar]) -> YamlNode:
+def make_mapping_node(node: YamlNode, values: Mapping[str, Scalar]) -> YamlNode:
     """Return a mapping node whose entries all have the position of `node`."""
-    return with_value(
+    return copy_node_with_value(
         node,
         {
-            key: YamlEntry(node.line, node.col, with_value(node, value))
+            key: YamlEntry(node.line, node.col, copy_node_with_value(node, value))
             for key, value in values.items()
         },
     )
 
 
-def get_entries(node: YamlNode | None) -> dict[str, YamlEntry]:
+def get_mapping_entries(node: YamlNode | None) -> dict[str, YamlEntry]:
     """Return the entries of a mapping node, or nothing for any other node."""
     return node.value if node is not None and isinstance(node.value, dict) else {}
 
 
-def get_items(node: YamlNode | None) -> list[YamlNode]:
+def get_list_items(node: YamlNode | None) -> list[YamlNode]:
     """Return the items of a list node, or nothing for any other node."""
     return node.value if node is not None and isinstance(node.value, list) else []
 
 
 @dataclass(slots=True)
-class Normalizer:
+class ServiceSyntaxNormalizer:
     """Converts a stack file's services from Compose's short syntax to its long syntax.
 
     Relative paths are resolved against `folder`.
@@ -62,11 +64,11 @@ class Normalizer:
         normalizers: dict[str, Callable[[YamlNode], YamlNode]] = {
             "ports": self._normalize_ports,
             "labels": _normalize_labels,
-            "environment": normalize_pairs,
+            "environment": normalize_key_value_pairs,
             "networks": _normalize_networks,
             "volumes": self._normalize_volumes,
-            "configs": _normalize_references,
-            "secrets": _normalize_references,
+            "configs": _normalize_config_or_secret_references,
+            "secrets": _normalize_config_or_secret_references,
             "command": self._normalize_command,
             "entrypoint": self._normalize_command,
             "depends_on": _normalize_depends_on,
@@ -78,17 +80,17 @@ class Normalizer:
             key: replace(entry, value=normalizers[key](entry.value))
             if key in normalizers
             else entry
-            for key, entry in get_entries(node).items()
+            for key, entry in get_mapping_entries(node).items()
             if entry.value.value is not None
         }
         environment = self._merge_environment(settings.get("env_file"), settings.get("environment"))
         if environment is not None:
             settings["environment"] = environment
-        return with_value(node, settings)
+        return copy_node_with_value(node, settings)
 
     def _normalize_ports(self, node: YamlNode) -> YamlNode:
         entries = []
-        for item in get_items(node):
+        for item in get_list_items(node):
             if isinstance(item.value, dict):
                 given = item.value.get("published")
                 if (
@@ -96,8 +98,10 @@ class Normalizer:
                     and isinstance(given.value.value, str)
                     and given.value.value.isdigit()
                 ):
-                    given = replace(given, value=with_value(given.value, int(given.value.value)))
-                    item = with_value(item, {**item.value, "published": given})
+                    given = replace(
+                        given, value=copy_node_with_value(given.value, int(given.value.value))
+                    )
+                    item = copy_node_with_value(item, {**item.value, "published": given})
                 entries.append(item)
                 continue
             ports = parse_ports(format_scalar(item.value))
@@ -105,9 +109,11 @@ class Normalizer:
                 continue  # Schema validation has already reported this.
             if ports.address and ports.address.strip("[]") not in ("0.0.0.0", "::"):
                 detail = message("stack.ignored_port_address", port=format_scalar(item.value))
-                self.findings.add(IGNORED, item, detail, message("stack_fix.restrict_port"))
+                self.findings.add(
+                    FINDING_IGNORED_SETTING, item, detail, message("stack_fix.restrict_port")
+                )
             entries += [
-                make_mapping(
+                make_mapping_node(
                     item,
                     {
                         "mode": "ingress",
@@ -118,11 +124,11 @@ class Normalizer:
                 )
                 for p in ports.ports
             ]
-        return with_value(node, entries)
+        return copy_node_with_value(node, entries)
 
     def _normalize_volumes(self, node: YamlNode) -> YamlNode:
         volumes = []
-        for item in get_items(node):
+        for item in get_list_items(node):
             if isinstance(item.value, str):
                 parts = _split_volume_spec(item.value)
                 if not all(parts) or len(parts) > 3:
@@ -135,7 +141,7 @@ class Normalizer:
                     continue
                 item = _parse_volume(item, parts)
             volumes.append(item)
-        return with_value(node, volumes)
+        return copy_node_with_value(node, volumes)
 
     def _normalize_command(self, node: YamlNode) -> YamlNode:
         if isinstance(node.value, list):
@@ -147,29 +153,30 @@ class Normalizer:
                 node, message("stack.unterminated_command"), message("stack_fix.close_quotes")
             )
             settings = format_scalar(node.value).split()
-        return with_value(node, [with_value(node, key) for key in settings])
+        return copy_node_with_value(node, [copy_node_with_value(node, key) for key in settings])
 
     def _normalize_deploy(self, node: YamlNode) -> YamlNode:
-        settings = dict(get_entries(node))
+        settings = dict(get_mapping_entries(node))
         if "labels" in settings:
             settings["labels"] = replace(
                 settings["labels"], value=_normalize_labels(settings["labels"].value)
             )
-        resources = dict(get_entries(node.get_child("resources")))
+        resources = dict(get_mapping_entries(node.get_child("resources")))
         for part in ("limits", "reservations"):
             given = resources[part].value if part in resources else None
             if given is not None:
                 resources[part] = replace(resources[part], value=self._normalize_resources(given))
         if resources:
             settings["resources"] = replace(
-                settings["resources"], value=with_value(settings["resources"].value, resources)
+                settings["resources"],
+                value=copy_node_with_value(settings["resources"].value, resources),
             )
-        return with_value(node, settings)
+        return copy_node_with_value(node, settings)
 
     def _normalize_resources(self, node: YamlNode) -> YamlNode:
         """Convert memory to bytes and CPUs to text."""
-        settings = dict(get_entries(node))
-        for key, entry in get_entries(node).items():
+        settings = dict(get_mapping_entries(node))
+        for key, entry in get_mapping_entries(node).items():
             if key == "memory":
                 size = parse_memory_bytes(format_scalar(entry.value.value))
                 if size is None:
@@ -177,12 +184,14 @@ class Normalizer:
                     self.findings.refuse(entry.value, text, message("stack_fix.memory_syntax"))
                     del settings[key]
                 else:
-                    settings[key] = replace(entry, value=with_value(entry.value, str(size)))
+                    settings[key] = replace(
+                        entry, value=copy_node_with_value(entry.value, str(size))
+                    )
             elif key == "cpus":
                 settings[key] = replace(
-                    entry, value=with_value(entry.value, format_scalar(entry.value.value))
+                    entry, value=copy_node_with_value(entry.value, format_scalar(entry.value.value))
                 )
-        return with_value(node, settings)
+        return copy_node_with_value(node, settings)
 
     def _merge_environment(
         self, files: YamlEntry | None, given: YamlEntry | None
@@ -192,15 +201,19 @@ class Normalizer:
         A variable without a value takes its value from the shell environment.
         """
         entries: dict[str, YamlEntry] = {}
-        for item in () if files is None else get_items(files.value) or [files.value]:
+        for item in () if files is None else get_list_items(files.value) or [files.value]:
             entries |= self._read_env_file(item)
-        for name, entry in get_entries(None if given is None else given.value).items():
+        for name, entry in get_mapping_entries(None if given is None else given.value).items():
             value = entry.value
             if value.value in (None, "") and name in self.values:
-                value = with_value(value, self.values[name])
+                value = copy_node_with_value(value, self.values[name])
             entries[name] = replace(entry, value=value)
         first = given or files
-        return None if first is None else replace(first, value=with_value(first.value, entries))
+        return (
+            None
+            if first is None
+            else replace(first, value=copy_node_with_value(first.value, entries))
+        )
 
     def _read_env_file(self, name: YamlNode) -> dict[str, YamlEntry]:
         path = os.path.join(self.folder, os.path.expanduser(str(name.value)))
@@ -224,44 +237,46 @@ class Normalizer:
         return entries
 
 
-def normalize_pairs(node: YamlNode) -> YamlNode:
+def normalize_key_value_pairs(node: YamlNode) -> YamlNode:
     """Convert a mapping, or a list of `KEY=VALUE` strings, to a mapping of strings."""
     entries: dict[str, YamlEntry] = {}
     if isinstance(node.value, dict):
         for key, entry in node.value.items():
             value = entry.value
             if not isinstance(value.value, (dict, list, type(None))):
-                value = with_value(value, format_scalar(value.value))
+                value = copy_node_with_value(value, format_scalar(value.value))
             entries[key] = replace(entry, value=value)
-        return with_value(node, entries)
-    for item in get_items(node):
+        return copy_node_with_value(node, entries)
+    for item in get_list_items(node):
         if isinstance(item.value, dict):  # "- KEY: VALUE", which the Docker CLI rejects.
-            entries |= get_entries(normalize_pairs(item))
+            entries |= get_mapping_entries(normalize_key_value_pairs(item))
             continue
         key, equals, after = format_scalar(item.value).partition("=")
-        entries[key] = YamlEntry(item.line, item.col, with_value(item, after if equals else None))
-    return with_value(node, entries)
+        entries[key] = YamlEntry(
+            item.line, item.col, copy_node_with_value(item, after if equals else None)
+        )
+    return copy_node_with_value(node, entries)
 
 
 def _normalize_labels(node: YamlNode) -> YamlNode:
     """Convert labels to a mapping. A label without a value gets an empty string."""
-    entries = normalize_pairs(node)
+    entries = normalize_key_value_pairs(node)
     empty = {
-        k: replace(e, value=with_value(e.value, ""))
-        for k, e in get_entries(entries).items()
+        k: replace(e, value=copy_node_with_value(e.value, ""))
+        for k, e in get_mapping_entries(entries).items()
         if e.value.value is None
     }
-    return with_value(entries, {**get_entries(entries), **empty})
+    return copy_node_with_value(entries, {**get_mapping_entries(entries), **empty})
 
 
 def _normalize_networks(node: YamlNode) -> YamlNode:
     if isinstance(node.value, dict):
         return node
-    return with_value(
+    return copy_node_with_value(
         node,
         {
-            str(item.value): YamlEntry(item.line, item.col, with_value(item, None))
-            for item in get_items(node)
+            str(item.value): YamlEntry(item.line, item.col, copy_node_with_value(item, None))
+            for item in get_list_items(node)
         },
     )
 
@@ -269,38 +284,43 @@ def _normalize_networks(node: YamlNode) -> YamlNode:
 def _normalize_depends_on(node: YamlNode) -> YamlNode:
     """Convert `depends_on` from Compose's mapping with conditions to a list of names."""
     if isinstance(node.value, dict):
-        return with_value(
+        return copy_node_with_value(
             node, [YamlNode(e.value.file, e.line, e.col, name) for name, e in node.value.items()]
         )
     return node
 
 
-def _normalize_references(node: YamlNode) -> YamlNode:
-    return with_value(
+def _normalize_config_or_secret_references(node: YamlNode) -> YamlNode:
+    return copy_node_with_value(
         node,
         [
-            make_mapping(item, {"source": item.value}) if isinstance(item.value, str) else item
-            for item in get_items(node)
+            make_mapping_node(item, {"source": item.value}) if isinstance(item.value, str) else item
+            for item in get_list_items(node)
         ],
     )
 
 
 def _normalize_build(node: YamlNode) -> YamlNode:
     return (
-        node if isinstance(node.value, dict) else make_mapping(node, {"context": str(node.value)})
+        node
+        if isinstance(node.value, dict)
+        else make_mapping_node(node, {"context": str(node.value)})
     )
 
 
 def _normalize_healthcheck(node: YamlNode) -> YamlNode:
-    test = get_entries(node).get("test")
+    test = get_mapping_entries(node).get("test")
     if test is None or not isinstance(test.value.value, str):
         return node
     line = test.value
-    return with_value(
+    return copy_node_with_value(
         node,
         {
-            **get_entries(node),
-            "test": replace(test, value=with_value(line, [with_value(line, "CMD-SHELL"), line])),
+            **get_mapping_entries(node),
+            "test": replace(
+                test,
+                value=copy_node_with_value(line, [copy_node_with_value(line, "CMD-SHELL"), line]),
+            ),
         },
     )
 
@@ -316,7 +336,7 @@ def _split_volume_spec(text: str) -> list[str]:
 def _parse_volume(node: YamlNode, parts: Sequence[str]) -> YamlNode:
     """Convert `SOURCE:TARGET:OPTIONS` to a mapping. A path as the source is a bind mount."""
     if len(parts) == 1:
-        return make_mapping(node, {"type": "volume", "target": parts[0]})
+        return make_mapping_node(node, {"type": "volume", "target": parts[0]})
     source, target = parts[0], parts[1]
     kind = (
         "bind"
@@ -327,4 +347,4 @@ def _parse_volume(node: YamlNode, parts: Sequence[str]) -> YamlNode:
     options = parts[2].split(",") if len(parts) > 2 else []
     if "ro" in options:
         values["read_only"] = True
-    return make_mapping(node, values)
+    return make_mapping_node(node, values)

@@ -13,7 +13,7 @@ import yaml
 from netsim.importers.stack.loader import Stack
 
 #: The stack file key for each scenario key of a service.
-_STACK_KEYS = {
+_STACK_KEY_BY_SCENARIO_KEY = {
     "replicas": "deploy.replicas",
     "placement": "deploy.placement",
     "resources": "deploy.resources",
@@ -24,13 +24,13 @@ _STACK_KEYS = {
     "healthcheck": "healthcheck",
     "stop_grace_period": "stop_grace_period",
 }
-_SERVICE_PATH = re.compile(r"services\.([\w-]+)\.(\w+)((?:\.\w+)*)")
+_SERVICE_KEY_PATH_PATTERN = re.compile(r"services\.([\w-]+)\.(\w+)((?:\.\w+)*)")
 #: Keys whose values Docker requires to be strings.
-_STRING_KEYS = ("cpus", "memory")
+_KEYS_WITH_STRING_VALUES = ("cpus", "memory")
 
 
 @dataclass(frozen=True, slots=True)
-class OverrideFile:
+class StackOverrideFile:
     """A second stack file that applies netsim's recommended changes on top of the original.
 
     `text` is the file's content, and `omitted` lists the changes that a stack file cannot express.
@@ -40,7 +40,7 @@ class OverrideFile:
     omitted: tuple[str, ...]
 
 
-def build_override_file(stack: Stack, advice: Sequence[Mapping[str, Any]]) -> OverrideFile:
+def build_override_file(stack: Stack, advice: Sequence[Mapping[str, Any]]) -> StackOverrideFile:
     """Convert recommended scenario changes to a stack file that overrides the original one.
 
     The file is empty if no recommendation can be expressed in a stack file.
@@ -58,9 +58,9 @@ def build_override_file(stack: Stack, advice: Sequence[Mapping[str, Any]]) -> Ov
             below = override
             for part in place[:-1]:
                 below = below.setdefault(part, {})
-            below[place[-1]] = _convert_value(place[-1], recommendation["set"][path])
+            below[place[-1]] = _convert_to_stack_value(place[-1], recommendation["set"][path])
     if not override:
-        return OverrideFile("", tuple(left))
+        return StackOverrideFile("", tuple(left))
     head = [
         "# docker stack deploy -c "
         f"{' -c '.join(map(_get_file_name, stack.files))} -c THIS_FILE STACK",
@@ -71,22 +71,26 @@ def build_override_file(stack: Stack, advice: Sequence[Mapping[str, Any]]) -> Ov
     body = yaml.safe_dump(
         {"services": override}, sort_keys=False, default_flow_style=False, allow_unicode=True
     )
-    return OverrideFile("\n".join(head) + "\n" + body, tuple(left))
+    return StackOverrideFile("\n".join(head) + "\n" + body, tuple(left))
 
 
 def _get_stack_keys(stack: Stack, path: str) -> tuple[str, ...] | None:
     """Return the stack file keys for a dotted scenario path, or None if there are none."""
-    match = _SERVICE_PATH.fullmatch(path)
-    if match is None or match[1] not in stack.services or match[2] not in _STACK_KEYS:
+    match = _SERVICE_KEY_PATH_PATTERN.fullmatch(path)
+    if (
+        match is None
+        or match[1] not in stack.services
+        or match[2] not in _STACK_KEY_BY_SCENARIO_KEY
+    ):
         return None
-    return (match[1], *_STACK_KEYS[match[2]].split("."), *match[3].split(".")[1:])
+    return (match[1], *_STACK_KEY_BY_SCENARIO_KEY[match[2]].split("."), *match[3].split(".")[1:])
 
 
-def _convert_value(key: str, text: str) -> Any:
+def _convert_to_stack_value(key: str, text: str) -> Any:
     value = yaml.safe_load(text) if isinstance(text, str) else json.loads(json.dumps(text))
     if key == "memory":
         return re.sub(r"i?B$", "", str(value))
-    return str(value) if key in _STRING_KEYS else value
+    return str(value) if key in _KEYS_WITH_STRING_VALUES else value
 
 
 def _get_file_name(file: str) -> str:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from ipaddress import ip_address
 
-PROTOCOLS = ("tcp", "udp", "sctp")
+PORT_PROTOCOLS = ("tcp", "udp", "sctp")
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,7 +39,7 @@ def parse_ports(text: str) -> PortSpec | str:
     address, _, outer = before.rpartition(":")
     inner, _, protocol = inner.partition("/")
     protocol = protocol.lower() or "tcp"
-    if protocol not in PROTOCOLS:
+    if protocol not in PORT_PROTOCOLS:
         return "protocol"
     if address and not _is_ip_address(address):
         return "address"

@@ -4,46 +4,55 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from netsim.scenario.images import image_facts, look_up_image
+from netsim.scenario.images import load_image_catalog, look_up_image
 
 if TYPE_CHECKING:
     from netsim.importers.stack.service import StackService
 
 #: Roles that serve requests and call no other service.
-STORES = ("database", "cache", "queue", "search", "files")
+DATA_STORE_ROLES = ("database", "cache", "queue", "search", "files")
 #: Monitoring and tooling roles, which take no part in serving requests.
-WATCHERS = ("metrics", "dashboard", "exporter", "tracing", "shipper", "agent", "tool", "docker")
+MONITORING_ROLES = (
+    "metrics",
+    "dashboard",
+    "exporter",
+    "tracing",
+    "shipper",
+    "agent",
+    "tool",
+    "docker",
+)
 
 
-def role_of(service: StackService) -> str:
+def infer_service_role(service: StackService) -> str:
     """Return the role of a service, or "app" if neither its image nor its name is known."""
     if entry := look_up_image(service.image)[0]:
         return str(entry["role"])
     name = service.name.lower()
-    for entry in image_facts()["names"]:
+    for entry in load_image_catalog()["names"]:
         if name in entry.get("whole", ()) or any(part in name for part in entry.get("part", ())):
             return str(entry["role"])
     return "app"
 
 
-def product_of(service: StackService) -> str:
+def infer_product_name(service: StackService) -> str:
     """Return the product that a service runs, such as "kafka", or "" if it is not known."""
-    parts = (part for entry in image_facts()["names"] for part in entry.get("part", ()))
+    parts = (part for entry in load_image_catalog()["names"] for part in entry.get("part", ()))
     matches = (part for part in parts if part in service.name.lower())
     return look_up_image(service.image)[1] or next(matches, "")
 
 
-def usually_asks(service: StackService) -> tuple[str, ...]:
+def get_typical_callee_roles(service: StackService) -> tuple[str, ...]:
     """Return the roles, such as "database", of the services that this service typically calls."""
     return tuple(look_up_image(service.image)[0].get("asks", ()))
 
 
-def asks_what_it_waits_for(service: StackService) -> bool:
+def is_known_to_call_all_dependencies(service: StackService) -> bool:
     """Return whether a service is known to call all services in its `depends_on` and `links`."""
     return look_up_image(service.image)[0].get("starts_before") == "asked"
 
 
-def keeps_data(service: StackService) -> bool:
+def is_stateful_service(service: StackService) -> bool:
     """Return whether a service stores data itself, unlike a proxy such as PgBouncer."""
     is_proxy = look_up_image(service.image)[0].get("data") == "elsewhere"
-    return role_of(service) in STORES and not is_proxy
+    return infer_service_role(service) in DATA_STORE_ROLES and not is_proxy

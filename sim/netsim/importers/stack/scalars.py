@@ -14,15 +14,15 @@ import yaml
 
 from netsim.scenario.yaml_tree import Scalar, YamlDialect
 
-_FLOAT = re.compile(r"[-+]?(\.[0-9]+|[0-9]+(\.[0-9]*)?)([eE][-+]?[0-9]+)?")
-_INTEGER = re.compile(r"[-+]?(0[xX][0-9a-fA-F]+|0[bB][01]+|0[oO]?[0-7]+|0|[1-9][0-9]*)")
-_TIMESTAMP = re.compile(
+_FLOAT_PATTERN = re.compile(r"[-+]?(\.[0-9]+|[0-9]+(\.[0-9]*)?)([eE][-+]?[0-9]+)?")
+_INTEGER_PATTERN = re.compile(r"[-+]?(0[xX][0-9a-fA-F]+|0[bB][01]+|0[oO]?[0-7]+|0|[1-9][0-9]*)")
+_TIMESTAMP_PATTERN = re.compile(
     r"(\d{4})-(\d{1,2})-(\d{1,2})"
     r"(?:(?:([Tt])|\s+)(\d{1,2}):(\d{1,2}):(\d{1,2})(\.\d{1,9})?(Z|[-+]\d\d:\d\d)?)?"
 )
 _SPECIAL_FLOATS = {"inf": float("inf"), "nan": float("nan")}
-_MEMORY = re.compile(r"(\d+(?:\.\d*)?|\.\d+) ?(?:([kmgtp])(?:i?b)?|b)?", re.IGNORECASE)
-_DURATION_PART = re.compile(r"(\d+\.?\d*|\.\d+)(ns|us|µs|μs|ms|s|m|h)")
+_MEMORY_SIZE_PATTERN = re.compile(r"(\d+(?:\.\d*)?|\.\d+) ?(?:([kmgtp])(?:i?b)?|b)?", re.IGNORECASE)
+_DURATION_PART_PATTERN = re.compile(r"(\d+\.?\d*|\.\d+)(ns|us|µs|μs|ms|s|m|h)")
 #: An integer outside this range is read as a float.
 _MIN_INTEGER, _MAX_INTEGER = -(2**63), 2**64 - 1
 
@@ -51,11 +51,11 @@ def _parse_number(text: str) -> Scalar:
     if when is not None:
         return when
     plain = text.replace("_", "")
-    if _INTEGER.fullmatch(plain):
+    if _INTEGER_PATTERN.fullmatch(plain):
         number = _parse_integer(plain)
         if _MIN_INTEGER <= number <= _MAX_INTEGER:
             return number
-    return float(plain) if _FLOAT.fullmatch(plain) else text
+    return float(plain) if _FLOAT_PATTERN.fullmatch(plain) else text
 
 
 def _parse_integer(text: str) -> int:
@@ -66,7 +66,7 @@ def _parse_integer(text: str) -> int:
 
 def _normalize_timestamp(text: str) -> str | None:
     """Return an unquoted timestamp as Go prints it, or None if the text is not one."""
-    match = _TIMESTAMP.fullmatch(text)
+    match = _TIMESTAMP_PATTERN.fullmatch(text)
     if match is None or (match[4] and not match[9]) or (not match[4] and match[9]):
         return None
     zone: timezone = UTC
@@ -109,7 +109,7 @@ def _format_float(value: float) -> str:
 
 def parse_memory_bytes(text: str) -> int | None:
     """Parse a size such as 512M or 1.5g to bytes, in powers of 1024. Return None if invalid."""
-    match = _MEMORY.fullmatch(text)
+    match = _MEMORY_SIZE_PATTERN.fullmatch(text)
     return (
         None
         if match is None
@@ -120,4 +120,4 @@ def parse_memory_bytes(text: str) -> int | None:
 def is_duration(text: str) -> bool:
     """Return whether Go accepts the text as a duration, such as 1m30s or 0."""
     plain = text[1:] if text[:1] in "+-" and text else text
-    return plain == "0" or (bool(plain) and _DURATION_PART.sub("", plain) == "")
+    return plain == "0" or (bool(plain) and _DURATION_PART_PATTERN.sub("", plain) == "")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from netsim.importers.stack.normalize import get_entries, get_items
+from netsim.importers.stack.normalize import get_list_items, get_mapping_entries
 from netsim.scenario.yaml_tree import YamlEntry, YamlNode
 
 
@@ -20,7 +20,7 @@ class StackPort:
 
 
 @dataclass(frozen=True, slots=True)
-class Mount:
+class VolumeMount:
     """A volume or bind mount of a service."""
 
     kind: str
@@ -92,8 +92,8 @@ class StackService:
     def ports(self) -> tuple[StackPort, ...]:
         """The published ports."""
         parsed = []
-        for node in get_items(self.get_node("ports")):
-            settings = {key: entry.value.value for key, entry in get_entries(node).items()}
+        for node in get_list_items(self.get_node("ports")):
+            settings = {key: entry.value.value for key, entry in get_mapping_entries(node).items()}
             target, published = settings.get("target"), settings.get("published")
             if isinstance(target, int):
                 outer = published if isinstance(published, int) and published else None
@@ -105,15 +105,16 @@ class StackService:
         return tuple(parsed)
 
     @property
-    def mounts(self) -> tuple[Mount, ...]:
+    def mounts(self) -> tuple[VolumeMount, ...]:
         """The volumes and bind mounts."""
         parsed = []
-        for node in get_items(self.get_node("volumes")):
+        for node in get_list_items(self.get_node("volumes")):
             settings = {
-                key: str(entry.value.value or "") for key, entry in get_entries(node).items()
+                key: str(entry.value.value or "")
+                for key, entry in get_mapping_entries(node).items()
             }
             parsed.append(
-                Mount(
+                VolumeMount(
                     settings.get("type", "volume"),
                     settings.get("source", ""),
                     settings.get("target", ""),
@@ -125,7 +126,7 @@ class StackService:
     @property
     def networks(self) -> dict[str, YamlEntry]:
         """The service's networks by name. A service that lists none is on `default`."""
-        return get_entries(self.get_node("networks")) or {
+        return get_mapping_entries(self.get_node("networks")) or {
             "default": YamlEntry(self.entry.line, self.entry.col, YamlNode(*self.location, 1, None))
         }
 
@@ -133,10 +134,12 @@ class StackService:
         """Return the scalar items of the list at a path of keys."""
         return [
             node
-            for node in get_items(self.get_node(*path))
+            for node in get_list_items(self.get_node(*path))
             if not isinstance(node.value, (dict, list))
         ]
 
     def get_mapping(self, *path: str) -> dict[str, YamlNode]:
         """Return the values of the mapping at a path of keys, such as environment or labels."""
-        return {key: entry.value for key, entry in get_entries(self.get_node(*path)).items()}
+        return {
+            key: entry.value for key, entry in get_mapping_entries(self.get_node(*path)).items()
+        }

@@ -13,10 +13,14 @@ from ipaddress import IPv4Network
 
 from netsim.core.messages import message
 from netsim.core.units import UnitError
-from netsim.importers.stack.finding_log import IGNORED, FindingLog
+from netsim.importers.stack.finding_log import FINDING_IGNORED_SETTING, FindingLog
 from netsim.importers.stack.loader import Stack
-from netsim.importers.stack.merge import ZERO_DURATION
-from netsim.importers.stack.normalize import get_entries, get_items, with_value
+from netsim.importers.stack.merge import ZERO_DURATION_PATTERN
+from netsim.importers.stack.normalize import (
+    copy_node_with_value,
+    get_list_items,
+    get_mapping_entries,
+)
 from netsim.importers.stack.scalars import format_scalar
 from netsim.importers.stack.service import StackService
 from netsim.scenario.schema.services import parse_constraint
@@ -25,9 +29,16 @@ from netsim.scenario.yaml_tree import Scalar, YamlEntry, YamlNode
 
 #: Networks that exist on every node. A stack refers to them as external networks.
 NODE_LOCAL_NETWORKS = ("host", "bridge", "none")
-_INVALID_NAME_CHARS = re.compile(r"[^a-zA-Z0-9_-]+")
-_RESERVED_NAMES = ("outside", "leader")
-_UPDATE_KEYS = ("parallelism", "delay", "failure_action", "monitor", "max_failure_ratio", "order")
+_INVALID_NAME_CHARS_PATTERN = re.compile(r"[^a-zA-Z0-9_-]+")
+_RESERVED_SERVICE_NAMES = ("outside", "leader")
+_UPDATE_CONFIG_KEYS = (
+    "parallelism",
+    "delay",
+    "failure_action",
+    "monitor",
+    "max_failure_ratio",
+    "order",
+)
 
 
 @dataclass(slots=True)
@@ -53,21 +64,21 @@ class StackTranslator:
         return {
             self.names[name]: replace(
                 service.entry,
-                value=with_value(service.node, dict(self._translate_service(service))),
+                value=copy_node_with_value(service.node, dict(self._translate_service(service))),
             )
             for name, service in self.stack.services.items()
         }
 
     def _sanitize_service_name(self, name: str) -> str:
-        if NAME_REGEX.fullmatch(name) and name not in _RESERVED_NAMES:
+        if NAME_REGEX.fullmatch(name) and name not in _RESERVED_SERVICE_NAMES:
             return name
-        other = (_INVALID_NAME_CHARS.sub("-", name).strip("-_") or "service")[:55]
+        other = (_INVALID_NAME_CHARS_PATTERN.sub("-", name).strip("-_") or "service")[:55]
         other = (
             f"{other}-service"
-            if other in _RESERVED_NAMES or other in self.names.values()
+            if other in _RESERVED_SERVICE_NAMES or other in self.names.values()
             else other
         )
-        if name not in _RESERVED_NAMES:
+        if name not in _RESERVED_SERVICE_NAMES:
             detail = message("stack.invalid_service_name", service=name)
             fix = message("stack_fix.rename_service", name=other)
             self.findings.refuse(self.stack.services[name].location, detail, fix)
@@ -80,7 +91,7 @@ class StackTranslator:
         def entry(
             node: YamlNode, value: Scalar | list[YamlNode] | dict[str, YamlEntry]
         ) -> YamlEntry:
-            return YamlEntry(node.line, node.col, with_value(node, value))
+            return YamlEntry(node.line, node.col, copy_node_with_value(node, value))
 
         if service.image:
             image = service.get_node("image") or service.node
@@ -96,7 +107,10 @@ class StackTranslator:
         yield (
             "networks",
             replace(
-                place, value=with_value(service.node, dict(self._translate_attachments(service)))
+                place,
+                value=copy_node_with_value(
+                    service.node, dict(self._translate_attachments(service))
+                ),
             ),
         )
         dnsrr = service.get_node("deploy", "endpoint_mode")
@@ -109,7 +123,7 @@ class StackTranslator:
                 yield "endpoint_mode", entry(dnsrr, "dnsrr")
         ports = list(self._translate_ports(service))
         if ports:
-            yield "ports", replace(place, value=with_value(service.node, ports))
+            yield "ports", replace(place, value=copy_node_with_value(service.node, ports))
         placement = dict(self._translate_placement(service))
         if placement:
             node = service.get_node("deploy", "placement") or service.node
@@ -124,7 +138,7 @@ class StackTranslator:
         for name, given in service.networks.items():
             outer = self.stack.get_external_name("networks", name)
             if outer in NODE_LOCAL_NETWORKS and self.stack.is_external("networks", name):
-                yield outer, replace(given, value=with_value(given.value, None))
+                yield outer, replace(given, value=copy_node_with_value(given.value, None))
                 continue
             if name != "default" and name not in self.stack.sections["networks"]:
                 text = f'undefined network "{name}" at {service.name}'
@@ -135,13 +149,13 @@ class StackTranslator:
                 )
             aliases = [
                 alias
-                for alias in get_items(given.value.get_child("aliases"))
+                for alias in get_list_items(given.value.get_child("aliases"))
                 if isinstance(alias.value, str)
             ]
             settings = (
                 {
                     "aliases": YamlEntry(
-                        given.line, given.col, with_value(given.value, list(aliases))
+                        given.line, given.col, copy_node_with_value(given.value, list(aliases))
                     )
                 }
                 if aliases
@@ -149,7 +163,7 @@ class StackTranslator:
             )
             yield (
                 sanitize_network_name(name),
-                replace(given, value=with_value(given.value, settings)),
+                replace(given, value=copy_node_with_value(given.value, settings)),
             )
 
     def _translate_ports(self, service: StackService) -> Iterator[YamlNode]:
@@ -170,10 +184,10 @@ class StackTranslator:
                 "protocol": port.protocol,
             }
             settings["mode"] = port.mode
-            yield with_value(
+            yield copy_node_with_value(
                 port.node,
                 {
-                    k: YamlEntry(port.node.line, port.node.col, with_value(port.node, v))
+                    k: YamlEntry(port.node.line, port.node.col, copy_node_with_value(port.node, v))
                     for k, v in settings.items()
                     if v
                 },
@@ -197,12 +211,12 @@ class StackTranslator:
                 YamlEntry(
                     constraints[0].line,
                     constraints[0].col,
-                    with_value(constraints[0], list(constraints)),
+                    copy_node_with_value(constraints[0], list(constraints)),
                 ),
             )
         preferences = [
             node
-            for node in get_items(service.get_node(*path, "preferences"))
+            for node in get_list_items(service.get_node(*path, "preferences"))
             if re.match(
                 r"(node|engine)\.labels\.", format_scalar((node.get_child("spread") or node).value)
             )
@@ -210,7 +224,9 @@ class StackTranslator:
         if preferences:
             yield (
                 "preferences",
-                YamlEntry(preferences[0].line, 1, with_value(preferences[0], list(preferences))),
+                YamlEntry(
+                    preferences[0].line, 1, copy_node_with_value(preferences[0], list(preferences))
+                ),
             )
         maximum = service.get_node(*path, "max_replicas_per_node")
         if maximum is not None and maximum.value:
@@ -220,22 +236,26 @@ class StackTranslator:
         for part in ("limits", "reservations"):
             given = service.get_node("deploy", "resources", part)
             settings: dict[str, YamlEntry] = {}
-            for key, entry in get_entries(given).items():
+            for key, entry in get_mapping_entries(given).items():
                 text = format_scalar(entry.value.value)
                 if key == "cpus" and not re.fullmatch(r"[0-9]*\.?[0-9]+", text):
                     detail = message("stack.invalid_cpus", value=text, service=service.name)
                     self.findings.refuse(entry.value, detail, message("stack_fix.cpus_syntax"))
                 elif key == "cpus" and float(text):
-                    settings[key] = replace(entry, value=with_value(entry.value, float(text)))
+                    settings[key] = replace(
+                        entry, value=copy_node_with_value(entry.value, float(text))
+                    )
                 elif key == "memory" and int(text):
-                    settings[key] = replace(entry, value=with_value(entry.value, f"{text}b"))
+                    settings[key] = replace(
+                        entry, value=copy_node_with_value(entry.value, f"{text}b")
+                    )
                 elif key == "pids" and text not in ("", "0"):
                     settings[key] = entry
                 elif key in ("devices", "generic_resources"):
                     detail = message("stack.devices", service=service.name)
                     self.findings.add("DEVICES", (entry.value.file, entry.line), detail)
             if settings and given is not None:
-                yield part, YamlEntry(given.line, given.col, with_value(given, settings))
+                yield part, YamlEntry(given.line, given.col, copy_node_with_value(given, settings))
 
     def _translate_policies(self, service: StackService) -> Iterator[tuple[str, YamlEntry]]:
         """Yield the restart, update, rollback and health check settings."""
@@ -243,7 +263,11 @@ class StackTranslator:
         if policy is not None:
             yield (
                 "restart_policy",
-                YamlEntry(policy.line, policy.col, with_value(policy, _drop_defaults(policy))),
+                YamlEntry(
+                    policy.line,
+                    policy.col,
+                    copy_node_with_value(policy, _drop_null_and_zero_values(policy)),
+                ),
             )
         elif service.get_text("restart"):
             yield from self._translate_restart(service)
@@ -251,21 +275,32 @@ class StackTranslator:
             node = service.get_node("deploy", key)
             if node is not None:
                 settings = {
-                    key: entry for key, entry in _drop_defaults(node).items() if key in _UPDATE_KEYS
+                    key: entry
+                    for key, entry in _drop_null_and_zero_values(node).items()
+                    if key in _UPDATE_CONFIG_KEYS
                 }
-                yield key, YamlEntry(node.line, node.col, with_value(node, settings))
+                yield key, YamlEntry(node.line, node.col, copy_node_with_value(node, settings))
         check = service.get_node("healthcheck")
         if check is not None:
-            settings = {key: entry for key, entry in _drop_defaults(check).items() if key != "test"}
+            settings = {
+                key: entry
+                for key, entry in _drop_null_and_zero_values(check).items()
+                if key != "test"
+            }
             test = [
                 format_scalar(node.value) for node in service.get_scalars("healthcheck", "test")
             ]
             if test[:1] == ["NONE"]:
                 settings = {
-                    "disable": YamlEntry(check.line, check.col, with_value(check, value=True))
+                    "disable": YamlEntry(
+                        check.line, check.col, copy_node_with_value(check, value=True)
+                    )
                 }
             if test or settings:
-                yield "healthcheck", YamlEntry(check.line, check.col, with_value(check, settings))
+                yield (
+                    "healthcheck",
+                    YamlEntry(check.line, check.col, copy_node_with_value(check, settings)),
+                )
         grace = service.get_node("stop_grace_period")
         if grace is not None and grace.value is not None:
             yield "stop_grace_period", YamlEntry(grace.line, grace.col, grace)
@@ -277,14 +312,23 @@ class StackTranslator:
         name, _, maximum = str(node.value).partition(":")
         if name == "no":
             detail = message("stack.ignored_restart", service=service.name)
-            self.findings.add(IGNORED, node, detail, message("stack_fix.restart_policy"))
+            self.findings.add(
+                FINDING_IGNORED_SETTING, node, detail, message("stack_fix.restart_policy")
+            )
         elif name == "on-failure":
-            settings = {"condition": YamlEntry(node.line, node.col, with_value(node, "on-failure"))}
+            settings = {
+                "condition": YamlEntry(
+                    node.line, node.col, copy_node_with_value(node, "on-failure")
+                )
+            }
             if maximum.isdigit():
                 settings["max_attempts"] = YamlEntry(
-                    node.line, node.col, with_value(node, int(maximum))
+                    node.line, node.col, copy_node_with_value(node, int(maximum))
                 )
-            yield "restart_policy", YamlEntry(node.line, node.col, with_value(node, settings))
+            yield (
+                "restart_policy",
+                YamlEntry(node.line, node.col, copy_node_with_value(node, settings)),
+            )
 
     def translate_networks(self) -> dict[str, YamlEntry]:
         """Return the scenario settings of the networks in use, by name."""
@@ -301,12 +345,12 @@ class StackTranslator:
                     entry = self.stack.sections["networks"].get(name) or given
                     settings = dict(self._translate_network(name, entry.value))
                     entries[sanitize_network_name(name)] = replace(
-                        entry, value=with_value(entry.value, settings)
+                        entry, value=copy_node_with_value(entry.value, settings)
                     )
         return entries
 
     def _translate_network(self, name: str, node: YamlNode) -> Iterator[tuple[str, YamlEntry]]:
-        network_settings = {key: entry.value for key, entry in get_entries(node).items()}
+        network_settings = {key: entry.value for key, entry in get_mapping_entries(node).items()}
         driver = network_settings.get("driver")
         if (
             driver is not None
@@ -323,40 +367,51 @@ class StackTranslator:
                         network_settings[key].line, network_settings[key].col, network_settings[key]
                     ),
                 )
-        options = get_entries(network_settings.get("driver_opts"))
+        options = get_mapping_entries(network_settings.get("driver_opts"))
         encrypted, mtu = options.get("encrypted"), options.get("com.docker.network.driver.mtu")
         if encrypted is not None and format_scalar(encrypted.value.value).lower() not in (
             "false",
             "0",
         ):
-            yield "encrypted", replace(encrypted, value=with_value(encrypted.value, value=True))
+            yield (
+                "encrypted",
+                replace(encrypted, value=copy_node_with_value(encrypted.value, value=True)),
+            )
         if mtu is not None and format_scalar(mtu.value.value).isdigit():
             yield (
                 "mtu",
-                replace(mtu, value=with_value(mtu.value, int(format_scalar(mtu.value.value)))),
+                replace(
+                    mtu, value=copy_node_with_value(mtu.value, int(format_scalar(mtu.value.value)))
+                ),
             )
-        for config in get_items((network_settings.get("ipam") or node).get_child("config")):
+        for config in get_list_items((network_settings.get("ipam") or node).get_child("config")):
             subnet = config.get_child("subnet")
             block = _parse_subnet(format_scalar(subnet.value)) if subnet is not None else None
             if subnet is not None and block:
-                yield "subnet", YamlEntry(subnet.line, subnet.col, with_value(subnet, block))
+                yield (
+                    "subnet",
+                    YamlEntry(subnet.line, subnet.col, copy_node_with_value(subnet, block)),
+                )
                 return
 
 
-def _drop_defaults(node: YamlNode) -> dict[str, YamlEntry]:
+def _drop_null_and_zero_values(node: YamlNode) -> dict[str, YamlEntry]:
     """Return a YAML mapping's entries except nulls and zeros, for which Docker uses its default."""
     return {
         key: entry
-        for key, entry in get_entries(node).items()
+        for key, entry in get_mapping_entries(node).items()
         if entry.value.value is not None
-        and not (isinstance(entry.value.value, str) and ZERO_DURATION.fullmatch(entry.value.value))
+        and not (
+            isinstance(entry.value.value, str)
+            and ZERO_DURATION_PATTERN.fullmatch(entry.value.value)
+        )
         and not (key == "retries" and not entry.value.value)
     }
 
 
 def sanitize_network_name(name: str) -> str:
     """Convert a Docker network name, which can contain dots, to a scenario name."""
-    plain = (_INVALID_NAME_CHARS.sub("-", name).strip("-_") or "network")[:60]
+    plain = (_INVALID_NAME_CHARS_PATTERN.sub("-", name).strip("-_") or "network")[:60]
     return (
         f"{plain}-net" if plain in (*NODE_LOCAL_NETWORKS, "ingress", "docker_gwbridge") else plain
     )

@@ -13,14 +13,14 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
-from netsim.importers.stack.assumption_comments import format_comment
+from netsim.importers.stack.assumption_comments import format_assumption_comment
 from netsim.importers.stack.call_graph import StackCall
 from netsim.importers.stack.draft import ScenarioDraft, format_location
 from netsim.scenario.problems import format_key_path
 
-_UNQUOTED_STRING = re.compile(r"[A-Za-z_./][\w./@%+-]*(?: [\w./@%+-]+)*|\d[\w./%]*")
+_UNQUOTED_STRING_PATTERN = re.compile(r"[A-Za-z_./][\w./@%+-]*(?: [\w./@%+-]+)*|\d[\w./%]*")
 _YAML_KEYWORDS = {"true", "false", "null", "yes", "no", "on", "off", "y", "n"}
-_CHECKSUM_PREFIX = "# import: "
+_CHECKSUM_COMMENT_PREFIX = "# import: "
 _CHECKSUM_HEADING = "# Checksums. A later import uses them to keep the blocks that you have edited."
 #: The column at which trailing comments start.
 _COMMENT_COLUMN = 56
@@ -43,29 +43,31 @@ class YamlBlock:
         return hashlib.sha256(text.encode("utf-8", "surrogatepass")).hexdigest()[:8]
 
 
-def format_flow_yaml(value: object) -> str:
+def format_single_line_yaml(value: object) -> str:
     """Format a value as YAML in flow style, on one line."""
     if isinstance(value, Mapping):
         return (
             "{"
             + ", ".join(
-                f"{format_flow_yaml(str(key))}: {format_flow_yaml(item)}"
+                f"{format_single_line_yaml(str(key))}: {format_single_line_yaml(item)}"
                 for key, item in value.items()
             )
             + "}"
         )
     if isinstance(value, (list, tuple)):
-        return "[" + ", ".join(format_flow_yaml(item) for item in value) + "]"
+        return "[" + ", ".join(format_single_line_yaml(item) for item in value) + "]"
     if isinstance(value, str):
         number = re.fullmatch(r"[\d.]+(e\d+)?", value) is not None
         plain = (
-            _UNQUOTED_STRING.fullmatch(value) and value.lower() not in _YAML_KEYWORDS and not number
+            _UNQUOTED_STRING_PATTERN.fullmatch(value)
+            and value.lower() not in _YAML_KEYWORDS
+            and not number
         )
         return value if plain else json.dumps(value, ensure_ascii=False)
     return json.dumps(value)
 
 
-def format_blocks(
+def format_draft_as_yaml_blocks(
     draft: ScenarioDraft, files: Sequence[str], env_files: Sequence[str]
 ) -> list[YamlBlock]:
     """Format a draft as blocks of YAML.
@@ -76,7 +78,7 @@ def format_blocks(
         env_files: The files with variables for the stack files.
     """
     assumptions = draft.measured | {
-        format_key_path(assumption.path): format_comment(assumption)
+        format_key_path(assumption.path): format_assumption_comment(assumption)
         for assumption in draft.assumptions
     }
     origin = f"# Adds nodes, CPU times and load to the services in {' and '.join(files)}."
@@ -85,16 +87,16 @@ def format_blocks(
         '# Values marked "assumed" are estimates. Replace those that matter with measurements.',
         *(f"# {remark}." for remark in draft.remarks),
         "netsim: 1",
-        f"name: {format_flow_yaml(_derive_scenario_name(files[0]) if files else 'swarm')}",
+        f"name: {format_single_line_yaml(_derive_scenario_name(files[0]) if files else 'swarm')}",
         *(
-            [f"stack: {format_flow_yaml(files[0] if len(files) == 1 else list(files))}"]
+            [f"stack: {format_single_line_yaml(files[0] if len(files) == 1 else list(files))}"]
             if files
             else []
         ),
-        *([f"env_file: {format_flow_yaml(list(env_files))}"] if env_files else []),
+        *([f"env_file: {format_single_line_yaml(list(env_files))}"] if env_files else []),
         "duration: 20s",
         "runs: 3",
-        *([f"swarm: {format_flow_yaml(draft.swarm)}"] if draft.swarm else []),
+        *([f"swarm: {format_single_line_yaml(draft.swarm)}"] if draft.swarm else []),
     ]
     parts = [
         YamlBlock("", tuple(head)),
@@ -102,7 +104,7 @@ def format_blocks(
     ]
     if draft.networks:
         lines = [
-            f"  {format_flow_yaml(name)}: {format_flow_yaml(settings)}"
+            f"  {format_single_line_yaml(name)}: {format_single_line_yaml(settings)}"
             for name, settings in draft.networks.items()
         ]
         parts.append(YamlBlock("networks", ("networks:", *lines)))
@@ -115,7 +117,7 @@ def format_blocks(
         for name, settings in draft.load.items():
             lines.append(
                 _append_comment(
-                    f"  {format_flow_yaml(name)}: {format_flow_yaml(settings)}",
+                    f"  {format_single_line_yaml(name)}: {format_single_line_yaml(settings)}",
                     assumptions.get(f"load.{name}.rate"),
                 )
             )
@@ -133,7 +135,7 @@ def _format_nodes(draft: ScenarioDraft, assumptions: Mapping[str, str]) -> Itera
     yield "nodes:"
     for name, settings in draft.nodes.items():
         yield _append_comment(
-            f"  {format_flow_yaml(name)}: {format_flow_yaml(settings)}",
+            f"  {format_single_line_yaml(name)}: {format_single_line_yaml(settings)}",
             assumptions.get(f"nodes.{name}.cores"),
         )
 
@@ -146,7 +148,7 @@ def _format_service(
 ) -> Iterator[str]:
     if not settings and not calls:
         return
-    yield f"  {format_flow_yaml(name)}:"
+    yield f"  {format_single_line_yaml(name)}:"
     for key, value in settings.items():
         assumption = next(
             (
@@ -156,12 +158,12 @@ def _format_service(
             ),
             None,
         )
-        yield _append_comment(f"    {key}: {format_flow_yaml(value)}", assumption)
+        yield _append_comment(f"    {key}: {format_single_line_yaml(value)}", assumption)
     if calls:
         yield "    calls:"
         for call in calls:
             text = f"{call.confidence}, {format_location(call.file, call.line)}: {call.evidence}"
-            yield f"{f'      - {{to: {format_flow_yaml(call.to)}}}':<{_COMMENT_COLUMN}} # {text}"
+            yield f"{f'      - {{to: {format_single_line_yaml(call.to)}}}':<{_COMMENT_COLUMN}} # {text}"
 
 
 def _append_comment(text: str, assumption: str | None) -> str:
@@ -173,7 +175,9 @@ def _append_comment(text: str, assumption: str | None) -> str:
     return f"{text:<{_COMMENT_COLUMN}} # {assumption}"
 
 
-def join_blocks(parts: Sequence[YamlBlock], checksums: Mapping[str, str] | None = None) -> str:
+def join_yaml_blocks_with_checksums(
+    parts: Sequence[YamlBlock], checksums: Mapping[str, str] | None = None
+) -> str:
     """Join blocks of YAML into the text of a scenario, and append a checksum for each block.
 
     A later import uses the checksums to detect edits. `checksums` holds stored values to write
@@ -188,22 +192,22 @@ def join_blocks(parts: Sequence[YamlBlock], checksums: Mapping[str, str] | None 
     entries = [f"{name}={checksum}" for name, checksum in written.items()]
     lines += ["", _CHECKSUM_HEADING]
     while entries:
-        line = _CHECKSUM_PREFIX + entries.pop(0)
+        line = _CHECKSUM_COMMENT_PREFIX + entries.pop(0)
         while entries and len(line) + len(entries[0]) < 118:
             line += f" {entries.pop(0)}"
         lines.append(line)
     return "\n".join(lines) + "\n"
 
 
-def read_blocks(text: str) -> tuple[list[YamlBlock], dict[str, str]]:
+def split_into_yaml_blocks(text: str) -> tuple[list[YamlBlock], dict[str, str]]:
     """Split an imported scenario into blocks, and return them with the stored checksums."""
     parts: list[tuple[str, list[str]]] = [("", [])]
     checksums: dict[str, str] = {}
     for line in text.splitlines():
-        if line.startswith(_CHECKSUM_PREFIX):
+        if line.startswith(_CHECKSUM_COMMENT_PREFIX):
             checksums |= dict(
                 item.rsplit("=", 1)
-                for item in line.removeprefix(_CHECKSUM_PREFIX).split()
+                for item in line.removeprefix(_CHECKSUM_COMMENT_PREFIX).split()
                 if "=" in item
             )
             continue
@@ -241,7 +245,7 @@ def merge_with_previous_import(new: Sequence[YamlBlock], text: str) -> tuple[str
     Returns:
         The new text and the names of the preserved blocks.
     """
-    old, checksums = read_blocks(text)
+    old, checksums = split_into_yaml_blocks(text)
     there = {part.name: part for part in old}
     kept: list[str] = []
     merged: list[YamlBlock] = []
@@ -270,4 +274,6 @@ def merge_with_previous_import(new: Sequence[YamlBlock], text: str) -> tuple[str
     ]
     after = [part for part in merged if part not in services and part not in before_services]
     parts = [*before_services, *services, *after, *others]
-    return join_blocks(parts, {name: checksums.get(name, "0") for name in kept}), kept
+    return join_yaml_blocks_with_checksums(
+        parts, {name: checksums.get(name, "0") for name in kept}
+    ), kept

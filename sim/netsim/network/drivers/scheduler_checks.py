@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from netsim.network.linux.ipvs.registry import SchedulerError, iter_scheduler_names
-from netsim.scenario.problems import PathTuple, suggest
-from netsim.scenario.schema.services import SCHEDULERS
+from netsim.scenario.problems import PathTuple, suggest_valid_names
+from netsim.scenario.schema.services import IPVS_SCHEDULERS
 from netsim.scenario.validation.collector import ProblemCollector
 
 
@@ -19,7 +19,7 @@ def check_schedulers(collector: ProblemCollector) -> None:
             if isinstance(ipvs := update.get("ipvs"), dict):
                 used["operations", index, "update", name] = ipvs.get("scheduler", "rr")
     for service_path, scheduler in used.items():
-        if scheduler in SCHEDULERS:  # Skips the slow search for plug-ins.
+        if scheduler in IPVS_SCHEDULERS:  # Skips the slow search for plug-ins.
             continue
         path = (*service_path, "ipvs", "scheduler")
         try:
@@ -28,5 +28,5 @@ def check_schedulers(collector: ProblemCollector) -> None:
             collector.report(path, "BAD_SCHEDULER", f"cannot load a scheduler plug-in: {error}")
             continue
         if scheduler not in known:
-            help = suggest(scheduler, known) or f"valid schedulers: {', '.join(known)}"
+            help = suggest_valid_names(scheduler, known) or f"valid schedulers: {', '.join(known)}"
             collector.report(path, "BAD_VALUE", f'unknown IPVS scheduler "{scheduler}"', help)

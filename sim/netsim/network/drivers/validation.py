@@ -20,8 +20,8 @@ from netsim.network.drivers.registry import (
 )
 from netsim.network.drivers.scheduler_checks import check_schedulers
 from netsim.network.drivers.subinterface import parent_nic_name
-from netsim.scenario.engine_versions import get_engine_value
-from netsim.scenario.problems import format_yaml_value, suggest
+from netsim.scenario.engine_versions import get_engine_behavior_value
+from netsim.scenario.problems import format_yaml_value, suggest_valid_names
 from netsim.scenario.schema.networks import NetworkSpec
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.validation.collector import ProblemCollector
@@ -45,7 +45,7 @@ DRIVER_SPECIFIC_KEYS = ("encrypted", "attachable", "ingress", "parent", "icc")
 
 
 class DriverFacts:
-    """Gives scenario validation access to the network drivers (the `NetworkFacts` protocol)."""
+    """Gives scenario validation access to the network drivers (`NetworkDriverChecker`)."""
 
     def __init__(self, collector: ProblemCollector) -> None:
         """Check the collector's scenario and report problems to the collector."""
@@ -74,7 +74,7 @@ class DriverFacts:
 
 def _lowest_docker_engine_setting(scenario: Scenario, key: str) -> Any:
     """Return the lowest value of a version-dependent setting among the nodes' Docker Engines."""
-    return min(get_engine_value(key, scenario.release(group)) for group in scenario.nodes)
+    return min(get_engine_behavior_value(key, scenario.release(group)) for group in scenario.nodes)
 
 
 def _check_network(collector: ProblemCollector, name: str, network: NetworkSpec) -> None:
@@ -148,7 +148,7 @@ def _help_for_unknown_option(key: str, driver: Driver) -> str | None:
         return f"set it directly on the network, for example {SCENARIO_KEY_BY_DOCKER_OPTION[key]}"
     if others := [other.name for other in available_drivers().values() if key in other.options]:
         return f"remove it, or use the {' or '.join(others)} driver"
-    return suggest(key, sorted(driver.options), "options")
+    return suggest_valid_names(key, sorted(driver.options), "options")
 
 
 def _check_subnet(
@@ -193,7 +193,9 @@ def _check_parent_interfaces(collector: ProblemCollector) -> None:
         path = ("networks", name, "parent")
         if nic not in nics:
             problem = f'no node has a NIC named "{nic}"'
-            collector.report(path, "UNKNOWN_INTERFACE", problem, suggest(nic, nics, "NICs"))
+            collector.report(
+                path, "UNKNOWN_INTERFACE", problem, suggest_valid_names(nic, nics, "NICs")
+            )
         other_name = first_user.setdefault(network.parent, name)
         other = scenario.networks[other_name]
         # ipvlan rejects any second network (createNetwork in drivers/ipvlan/ipvlan_network.go),

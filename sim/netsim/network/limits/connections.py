@@ -22,10 +22,10 @@ from netsim.network.linux.sysctl import (
 )
 from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model
 from netsim.network.path.reachability import UnreachableError, resolve_target
-from netsim.scenario.call_graph import RequestFanOut, resolve_endpoint
+from netsim.scenario.call_graph import RequestFanOut, resolve_target_to_endpoint
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.load import WorkloadSpec
-from netsim.scenario.schema.work import NODE_SEPARATOR, CallSpec, ConnectionPolicy
+from netsim.scenario.schema.work import TARGET_NODE_SEPARATOR, CallSpec, ConnectionPolicy
 
 #: Ports that the kernel can choose when it translates a source port of 1024 or above
 #: (nf_nat_l4proto_unique_tuple in nf_nat_core.c).
@@ -125,8 +125,8 @@ def find_service_behind_routing_mesh(model: Model, source: str, destination: str
     """Return the service that a connection reaches through the routing mesh, if it uses it."""
     if source != OUTSIDE_ENDPOINT:
         return None
-    endpoint = resolve_endpoint(model.scenario, destination)
-    port_text = destination.partition(":")[2].partition(NODE_SEPARATOR)[0]
+    endpoint = resolve_target_to_endpoint(model.scenario, destination)
+    port_text = destination.partition(":")[2].partition(TARGET_NODE_SEPARATOR)[0]
     is_published = any(
         port.mode == "ingress" and port_text in ("", str(port.published))
         for port in model.ports_of(endpoint)
@@ -312,7 +312,7 @@ def check_ipvs_idle_timeout(model: Model) -> Iterator[Limit]:
                 idle_s = min(idle_s, connection.idle / PS_PER_S)
             yield make_limit(
                 "ipvs-idle",
-                f"{load.from_} -> {resolve_endpoint(model.scenario, load.to, load.from_)}",
+                f"{load.from_} -> {resolve_target_to_endpoint(model.scenario, load.to, load.from_)}",
                 round(idle_s, 1),
                 timeout_s,
                 ("load", name),

@@ -16,7 +16,7 @@ from netsim.network.linux.sysctl import rejects_late_packets
 from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model
 from netsim.network.path.dns import load_dns_constants, plan_dns_lookup
 from netsim.network.path.reachability import resolve_target
-from netsim.scenario.call_graph import format_target
+from netsim.scenario.call_graph import format_target_for_display
 
 #: A response of this size has enough packets that some are likely to arrive late.
 LARGE_RESPONSE_BYTES = 1_000_000
@@ -64,7 +64,10 @@ def check_udp_sent_before_tasks_start(model: Model) -> Iterator[Limit]:
     for name, load in model.scenario.load.items():
         service = find_service_behind_routing_mesh(model, load.from_, load.to)
         if load.datagram is not None and service is not None and not model.services[service]:
-            port = format_target(load.to).partition(":")[2] or model.ports_of(service)[0].published
+            port = (
+                format_target_for_display(load.to).partition(":")[2]
+                or model.ports_of(service)[0].published
+            )
             yield make_limit(
                 "udp-before-service",
                 f"{name} -> {service}",

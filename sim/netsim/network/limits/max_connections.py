@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from netsim.core.messages import message
 from netsim.network.limits.base import Limit, endpoint_key_path, limit_rule, make_limit
 from netsim.network.model.entities import Model
-from netsim.scenario.call_graph import iter_calls, resolve_endpoint
+from netsim.scenario.call_graph import iter_calls, resolve_target_to_endpoint
 from netsim.scenario.schema.services import ContainerSpec, ServiceSpec
 from netsim.scenario.software_presets import find_preset_for_image, load_preset
 
@@ -42,7 +42,7 @@ def check_max_connections(model: Model) -> Iterator[Limit]:
             calls = [
                 call
                 for _, call in iter_calls(caller)
-                if resolve_endpoint(scenario, call.to) == server
+                if resolve_target_to_endpoint(scenario, call.to) == server
             ]
             if calls:
                 pools = [

@@ -16,7 +16,7 @@ from netsim.network.limits.connections import (
 )
 from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model
 from netsim.network.path.builder import ETHERNET_OVERHEAD_BYTES, TCP_IP_HEADER_BYTES
-from netsim.scenario.call_graph import RequestFanOut, resolve_endpoint
+from netsim.scenario.call_graph import RequestFanOut, resolve_target_to_endpoint
 
 BPS_PER_MBPS = 1e6
 #: Header and payload sizes of a full overlay packet at an MTU of 1500. ACKs and retransmissions
@@ -60,12 +60,16 @@ def _iter_request_traffic(
         if find_service_behind_routing_mesh(model, load.from_, load.to):
             yield clients, ingress, rate, load.sizes
             clients = ingress
-        servers = _traffic_fraction_by_node(model, resolve_endpoint(scenario, load.to, load.from_))
+        servers = _traffic_fraction_by_node(
+            model, resolve_target_to_endpoint(scenario, load.to, load.from_)
+        )
         yield clients, servers, rate, load.sizes
         for made in RequestFanOut(scenario, load.to, load.from_, load.route).list_calls():
             yield (
                 _traffic_fraction_by_node(model, made.caller),
-                _traffic_fraction_by_node(model, resolve_endpoint(scenario, made.call.to)),
+                _traffic_fraction_by_node(
+                    model, resolve_target_to_endpoint(scenario, made.call.to)
+                ),
                 rate * made.expected_count,
                 (made.call.request_size, made.call.response_size),
             )

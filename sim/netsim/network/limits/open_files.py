@@ -16,9 +16,9 @@ from netsim.network.limits.base import (
 )
 from netsim.network.limits.connections import estimate_connection_demands
 from netsim.network.model.entities import Model
-from netsim.scenario.call_graph import get_endpoint_spec, resolve_endpoint
-from netsim.scenario.engine_versions import get_engine_value
-from netsim.scenario.images import raised_open_files
+from netsim.scenario.call_graph import get_endpoint_spec, resolve_target_to_endpoint
+from netsim.scenario.engine_versions import get_engine_behavior_value
+from netsim.scenario.images import get_image_open_file_limit
 
 
 def open_connections_per_task(model: Model) -> dict[str, float]:
@@ -32,7 +32,7 @@ def open_connections_per_task(model: Model) -> dict[str, float]:
     """
     counts: dict[str, float] = defaultdict(float)
     for demand in estimate_connection_demands(model):
-        server = resolve_endpoint(model.scenario, demand.destination, demand.source)
+        server = resolve_target_to_endpoint(model.scenario, demand.destination, demand.source)
         spec, tasks = get_endpoint_spec(model.scenario, server), len(model.tasks_of(server))
         if spec is not None and tasks:
             request_s = (spec.work.cpu.mean + spec.work.io_wait.mean) / PS_PER_S
@@ -55,8 +55,10 @@ def open_file_limit(model: Model, endpoint: str, engine_versions: Iterable[str])
         set for itself. 0 if neither is known.
     """
     spec = get_endpoint_spec(model.scenario, endpoint)
-    raised = (raised_open_files(spec.image.name) if spec is not None else None) or 0
-    defaults = (int(get_engine_value("open_files", version)) for version in engine_versions)
+    raised = (get_image_open_file_limit(spec.image.name) if spec is not None else None) or 0
+    defaults = (
+        int(get_engine_behavior_value("open_files", version)) for version in engine_versions
+    )
     return max(raised, min(defaults, default=0))
 
 

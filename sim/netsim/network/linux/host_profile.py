@@ -27,7 +27,7 @@ from netsim.scenario.problems import (
     ScenarioError,
     describe_mismatch,
     format_yaml_value,
-    suggest,
+    suggest_valid_names,
 )
 from netsim.scenario.yaml_tree import YamlNode, parse_yaml, read_text
 
@@ -136,7 +136,7 @@ def load_profile(name: str, base_dir: str | os.PathLike[str] = ".") -> HostProfi
         return _load_built_in_profile(name)
     path = os.path.join(os.fspath(base_dir), name)
     if not name.endswith((".yaml", ".yml")) and "/" not in name and not os.path.exists(path):
-        help = suggest(name, BUILT_IN_PROFILES, "profiles")
+        help = suggest_valid_names(name, BUILT_IN_PROFILES, "profiles")
         problem = "it is not a built-in profile (stock, tuned or lab) or a YAML file"
         raise ScenarioError([Problem(path, 0, 0, "UNKNOWN_PROFILE", "", problem, help)])
     return _parse_profile(read_text(path), path)
@@ -202,7 +202,7 @@ class _ProfileParser:
         for key in value:
             if key not in valid_keys:
                 problem = f'unknown key "{format_yaml_value(key)}"'
-                help = suggest(key, valid_keys, "keys")
+                help = suggest_valid_names(key, valid_keys, "keys")
                 self.report((*path, key), "UNKNOWN_KEY", problem, help, of_key=True)
         return True
 
@@ -218,7 +218,10 @@ class _ProfileParser:
         elif base_name not in (None, "zero"):
             problem = f'unknown base profile "{format_yaml_value(base_name)}"'
             self.report(
-                ("base",), "BAD_VALUE", problem, suggest(base_name, INHERITABLE_PROFILE_NAMES)
+                ("base",),
+                "BAD_VALUE",
+                problem,
+                suggest_valid_names(base_name, INHERITABLE_PROFILE_NAMES),
             )
         stages = dict(base.stages)
         given = data.get("stages", {})

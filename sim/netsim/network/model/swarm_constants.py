@@ -7,7 +7,7 @@ from functools import cache
 
 from netsim.core.data_files import extract_values, load_data_table
 from netsim.core.time_units import PS_PER_S
-from netsim.scenario.engine_versions import get_engine_value
+from netsim.scenario.engine_versions import get_engine_behavior_value
 
 
 @dataclass(frozen=True, slots=True)
@@ -142,11 +142,13 @@ class DockerdBehavior:
 def get_dockerd_behavior(engine_version: str) -> DockerdBehavior:
     """Return the behavior of a Docker Engine version, such as "27.3"."""
     work = [
-        round(get_engine_value(f"{name}_work_s", engine_version) * PS_PER_S)
+        round(get_engine_behavior_value(f"{name}_work_s", engine_version) * PS_PER_S)
         for name in ("start", "network", "service")
     ]
     flags = ("start_interval", "remembers_failed", "cuts_at_stop")
-    return DockerdBehavior(*work, *(bool(get_engine_value(name, engine_version)) for name in flags))
+    return DockerdBehavior(
+        *work, *(bool(get_engine_behavior_value(name, engine_version)) for name in flags)
+    )
 
 
 @cache

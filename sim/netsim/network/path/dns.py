@@ -15,8 +15,8 @@ from typing import NamedTuple
 from netsim.core.data_files import extract_values, load_data_table
 from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model, Task
 from netsim.network.path.reachability import Reachability
-from netsim.scenario.engine_versions import get_engine_value
-from netsim.scenario.schema.work import NODE_SEPARATOR
+from netsim.scenario.engine_versions import get_engine_behavior_value
+from netsim.scenario.schema.work import TARGET_NODE_SEPARATOR
 
 #: A record limit that no name reaches.
 UNLIMITED_RECORD_COUNT = 1 << 62
@@ -116,7 +116,7 @@ def plan_dns_lookup(
     if (
         src == OUTSIDE_ENDPOINT
         or name in model.nodes
-        or NODE_SEPARATOR in target
+        or TARGET_NODE_SEPARATOR in target
         or reachability.kind in REACHABILITY_KINDS_WITHOUT_DNS
     ):
         return None
@@ -155,7 +155,8 @@ def _unknown_name_delay_ps(model: Model, source: Task) -> int:
     if source.gateway_network is not None:
         return model.outside.rtt
     silent = (
-        get_engine_value("unknown_name", model.scenario.release(source.node.group)) == "silence"
+        get_engine_behavior_value("unknown_name", model.scenario.release(source.node.group))
+        == "silence"
     )
     return load_dns_constants().tries * load_dns_constants().retry_ps if silent else 0
 

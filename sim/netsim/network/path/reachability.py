@@ -17,7 +17,7 @@ from netsim.network.model.entities import (
 from netsim.scenario.call_graph import find_port_owner
 from netsim.scenario.problems import find_closest_name
 from netsim.scenario.schema.attachments import get_gateway_priority
-from netsim.scenario.schema.work import LOCALHOST, NODE_SEPARATOR, TASKS_PREFIX
+from netsim.scenario.schema.work import LOCALHOST, TARGET_NODE_SEPARATOR, TASKS_DNS_PREFIX
 
 #: The network of processes that run directly on a node.
 HOST_NETWORK_NAME = "host"
@@ -61,7 +61,7 @@ class Reachability:
 
 def strip_tasks_prefix(model: Model, name: str) -> str:
     """Return the service that `tasks.NAME` refers to. Other names are returned unchanged."""
-    short = name.removeprefix(TASKS_PREFIX)
+    short = name.removeprefix(TASKS_DNS_PREFIX)
     return short if name not in model.services and short in model.services else name
 
 
@@ -92,7 +92,7 @@ def _resolve_reachability(
     model: Model, src: str, target: str, requested_network: str | None
 ) -> Reachability:
     name, _, port = target.partition(":")
-    port, _, node = port.partition(NODE_SEPARATOR)
+    port, _, node = port.partition(TARGET_NODE_SEPARATOR)
     if port and name in model.nodes:
         endpoint = find_port_owner(model.scenario, target)
         if endpoint is None:

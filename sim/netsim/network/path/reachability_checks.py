@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from netsim.network.model.entities import Model, Task
 from netsim.network.model.problems import ModelProblems
 from netsim.network.path.reachability import UnreachableError, resolve_target
-from netsim.scenario.call_graph import format_target, iter_calls
+from netsim.scenario.call_graph import format_target_for_display, iter_calls
 from netsim.scenario.problems import PathTuple
 
 
@@ -18,7 +18,7 @@ def check_reachability(model: Model, problems: ModelProblems) -> None:
             try:
                 resolve_target(model, name, target)
             except UnreachableError as error:
-                problem = f"{source} cannot reach {format_target(target)}"
+                problem = f"{source} cannot reach {format_target_for_display(target)}"
                 problems.report(path, "NO_WAY", problem, str(error))
                 break
 

@@ -18,14 +18,14 @@ from netsim.report.presentation.verdict import describe_measurement
 from netsim.results.result import ResultData
 from netsim.scenario.findings import Severity
 
-RULE_DESCRIPTIONS = {
+ANNOTATION_RULE_DESCRIPTIONS = {
     "threshold-failed": "The entire 95% confidence interval violates the threshold.",
     "threshold-inconclusive": "The runs cannot decide whether the threshold is met.",
     "bottleneck": "The busiest of the resources that can limit the load.",
     "stack-file": "A problem in a stack file.",
 }
 # SARIF reads this as the start of an embedded link (SARIF 2.1.0, section 3.11.6).
-_LINK_START = re.compile(r"\[(?=[^\]]*\]\()")
+_SARIF_LINK_START_PATTERN = re.compile(r"\[(?=[^\]]*\]\()")
 
 
 class SourceAnnotation(NamedTuple):
@@ -98,14 +98,14 @@ def format_github_command(
         "title": title,
     }
     pairs = (
-        f"{key}={_escape_data(str(value)).replace(':', '%3A').replace(',', '%2C')}"
+        f"{key}={_escape_github_command_text(str(value)).replace(':', '%3A').replace(',', '%2C')}"
         for key, value in properties.items()
         if value
     )
-    return f"::{command} {','.join(pairs)}::{_escape_data(text)}"
+    return f"::{command} {','.join(pairs)}::{_escape_github_command_text(text)}"
 
 
-def _escape_data(text: str) -> str:
+def _escape_github_command_text(text: str) -> str:
     return text.replace("%", "%25").replace("\r", "%0D").replace("\n", "%0A")
 
 
@@ -121,7 +121,8 @@ def to_relative_path(file: str) -> str:
 def render_sarif(result: ResultData) -> str:
     """Return a result's annotations as a SARIF 2.1.0 log, which code scanning views can show."""
     rules = [
-        {"id": rule, "shortDescription": {"text": text}} for rule, text in RULE_DESCRIPTIONS.items()
+        {"id": rule, "shortDescription": {"text": text}}
+        for rule, text in ANNOTATION_RULE_DESCRIPTIONS.items()
     ]
     driver = {"name": "netsim", "version": result.manifest.versions["netsim"], "rules": rules}
     results = [_to_sarif_result(annotation) for annotation in _list_annotations(result)]
@@ -138,9 +139,9 @@ def render_sarif(result: ResultData) -> str:
 def _to_sarif_result(annotation: SourceAnnotation) -> dict[str, Any]:
     entry: dict[str, Any] = {
         "ruleId": annotation.rule,
-        "ruleIndex": list(RULE_DESCRIPTIONS).index(annotation.rule),
+        "ruleIndex": list(ANNOTATION_RULE_DESCRIPTIONS).index(annotation.rule),
         "level": annotation.severity,
-        "message": {"text": _LINK_START.sub(r"\\[", annotation.text)},
+        "message": {"text": _SARIF_LINK_START_PATTERN.sub(r"\\[", annotation.text)},
     }
     if annotation.file is not None:
         path = to_relative_path(annotation.file)

@@ -11,7 +11,9 @@ from netsim.report.hostnames import with_hostnames
 from netsim.report.presentation.verdict import describe_measurement
 from netsim.results.result import ResultData
 
-_INVALID_IN_XML = re.compile("[^\t\n\r\x20-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
+_INVALID_XML_CHARACTER_PATTERN = re.compile(
+    "[^\t\n\r\x20-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]"
+)
 
 
 def render_junit(result: ResultData) -> str:
@@ -45,5 +47,7 @@ def render_junit(result: ResultData) -> str:
         elif threshold.status == "inconclusive":
             ElementTree.SubElement(case, "skipped", message=f"inconclusive: {measured}")
     ElementTree.indent(suite)
-    text = _INVALID_IN_XML.sub("\ufffd", ElementTree.tostring(suite, encoding="unicode"))
+    text = _INVALID_XML_CHARACTER_PATTERN.sub(
+        "\ufffd", ElementTree.tostring(suite, encoding="unicode")
+    )
     return f'<?xml version="1.0" encoding="UTF-8"?>\n{text}\n'

@@ -31,7 +31,7 @@ _GRID_COLOR = "rgba(133,144,163,0.2)"
 #: The d3 number format and the tick suffix of each unit of `format_quantity`.
 _TICK_FORMATS = {"s": (".3~s", "s"), "share": (".3~%", ""), "bit/s": (".3~s", "bit/s")}
 #: An axis is logarithmic if its largest value is more than this many times its smallest.
-_MAX_LINEAR_RATIO = 40
+_MAX_VALUE_RATIO_FOR_LINEAR_AXIS = 40
 #: Longer labels leave too little room for the bars on a phone.
 _MAX_LABEL_LENGTH = 34
 
@@ -95,7 +95,7 @@ def build_axis(unit: str, title: str = "", values: Iterable[float | None] = ()) 
         "ticksuffix": suffix,
     }
     positive = [value for value in values if value and value > 0]
-    if not positive or max(positive) <= _MAX_LINEAR_RATIO * min(positive):
+    if not positive or max(positive) <= _MAX_VALUE_RATIO_FOR_LINEAR_AXIS * min(positive):
         return axis | {"rangemode": "tozero"}
     exponents = range(
         math.floor(math.log10(min(positive))), math.ceil(math.log10(max(positive))) + 1

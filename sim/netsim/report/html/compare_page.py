@@ -7,29 +7,29 @@ from typing import TYPE_CHECKING
 from netsim.analysis.compare.result import ComparisonData, MetricChange
 from netsim.core.formatting import format_change, format_quantity
 from netsim.report.html import charts
-from netsim.report.html.network_layers import sum_by_component
+from netsim.report.html.network_layers import sum_latency_by_component
 from netsim.report.html.page import render_page
-from netsim.report.html.run_charts import build_latency_distribution, select_workloads
+from netsim.report.html.run_charts import build_latency_distribution, select_workloads_to_chart
 from netsim.report.text import compare as wording
 
 if TYPE_CHECKING:
     from plotly.graph_objects import Figure
 
-_MAX_TILES = 4
-_MAX_BARS = 12
+_MAX_STAT_TILES = 4
+_MAX_CHART_BARS = 12
 _VERDICT_COLORS = {"worse": charts.RED, "better": charts.GREEN, "changed": charts.BLUE}
-_VERDICT_STATUSES = {"worse": "fail", "better": "pass"}
+_TILE_STATUS_BY_VERDICT = {"worse": "fail", "better": "pass"}
 
 
 def render_comparison(comparison: ComparisonData) -> str:
     """Return the report of a comparison as a self-contained HTML document."""
     before, after = comparison.results
     figures = {"changes": _build_change_chart(comparison)}
-    for name, workload in select_workloads(before).items():
+    for name, workload in select_workloads_to_chart(before).items():
         if name in after.workload_metrics:
             sides = {"Before": workload, "After": after.workload_metrics[name]}
             components_s = {
-                label: sum_by_component(side.attribution.get("p99", {}))
+                label: sum_latency_by_component(side.attribution.get("p99", {}))
                 for label, side in sides.items()
             }
             figures[f"Latency distribution of {name}"] = build_latency_distribution(sides)
@@ -42,7 +42,7 @@ def render_comparison(comparison: ComparisonData) -> str:
         figures,
         comparison=comparison,
         wording=wording,
-        tiles=[_build_tile(change) for change in judged[:_MAX_TILES]],
+        tiles=[_build_tile(change) for change in judged[:_MAX_STAT_TILES]],
     )
 
 
@@ -50,7 +50,7 @@ def _build_tile(change: MetricChange) -> tuple[str, str, str, str]:
     detail = f"Before: {format_quantity(change.a, change.unit)}"
     if change.relative.value:
         detail += f" ({format_change(change.relative.value)})"
-    status = _VERDICT_STATUSES.get(change.verdict, "")
+    status = _TILE_STATUS_BY_VERDICT.get(change.verdict, "")
     return wording.label_metric(change), format_quantity(change.b, change.unit), detail, status
 
 
@@ -59,7 +59,7 @@ def _build_change_chart(comparison: ComparisonData) -> Figure:
         change
         for change in comparison.differences
         if change.is_judged and change.verdict != "same" and change.relative.value
-    ][:_MAX_BARS]
+    ][:_MAX_CHART_BARS]
     return charts.build_deviation_chart(
         {wording.label_metric(change): change.relative for change in changes},
         [_VERDICT_COLORS.get(change.verdict, charts.GRAY) for change in changes],

@@ -28,7 +28,7 @@ class PathHop(NamedTuple):
 
 
 #: The layer of each stage, by the part of the stage's name before the first dot.
-_LAYERS = {
+_LAYER_BY_STAGE_PREFIX = {
     prefix: layer
     for layer, prefixes in {
         NetworkLayer("NIC", BLUE): "nic irq lro rps gso vhost queue:nic_tx queue:nic_rx",
@@ -52,7 +52,7 @@ _LAYERS = {
     for prefix in prefixes.split()
 }
 #: The parts of a request's latency that are not spent in the cluster's network.
-_OTHER_COMPONENTS = {
+_NON_NETWORK_LATENCY_COMPONENTS = {
     "app.work": "Application CPU time",
     "app.wait": "Application I/O wait",
     "outside": "Client network",
@@ -64,7 +64,7 @@ _OTHER_COMPONENTS = {
     "queue:other": "Other waiting",
     "other": "Other",
 }
-LAYER_COLORS = dict(_LAYERS.values())
+LAYER_COLORS = dict(_LAYER_BY_STAGE_PREFIX.values())
 
 
 def find_layer(stage: str) -> NetworkLayer:
@@ -72,23 +72,25 @@ def find_layer(stage: str) -> NetworkLayer:
 
     A stage that a plug-in defines gets a layer of its own.
     """
-    return _LAYERS.get(stage.partition(".")[0], NetworkLayer(_OTHER_COMPONENTS.get(stage, stage)))
+    return _LAYER_BY_STAGE_PREFIX.get(
+        stage.partition(".")[0], NetworkLayer(_NON_NETWORK_LATENCY_COMPONENTS.get(stage, stage))
+    )
 
 
-def sum_by_component(seconds_by_stage: Mapping[str, Estimate]) -> dict[str, float]:
+def sum_latency_by_component(seconds_by_stage: Mapping[str, Estimate]) -> dict[str, float]:
     """Return the seconds in the application, in queues and in the network, largest first."""
     return _sum_by_label(
-        (_OTHER_COMPONENTS.get(stage, "Swarm network"), seconds)
+        (_NON_NETWORK_LATENCY_COMPONENTS.get(stage, "Swarm network"), seconds)
         for stage, seconds in seconds_by_stage.items()
     )
 
 
-def sum_by_layer(seconds_by_stage: Mapping[str, Estimate]) -> dict[str, float]:
+def sum_latency_by_network_layer(seconds_by_stage: Mapping[str, Estimate]) -> dict[str, float]:
     """Return the seconds in each layer of the cluster's network, largest first."""
     return _sum_by_label(
         (find_layer(stage).label, seconds)
         for stage, seconds in seconds_by_stage.items()
-        if stage not in _OTHER_COMPONENTS
+        if stage not in _NON_NETWORK_LATENCY_COMPONENTS
     )
 
 

@@ -22,7 +22,7 @@ from netsim.results.versions import get_versions
 if TYPE_CHECKING:
     from plotly.graph_objects import Figure
 
-_CSV_DIGITS = 6
+_CSV_SIGNIFICANT_DIGITS = 6
 
 
 def render_page(template: str, charts: Mapping[str, Figure], **context: object) -> str:
@@ -53,7 +53,7 @@ def load_template(name: str) -> jinja2.Template:
 
 def encode_csv_uri(rows: Iterable[Sequence[object]], columns: Sequence[str]) -> str:
     """Return a table as a `data:` URI, so that a page can offer it as a CSV download."""
-    text = format_csv(columns, rows, _CSV_DIGITS)
+    text = format_csv(columns, rows, _CSV_SIGNIFICANT_DIGITS)
     return f"data:text/csv;base64,{base64.b64encode(text.encode()).decode()}"
 
 
@@ -71,7 +71,7 @@ def _create_environment() -> jinja2.Environment:
         bytecode_cache=jinja2.FileSystemBytecodeCache(folder) if folder else None,
     )
     environment.filters.update(
-        messages.FILTERS,
+        messages.TEMPLATE_FILTERS,
         message=messages.render,
         resource_label=format_resource_label,
         utilization=format_utilization,

@@ -12,11 +12,15 @@ from typing import TYPE_CHECKING
 from netsim.core.formatting import format_duration, format_rps
 from netsim.report.hostnames import with_hostnames
 from netsim.report.html import charts
-from netsim.report.html.network_layers import LAYER_COLORS, sum_by_component, sum_by_layer
+from netsim.report.html.network_layers import (
+    LAYER_COLORS,
+    sum_latency_by_component,
+    sum_latency_by_network_layer,
+)
 from netsim.report.html.tiles import find_threshold, rank_workloads
 from netsim.report.html.utilization import list_busiest_resources
-from netsim.report.presentation.capacity import count_capacity_digits
-from netsim.report.text.run_sections import MILESTONES
+from netsim.report.presentation.capacity import choose_max_load_significant_digits
+from netsim.report.text.run_sections import RECOVERY_MILESTONE_LABELS
 from netsim.results.result import ResultData
 from netsim.results.schema.summary import Summary
 from netsim.results.schema.workloads import WorkloadMetrics
@@ -25,7 +29,7 @@ if TYPE_CHECKING:
     from plotly.graph_objects import Figure
 
 #: More series than this are hard to distinguish in one chart.
-MAX_SERIES = 4
+MAX_SERIES_PER_CHART = 4
 MAX_EVENT_MARKERS = 12
 
 _ERROR_LABELS = {
@@ -53,9 +57,9 @@ def get_error_label(error: str) -> str:
     return _ERROR_LABELS.get(error, error)
 
 
-def select_workloads(result: ResultData) -> dict[str, WorkloadMetrics]:
+def select_workloads_to_chart(result: ResultData) -> dict[str, WorkloadMetrics]:
     """Return the most important workloads by name, as many as one chart can show."""
-    return dict(list(rank_workloads(result).items())[:MAX_SERIES])
+    return dict(list(rank_workloads(result).items())[:MAX_SERIES_PER_CHART])
 
 
 def build_load_curve(result: ResultData) -> Figure:
@@ -100,7 +104,7 @@ def _mark_current_and_max_load(figure: Figure, summary: Summary, highest_rps: fl
         label = "Assumed" if summary.is_load_assumed else "Current"
         markers.append((summary.load_rps, f"{label}\n{format_rps(summary.load_rps)}", charts.GRAY))
     if summary.capacity and (maximum := summary.capacity.rps).value:
-        label = f"Max\n{format_rps(maximum.value, count_capacity_digits(summary))}"
+        label = f"Max\n{format_rps(maximum.value, choose_max_load_significant_digits(summary))}"
         markers.append((maximum.value, label, charts.ORANGE))
         if maximum.low and maximum.high:
             charts.shade_interval(figure, maximum.low, maximum.high, charts.ORANGE)
@@ -115,13 +119,13 @@ def _mark_current_and_max_load(figure: Figure, summary: Summary, highest_rps: fl
         charts.add_marker_line(figure, load_rps, label, color, anchor)
 
 
-def build_request_rates(result: ResultData) -> Figure:
+def build_request_rate_chart(result: ResultData) -> Figure:
     """Plot the successful and failed requests per second of all workloads over time."""
     rates = [(row.t_s, row.completed_per_s, row.failed_per_s) for row in result.series]
     return _add_request_rates(_create_time_figure(result, "/s", "req/s"), rates)
 
 
-def build_node_failure_rates(result: ResultData) -> Figure:
+def build_node_failure_chart(result: ResultData) -> Figure:
     """Plot the successful and failed requests per second around the simulated node failure."""
     figure = charts.create_figure(
         xaxis=charts.build_axis("s", "Time"),
@@ -143,8 +147,8 @@ def _add_request_rates(figure: Figure, rates: list[tuple[float, float, float]]) 
     """Add stacked areas for rows of (time, successful req/s, failed req/s)."""
     successful = _sum_by_time((t_s, completed_per_s) for t_s, completed_per_s, _ in rates)
     failed = _sum_by_time((t_s, failed_per_s) for t_s, _, failed_per_s in rates)
-    _add_area(figure, "Failed", failed, charts.RED)
-    _add_area(figure, "Successful", successful, charts.GREEN)
+    _add_stacked_area(figure, "Failed", failed, charts.RED)
+    _add_stacked_area(figure, "Successful", successful, charts.GREEN)
     return figure
 
 
@@ -155,7 +159,9 @@ def _sum_by_time(rates: Iterable[tuple[float, float]]) -> dict[float, float]:
     return totals
 
 
-def _add_area(figure: Figure, name: str, rate_by_time: Mapping[float, float], color: str) -> None:
+def _add_stacked_area(
+    figure: Figure, name: str, rate_by_time: Mapping[float, float], color: str
+) -> None:
     if any(rate_by_time.values()):
         figure.add_scatter(
             name=charts.escape_label(name),
@@ -167,7 +173,7 @@ def _add_area(figure: Figure, name: str, rate_by_time: Mapping[float, float], co
         )
 
 
-def build_error_rates(result: ResultData) -> Figure:
+def build_error_rate_chart(result: ResultData) -> Figure:
     """Plot the failed requests per second of all workloads over time, by error."""
     rates_by_error: dict[str, list[tuple[float, float]]] = defaultdict(list)
     for workload in result.workload_metrics.values():
@@ -179,7 +185,7 @@ def build_error_rates(result: ResultData) -> Figure:
             ]
     figure = _create_time_figure(result, "/s", "req/s")
     for (error, rates), color in zip(rates_by_error.items(), cycle(_ERROR_COLORS)):
-        _add_area(figure, get_error_label(error), _sum_by_time(rates), color)
+        _add_stacked_area(figure, get_error_label(error), _sum_by_time(rates), color)
     return figure
 
 
@@ -187,7 +193,7 @@ def build_latency_over_time(result: ResultData) -> Figure:
     """Plot the latency of the requests that started in each time slice."""
     latencies_s = [value for row in result.series for value in (row.p50_s, row.p99_s)]
     figure = _create_time_figure(result, "s", values=latencies_s)
-    for name, color in zip(select_workloads(result), charts.SERIES_COLORS, strict=False):
+    for name, color in zip(select_workloads_to_chart(result), charts.SERIES_COLORS, strict=False):
         rows = [row for row in result.series if row.workload == name]
         for percentile, values_s, dash in (
             ("p99", [row.p99_s for row in rows], "solid"),
@@ -224,11 +230,13 @@ def _create_time_figure(
     return figure
 
 
-def build_recovery_times(result: ResultData) -> Figure:
+def build_recovery_time_chart(result: ResultData) -> Figure:
     """Plot the time from each fault or operation to each step of the recovery."""
     series = {}
-    for number, event in enumerate(result.failovers[:MAX_SERIES], 1):
-        delays = ((label, getattr(event, field)) for field, label in MILESTONES.items())
+    for number, event in enumerate(result.failovers[:MAX_SERIES_PER_CHART], 1):
+        delays = (
+            (label, getattr(event, field)) for field, label in RECOVERY_MILESTONE_LABELS.items()
+        )
         reached = sorted((delay.value, label) for label, delay in delays if delay and delay.value)
         series[f"#{number} {event.fault}"] = {label: delay_s for delay_s, label in reached}
     return charts.build_bar_chart(series, "s")
@@ -236,14 +244,16 @@ def build_recovery_times(result: ResultData) -> Figure:
 
 def build_latency_breakdown(workload: WorkloadMetrics) -> Figure:
     """Plot a waterfall of the components of a workload's latency percentiles."""
-    series = {name: sum_by_component(stages) for name, stages in workload.attribution.items()}
+    series = {
+        name: sum_latency_by_component(stages) for name, stages in workload.attribution.items()
+    }
     figure = charts.build_bar_chart(series, "s", is_waterfall=True)
     return figure.update_layout(colorway=(charts.TEAL, charts.BLUE))
 
 
 def build_network_breakdown(workload: WorkloadMetrics) -> Figure:
     """Plot the time that a workload's median request spends in each network layer."""
-    layers_s = sum_by_layer(workload.attribution.get("p50", {}))
+    layers_s = sum_latency_by_network_layer(workload.attribution.get("p50", {}))
     colors = [LAYER_COLORS.get(label, charts.GRAY) for label in layers_s]
     return charts.build_bar_chart({"p50": layers_s}, "s").update_traces(marker_color=colors)
 
@@ -270,7 +280,7 @@ def build_latency_distribution(workloads: Mapping[str, WorkloadMetrics]) -> Figu
     return figure
 
 
-def build_resource_utilization(result: ResultData) -> Figure:
+def build_resource_utilization_chart(result: ResultData) -> Figure:
     """Plot the utilization of the busiest resources."""
     return charts.build_bar_chart({"Utilization": list_busiest_resources(result)}, "share")
 
@@ -309,15 +319,15 @@ def _build_for_main_workload(
 #: The figures that `Result.figure` offers, by name.
 FIGURE_BUILDERS: dict[str, Callable[[ResultData], Figure]] = {
     "curve": build_load_curve,
-    "throughput": build_request_rates,
-    "errors": build_error_rates,
+    "throughput": build_request_rate_chart,
+    "errors": build_error_rate_chart,
     "latency": build_latency_over_time,
-    "failover": build_recovery_times,
-    "node_failure": build_node_failure_rates,
+    "failover": build_recovery_time_chart,
+    "node_failure": build_node_failure_chart,
     "attribution": partial(_build_for_main_workload, build_latency_breakdown),
     "network": partial(_build_for_main_workload, build_network_breakdown),
-    "distribution": lambda result: build_latency_distribution(select_workloads(result)),
-    "resources": build_resource_utilization,
+    "distribution": lambda result: build_latency_distribution(select_workloads_to_chart(result)),
+    "resources": build_resource_utilization_chart,
     "heatmap": build_node_heatmap,
 }
 

@@ -19,8 +19,8 @@ if TYPE_CHECKING:
     from plotly.graph_objects import Figure
 
 #: The load counts as varying if one part of the run has this many times the requests of another.
-_VARYING_LOAD_RATIO = 1.5
-_LOAD_PARTS = 5
+_MIN_RATIO_FOR_VARYING_LOAD = 1.5
+_LOAD_VARIATION_PERIOD_COUNT = 5
 
 
 def render_run(result: ResultData) -> str:
@@ -44,7 +44,7 @@ def render_run(result: ResultData) -> str:
         result=result,
         view=view,
         tiles=list(list_run_tiles(result, view)),
-        charted_workloads=list(run_charts.select_workloads(result)),
+        charted_workloads=list(run_charts.select_workloads_to_chart(result)),
         services=utilization.list_services(result),
         service_map=lay_out_service_map(result.setup),
         service_tables=list(list_service_tables(result)),
@@ -62,7 +62,7 @@ def _build_figures(result: ResultData) -> Iterator[tuple[str, Figure]]:
         names += ["throughput", "errors", "latency"]
     for name in names:
         yield name, run_charts.FIGURE_BUILDERS[name](result)
-    for name, workload in run_charts.select_workloads(result).items():
+    for name, workload in run_charts.select_workloads_to_chart(result).items():
         if workload.speed_bps is None:  # A bulk transfer spends all its time in the network.
             yield f"attribution/{name}", run_charts.build_latency_breakdown(workload)
         yield f"network/{name}", run_charts.build_network_breakdown(workload)
@@ -76,8 +76,8 @@ def has_changes_over_time(result: ResultData) -> bool:
     has_errors = any(workload.failed for workload in result.workload_metrics.values())
     if result.failovers or result.services or is_overloaded or has_errors:
         return True
-    started_by_part = [0.0] * _LOAD_PARTS
+    started_by_part = [0.0] * _LOAD_VARIATION_PERIOD_COUNT
     for row in result.series:
-        part = int(_LOAD_PARTS * row.t_s / result.setup.duration_s)
-        started_by_part[min(part, _LOAD_PARTS - 1)] += row.started_per_s
-    return max(started_by_part) > _VARYING_LOAD_RATIO * min(started_by_part)
+        part = int(_LOAD_VARIATION_PERIOD_COUNT * row.t_s / result.setup.duration_s)
+        started_by_part[min(part, _LOAD_VARIATION_PERIOD_COUNT - 1)] += row.started_per_s
+    return max(started_by_part) > _MIN_RATIO_FOR_VARYING_LOAD * min(started_by_part)

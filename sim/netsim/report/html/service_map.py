@@ -8,7 +8,7 @@ from typing import NamedTuple
 from netsim.results.schema.setup import Setup
 
 
-class MapBox(NamedTuple):
+class ServiceMapBox(NamedTuple):
     """A workload or service on the map. The column and row are in grid cells."""
 
     name: str
@@ -20,14 +20,14 @@ class MapBox(NamedTuple):
 class ServiceMap(NamedTuple):
     """The boxes of the map, the calls as (caller, callee) pairs, and the size of the grid."""
 
-    boxes: list[MapBox]
-    calls: list[tuple[MapBox, MapBox]]
+    boxes: list[ServiceMapBox]
+    calls: list[tuple[ServiceMapBox, ServiceMapBox]]
     column_count: int
     row_count: int
 
 
 #: The identity of a box: its name and whether it is a workload, since the names can coincide.
-_BoxKey = tuple[str, bool]
+_ServiceMapBoxKey = tuple[str, bool]
 
 
 def lay_out_service_map(setup: Setup) -> ServiceMap:
@@ -41,7 +41,7 @@ def lay_out_service_map(setup: Setup) -> ServiceMap:
     columns = _assign_columns(graph)
     row_count = max(map(len, columns.values()), default=0)
     boxes = {
-        key: MapBox(*key, column, row + (row_count - len(keys)) / 2)
+        key: ServiceMapBox(*key, column, row + (row_count - len(keys)) / 2)
         for column, keys in columns.items()
         for row, key in enumerate(keys)
     }
@@ -49,11 +49,13 @@ def lay_out_service_map(setup: Setup) -> ServiceMap:
     return ServiceMap(list(boxes.values()), calls, len(columns), row_count)
 
 
-def _assign_columns(graph: dict[_BoxKey, list[_BoxKey]]) -> dict[int, list[_BoxKey]]:
+def _assign_columns(
+    graph: dict[_ServiceMapBoxKey, list[_ServiceMapBoxKey]],
+) -> dict[int, list[_ServiceMapBoxKey]]:
     """Group the boxes by the longest chain of calls that leads to them, ignoring cycles."""
-    depths: dict[_BoxKey, int] = {}
+    depths: dict[_ServiceMapBoxKey, int] = {}
 
-    def visit(key: _BoxKey, callers: tuple[_BoxKey, ...]) -> None:
+    def visit(key: _ServiceMapBoxKey, callers: tuple[_ServiceMapBoxKey, ...]) -> None:
         if key not in callers and depths.get(key, -1) < len(callers):
             depths[key] = len(callers)
             for callee in graph[key]:

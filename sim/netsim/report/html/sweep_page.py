@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from plotly.graph_objects import Figure
 
 #: Larger heatmaps have no room for a value in each cell.
-_MAX_LABELED_CELLS = 100
+_MAX_LABELED_HEATMAP_CELLS = 100
 
 
 def render_sweep(sweep: SweepData) -> str:
@@ -112,7 +112,7 @@ def _build_pareto_chart(front: summaries.ParetoFront) -> Figure:
 
 def _build_heatmap(heatmap: summaries.SweepHeatmap) -> Figure:
     value_axis = charts.build_axis(summaries.get_metric_unit(heatmap.metric))
-    has_labels = len(heatmap.x_values) * len(heatmap.y_values) <= _MAX_LABELED_CELLS
+    has_labels = len(heatmap.x_values) * len(heatmap.y_values) <= _MAX_LABELED_HEATMAP_CELLS
     figure = charts.create_figure(
         max(260, 60 + 24 * len(heatmap.y_values)),
         xaxis={"type": "category", "title_text": escape_label(heatmap.x_path), "showgrid": False},

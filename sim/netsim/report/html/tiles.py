@@ -16,13 +16,13 @@ from netsim.core.formatting import (
     format_rps,
 )
 from netsim.report.presentation.recommendations import HOURS_PER_MONTH
-from netsim.report.presentation.verdict import NOTABLE_ERROR_RATE
+from netsim.report.presentation.verdict import MIN_ERROR_RATE_IN_VERDICT
 from netsim.report.presentation.view import EventsView, RunView
 from netsim.results.result import ResultData
 from netsim.results.schema.thresholds import ThresholdResult
 from netsim.results.schema.workloads import WorkloadMetrics
 
-_MAX_LOAD_TONES = {"near_capacity": "warning", "overloaded": "bad", "failing": "bad"}
+_TILE_TONE_BY_LOAD_STATUS = {"near_capacity": "warning", "overloaded": "bad", "failing": "bad"}
 
 
 class StatTile(NamedTuple):
@@ -53,7 +53,11 @@ def list_run_tiles(result: ResultData, view: RunView) -> Iterator[StatTile]:
     """Yield the tiles that apply to a result: max load, latency, errors, failures and cost."""
     summary = result.summary
     if view.max_load and summary.capacity:
-        tone = "" if summary.is_load_assumed else _MAX_LOAD_TONES.get(summary.load_status, "")
+        tone = (
+            ""
+            if summary.is_load_assumed
+            else _TILE_TONE_BY_LOAD_STATUS.get(summary.load_status, "")
+        )
         label, value, detail = view.max_load
         yield StatTile(
             label, value, detail.strip("()") if summary.is_load_assumed else detail, tone
@@ -97,7 +101,7 @@ def _list_workload_tiles(result: ResultData, name: str) -> Iterator[StatTile]:
     if workload.failed or result.price_per_h is None:
         detail = "including faults and operations" if result.failovers else "with all nodes up"
         error_rate = workload.error_rate.value
-        tone = "warning" if error_rate and error_rate >= NOTABLE_ERROR_RATE else ""
+        tone = "warning" if error_rate and error_rate >= MIN_ERROR_RATE_IN_VERDICT else ""
         yield build_tile("Error rate", "errors", format_percent(error_rate), detail, tone)
 
 

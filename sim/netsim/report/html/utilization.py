@@ -15,7 +15,7 @@ from netsim.scenario.schema.work import UNLIMITED_WORKERS
 
 MAX_BUSIEST_RESOURCES = 8
 #: Resources with a lower utilization count as idle.
-MIN_UTILIZATION = 0.01
+IDLE_UTILIZATION_THRESHOLD = 0.01
 
 
 class ServiceRow(NamedTuple):
@@ -41,7 +41,9 @@ class NodeUtilizationRow(NamedTuple):
 
 def format_utilization(fraction: float) -> str:
     """Format a utilization as a whole percentage, or as `<1%` if it is nearly idle."""
-    return "<1%" if 0 < fraction < MIN_UTILIZATION else format_percent(round(fraction, 2))
+    return (
+        "<1%" if 0 < fraction < IDLE_UTILIZATION_THRESHOLD else format_percent(round(fraction, 2))
+    )
 
 
 def format_resource_label(name: str) -> str:
@@ -96,7 +98,10 @@ def list_busiest_resources(result: ResultData) -> dict[str, float]:
     """
     utilizations: dict[str, float] = {}
     for name, resource in result.resource_metrics.items():
-        if resource.kind != "cpu" and (value := resource.utilization.value or 0) >= MIN_UTILIZATION:
+        if (
+            resource.kind != "cpu"
+            and (value := resource.utilization.value or 0) >= IDLE_UTILIZATION_THRESHOLD
+        ):
             utilizations.setdefault(format_resource_label(name), value)
     return dict(list(utilizations.items())[:MAX_BUSIEST_RESOURCES])
 
@@ -107,5 +112,5 @@ def list_busy_links(result: ResultData) -> dict[str, ResourceMetrics]:
         name: resource
         for name, resource in result.resource_metrics.items()
         if resource.kind in ("nic_tx", "nic_rx", "switch")
-        and (resource.drops or (resource.utilization.value or 0) >= MIN_UTILIZATION)
+        and (resource.drops or (resource.utilization.value or 0) >= IDLE_UTILIZATION_THRESHOLD)
     }

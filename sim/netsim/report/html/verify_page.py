@@ -9,7 +9,7 @@ from netsim.report.html.page import render_page
 from netsim.report.text import verify as wording
 
 #: Larger errors run off the chart, so that the tolerance stays visible. The table has them all.
-_MAX_SHOWN_ERROR = 1.5
+_MAX_CHARTED_RELATIVE_ERROR = 1.5
 
 
 def render_verification(verification: VerificationData) -> str:
@@ -17,18 +17,18 @@ def render_verification(verification: VerificationData) -> str:
     tolerance = verification.tolerance
     judged = [row for row in verification.rows if row.judged]
     figure = charts.build_deviation_chart(
-        {wording.label_metric(row): _estimate_error(row) for row in judged},
+        {wording.label_metric(row): _estimate_prediction_error(row) for row in judged},
         [charts.RED if row.is_mismatch(tolerance) else charts.GREEN for row in judged],
     )
     charts.shade_interval(figure, -tolerance, tolerance, charts.GREEN)
-    if any(abs(row.error) > _MAX_SHOWN_ERROR for row in judged):
-        figure.update_xaxes(range=[-1, _MAX_SHOWN_ERROR])
+    if any(abs(row.error) > _MAX_CHARTED_RELATIVE_ERROR for row in judged):
+        figure.update_xaxes(range=[-1, _MAX_CHARTED_RELATIVE_ERROR])
     return render_page(
         "verify.html.j2", {"errors": figure}, verification=verification, wording=wording
     )
 
 
-def _estimate_error(row: VerifiedMetric) -> Estimate:
+def _estimate_prediction_error(row: VerifiedMetric) -> Estimate:
     """Return the relative error of a prediction, with its confidence interval if it has one."""
     if row.model_95 is None or not row.measured:
         return Estimate(row.error)

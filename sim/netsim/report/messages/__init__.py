@@ -2,7 +2,7 @@
 
 Each YAML file in this folder maps names to Jinja templates. The template of the code `limit.ports`
 is the entry `ports` in `limit.yaml`. A template can use the message's parameters and the filters
-in `FILTERS`. A parameter that is itself a message arrives as rendered text.
+in `TEMPLATE_FILTERS`. A parameter that is itself a message arrives as rendered text.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from netsim.core.messages import Message, Param
 from netsim.scenario.sanitize import sanitize_strings
 
 #: The formatters that templates can use, as in `{{ timeout_s | duration }}`.
-FILTERS: dict[str, Callable[..., str]] = {
+TEMPLATE_FILTERS: dict[str, Callable[..., str]] = {
     "number": formatting.format_number,
     "duration": formatting.format_duration,
     "bit_rate": formatting.format_bit_rate,
@@ -32,8 +32,8 @@ FILTERS: dict[str, Callable[..., str]] = {
     "listed": formatting.format_list,
 }
 
-ENVIRONMENT = jinja2.Environment(undefined=jinja2.StrictUndefined)
-ENVIRONMENT.filters.update(FILTERS)
+JINJA_ENVIRONMENT = jinja2.Environment(undefined=jinja2.StrictUndefined)
+JINJA_ENVIRONMENT.filters.update(TEMPLATE_FILTERS)
 
 
 def render(message: Message) -> str:
@@ -56,7 +56,7 @@ def _render_param(value: Param) -> object:
 @cache
 def _compile_template(code: str) -> jinja2.Template:
     group, _, name = code.partition(".")
-    return ENVIRONMENT.from_string(load_catalog(group)[name])
+    return JINJA_ENVIRONMENT.from_string(load_catalog(group)[name])
 
 
 @cache

@@ -14,10 +14,10 @@ from netsim.report.presentation.view import AssumptionRow, KeyFigure
 from netsim.results.result import ResultData
 from netsim.results.schema.summary import AssumedInput, Summary
 
-MEASURED_REASONS = ("overload.threshold", "overload.errors")
+MEASURED_OVERLOAD_MESSAGE_CODES = ("overload.threshold", "overload.errors")
 
 
-def count_capacity_digits(summary: Summary) -> int:
+def choose_max_load_significant_digits(summary: Summary) -> int:
     """Return how many significant digits to show for the maximum load.
 
     Fewer digits are shown if the scenario contains assumed values.
@@ -38,7 +38,7 @@ def describe_max_load(result: ResultData) -> KeyFigure | None:
         is_skipped = command is not None and command.advice == "none"
         return KeyFigure("Max load", "not searched", "(--advice none)" if is_skipped else "")
     factor, rps, spread = summary.capacity.factor.value, summary.capacity.rps, summary.range_per_s
-    value = format_max_load(rps, count_capacity_digits(summary))
+    value = format_max_load(rps, choose_max_load_significant_digits(summary))
     if factor is None:
         return KeyFigure("Max load", value, "the search ended without reaching the limit")
     if factor == 0:
@@ -89,10 +89,14 @@ def list_capacity_notes(result: ResultData) -> Iterator[str]:
     summary, capacity = result.summary, result.summary.capacity
     reason = summary.overload_reason
     # Without faults, the tables of thresholds and workloads already show these two reasons.
-    if reason and (result.failovers or reason.code not in MEASURED_REASONS):
+    if reason and (result.failovers or reason.code not in MEASURED_OVERLOAD_MESSAGE_CODES):
         yield f"At the current load, {render(reason)}."
     if capacity is not None:
-        if capacity.factor.value and capacity.limit and capacity.limit.code in MEASURED_REASONS:
+        if (
+            capacity.factor.value
+            and capacity.limit
+            and capacity.limit.code in MEASURED_OVERLOAD_MESSAGE_CODES
+        ):
             yield f"Above the max load, {render(capacity.limit)}."
         bottleneck = capacity.cause and (capacity.cause.code, capacity.cause.where)
         for cause in summary.causes:

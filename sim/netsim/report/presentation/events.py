@@ -14,11 +14,11 @@ from netsim.results.schema.failovers import FailoverMetrics, RecoveryState
 from netsim.results.schema.summary import NodeFailure
 
 # Errors that last until this close to the end of a run probably continue after it.
-END_MARGIN_S = 1.0
+END_OF_RUN_MARGIN_S = 1.0
 # A suggested duration that is long enough for most swarms to recover from a node failure.
-RECOVERY_DURATION_S = 90
+SUGGESTED_RUN_DURATION_S = 90
 # The wording and tone of each outcome, the worst first.
-OUTCOMES: dict[RecoveryState | None, tuple[str, Tone]] = {
+TEXT_AND_TONE_BY_RECOVERY_STATE: dict[RecoveryState | None, tuple[str, Tone]] = {
     "not_recovered": ("did not recover", "bad"),
     "degraded": ("degraded at the end", "warning"),
     None: ("still recovering at the end", "warning"),
@@ -35,7 +35,7 @@ def format_outcome(outcome: RecoveryState | None, recovered_s: float | None) -> 
     """Return how an event ended, such as `recovered after 19 s`."""
     if outcome == "recovered" and recovered_s is not None:
         return f"recovered after {format_seconds(recovered_s)}"
-    return OUTCOMES[outcome][0]
+    return TEXT_AND_TONE_BY_RECOVERY_STATE[outcome][0]
 
 
 def describe_node_outage(failure: NodeFailure) -> str:
@@ -44,7 +44,7 @@ def describe_node_outage(failure: NodeFailure) -> str:
 
 
 def _format_outage(errors_for_s: float | None, observed_s: float) -> str:
-    is_ongoing = errors_for_s and errors_for_s >= observed_s - END_MARGIN_S
+    is_ongoing = errors_for_s and errors_for_s >= observed_s - END_OF_RUN_MARGIN_S
     return ("at least " if is_ongoing else "") + format_seconds(errors_for_s)
 
 
@@ -58,7 +58,10 @@ def describe_events(result: ResultData) -> EventsView | None:
         return None if failure is None else _describe_node_failure(result, failure)
     events = sorted(
         result.failovers,
-        key=lambda event: (list(OUTCOMES).index(event.outcome), -event.failed_requests),
+        key=lambda event: (
+            list(TEXT_AND_TONE_BY_RECOVERY_STATE).index(event.outcome),
+            -event.failed_requests,
+        ),
     )
     notes = [
         f"Requests failed because {render(cause.message)}."
@@ -83,13 +86,16 @@ def _describe_event(result: ResultData, event: FailoverMetrics) -> EventRow:
         _format_outage(event.outage_s.value, result.setup.duration_s - event.at_s),
         f"{event.failed_requests:,.0f}" if result.workload_metrics else MISSING,
         f"After {format_event(event)}, {render(event.cause.message)}." if event.cause else "",
-        OUTCOMES[event.outcome][1],
+        TEXT_AND_TONE_BY_RECOVERY_STATE[event.outcome][1],
     )
 
 
 def _describe_node_failure(result: ResultData, failure: NodeFailure) -> EventsView:
     node, observed = failure.node, format_duration(failure.observed_s)
-    text, tone = format_outcome(failure.outcome, failure.recovered_s), OUTCOMES[failure.outcome][1]
+    text, tone = (
+        format_outcome(failure.outcome, failure.recovered_s),
+        TEXT_AND_TONE_BY_RECOVERY_STATE[failure.outcome][1],
+    )
     cause = f"After the crash, {render(failure.cause.message)}." if failure.cause else ""
     notes, flags = [], ""
     if failure.stranded_services:
@@ -106,7 +112,7 @@ def _describe_node_failure(result: ResultData, failure: NodeFailure) -> EventsVi
             "The swarm had not recovered yet when the observation ended. To observe longer, add:"
         )
         crash = f"faults=[{{at: {failure.at_s:g}s, crash: {node}}}]"
-        flags = f"--set duration={RECOVERY_DURATION_S}s --set {shlex.quote(crash)}"
+        flags = f"--set duration={SUGGESTED_RUN_DURATION_S}s --set {shlex.quote(crash)}"
     if round(failure.failed_requests) and not failure.errors_for_s:
         notes.insert(0, "Failed requests include those that never get a response or an error.")
     has_local_data = {

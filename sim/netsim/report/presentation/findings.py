@@ -9,10 +9,10 @@ from netsim.network.limits import Limit
 from netsim.report.messages import render
 from netsim.report.presentation.view import FindingRow
 from netsim.results.result import ResultData
-from netsim.scenario.findings import REFUSED, Finding, Severity
+from netsim.scenario.findings import FINDING_REFUSED_BY_DOCKER, Finding, Severity
 
 # Risks that a run does not show or cannot explain. The others are left to `netsim check`.
-HIDDEN_RISKS = (
+RISKS_NOT_VISIBLE_IN_A_RUN = (
     "heartbeats",
     "arp",
     "udp-before-service",
@@ -45,13 +45,13 @@ def _describe_finding(finding: Finding) -> FindingRow:
         f"{os.path.basename(finding.file)}:{finding.line}" if finding.line else "",
         render(finding.detail),
         render(finding.fix) if finding.fix else "",
-        is_prominent=finding.severity != "note" and finding.code != REFUSED,
+        is_prominent=finding.severity != "note" and finding.code != FINDING_REFUSED_BY_DOCKER,
     )
 
 
 def _describe_limit(limit: Limit) -> FindingRow:
     is_prominent = limit.status == "exceeded" or (
-        limit.status == "risk" and limit.id in HIDDEN_RISKS
+        limit.status == "risk" and limit.id in RISKS_NOT_VISIBLE_IN_A_RUN
     )
     severity: Severity = "warning" if is_prominent or limit.status == "near" else "note"
     return FindingRow(

@@ -7,16 +7,16 @@ from collections.abc import Iterator
 
 from netsim.core.formatting import format_count, format_duration, format_number, format_percent
 from netsim.report.messages import render
-from netsim.report.presentation.capacity import count_capacity_digits
+from netsim.report.presentation.capacity import choose_max_load_significant_digits
 from netsim.report.presentation.events import format_event, format_outcome
 from netsim.report.presentation.phrases import format_max_load, to_sentence
-from netsim.report.presentation.view import Effect, RecommendationView
+from netsim.report.presentation.view import RecommendationEffect, RecommendationView
 from netsim.results.result import ResultData
 from netsim.results.schema.summary import Recommendation
 
 HOURS_PER_MONTH = 730
 # A remedy for a fault mentions latency only if it multiplies the p99 by this much.
-NOTABLE_SLOWDOWN = 1.5
+MIN_REPORTED_P99_SLOWDOWN_FACTOR = 1.5
 
 
 def list_recommendations(result: ResultData) -> list[RecommendationView]:
@@ -46,32 +46,44 @@ def describe_recommendation(
     return RecommendationView(title, " ".join(notes), effects, flags, shell_line)
 
 
-def _list_effects(result: ResultData, recommendation: Recommendation) -> Iterator[Effect]:
+def _list_effects(
+    result: ResultData, recommendation: Recommendation
+) -> Iterator[RecommendationEffect]:
     before, after, failure = (
         recommendation.before,
         recommendation.after,
         result.summary.node_failure,
     )
     if before.rps is not None and after.rps is not None:
-        digits = count_capacity_digits(result.summary)
-        yield Effect("Max load", *(format_max_load(rps, digits) for rps in (before.rps, after.rps)))
-        yield Effect("Error rate", *map(format_percent, (before.error_rate, after.error_rate)))
+        digits = choose_max_load_significant_digits(result.summary)
+        yield RecommendationEffect(
+            "Max load", *(format_max_load(rps, digits) for rps in (before.rps, after.rps))
+        )
+        yield RecommendationEffect(
+            "Error rate", *map(format_percent, (before.error_rate, after.error_rate))
+        )
     label = "Failed requests"
     if recommendation.failover_index is not None:
         event = format_event(result.failovers[recommendation.failover_index])
         if before.outcome != after.outcome:
             outcomes = (format_outcome(each.outcome, each.recovered_s) for each in (before, after))
-            yield Effect(f"After {event}", *outcomes)
+            yield RecommendationEffect(f"After {event}", *outcomes)
         else:
             label += f" after {event}"
     elif recommendation.goal == "node_failure" and failure is not None:
         label += f" in the first {format_duration(failure.observed_s)} without {failure.node}"
     if before.failed_requests is not None and after.failed_requests is not None:
-        yield Effect(label, f"{before.failed_requests:,.0f}", f"{after.failed_requests:,.0f}")
+        yield RecommendationEffect(
+            label, f"{before.failed_requests:,.0f}", f"{after.failed_requests:,.0f}"
+        )
     if before.p99_s and after.p99_s:
-        is_slower = after.p99_s >= NOTABLE_SLOWDOWN * before.p99_s
+        is_slower = after.p99_s >= MIN_REPORTED_P99_SLOWDOWN_FACTOR * before.p99_s
         if is_slower or recommendation.goal == "capacity":
-            yield Effect("p99", format_duration(before.p99_s), format_duration(after.p99_s))
+            yield RecommendationEffect(
+                "p99", format_duration(before.p99_s), format_duration(after.p99_s)
+            )
     if result.price_per_h is not None and recommendation.price_per_h is not None:
         prices = (result.price_per_h, recommendation.price_per_h)
-        yield Effect("Cost per month", *(format_number(each * HOURS_PER_MONTH) for each in prices))
+        yield RecommendationEffect(
+            "Cost per month", *(format_number(each * HOURS_PER_MONTH) for each in prices)
+        )

@@ -17,11 +17,11 @@ from netsim.report.presentation.events import describe_node_outage, format_event
 from netsim.report.presentation.view import Verdict
 from netsim.results.result import ResultData
 from netsim.results.schema.thresholds import ThresholdResult
-from netsim.scenario.findings import WILL_NOT_DEPLOY
+from netsim.scenario.findings import FINDING_WILL_NOT_DEPLOY
 
 # A workload with at least this error rate is mentioned in the verdict.
-NOTABLE_ERROR_RATE = 0.01
-_RUN_QUANTILES = {0.5: "median run", 0.95: "95th percentile of runs", 1.0: "worst run"}
+MIN_ERROR_RATE_IN_VERDICT = 0.01
+_LABEL_BY_RUN_QUANTILE = {0.5: "median run", 0.95: "95th percentile of runs", 1.0: "worst run"}
 
 
 def describe_measurement(threshold: ThresholdResult) -> str:
@@ -36,7 +36,7 @@ def describe_measurement(threshold: ThresholdResult) -> str:
     has_interval = threshold.low is not None and threshold.high is not None
     details = [
         threshold.worst_match,
-        _RUN_QUANTILES.get(threshold.run_quantile or 0.0),
+        _LABEL_BY_RUN_QUANTILE.get(threshold.run_quantile or 0.0),
         f"95% CI {low} to {high}" if has_interval and low != high else None,
     ]
     text = f"{value} ({', '.join(filter(None, details))})" if any(details) else value
@@ -77,14 +77,14 @@ def describe_verdict(result: ResultData) -> Verdict:
 def _list_problems(result: ResultData) -> Iterator[str]:
     """Yield a sentence for each thing that went wrong in the runs, the most serious first."""
     summary = result.summary
-    if any(finding.code == WILL_NOT_DEPLOY for finding in result.findings):
+    if any(finding.code == FINDING_WILL_NOT_DEPLOY for finding in result.findings):
         yield "Docker would reject this stack file."
     for event in result.failovers:
         if event.outcome == "not_recovered":
             yield f"The swarm did not recover from {format_event(event)}."
     rates = {name: each.error_rate.value or 0.0 for name, each in result.workload_metrics.items()}
     worst = max(rates, key=rates.__getitem__, default="")
-    if rates.get(worst, 0.0) >= NOTABLE_ERROR_RATE:
+    if rates.get(worst, 0.0) >= MIN_ERROR_RATE_IN_VERDICT:
         of_workload = f' of "{worst}"' if len(rates) > 1 else ""
         yield f"{format_percent(rates[worst])} of the requests{of_workload} failed."
     if summary.load_status == "overloaded":

@@ -77,7 +77,7 @@ class EventsView(NamedTuple):
     flags: str = ""
 
 
-class Effect(NamedTuple):
+class RecommendationEffect(NamedTuple):
     """One figure before and after a recommended change."""
 
     label: str
@@ -98,7 +98,7 @@ class RecommendationView(NamedTuple):
 
     title: str
     note: str
-    effects: list[Effect]
+    effects: list[RecommendationEffect]
     flags: str
     command: str
 

@@ -12,11 +12,11 @@ from netsim.network.limits import Limit
 from netsim.report.messages import render
 from netsim.report.text.layout import format_section, wrap
 from netsim.report.text.page import FormattedTable, format_page, replace_node_names
-from netsim.scenario.findings import WILL_NOT_DEPLOY, Finding, Severity
+from netsim.scenario.findings import FINDING_WILL_NOT_DEPLOY, Finding, Severity
 
 _SEVERITY_BY_LIMIT_STATUS = {"exceeded": "error", "risk": "warning", "near": "warning"}
 #: A scenario has one switch unless it describes a fabric, so this says nothing about the cluster.
-_SINGLE_SWITCH = "single-point.switch"
+_SINGLE_SWITCH_LIMIT_ID = "single-point.switch"
 
 
 def render_check(report: CheckData, file: str, *, verbose: bool = False) -> str:
@@ -31,7 +31,7 @@ def render_check(report: CheckData, file: str, *, verbose: bool = False) -> str:
         format_count(getattr(report, f"{noun}s"), noun)
         for noun in ("node", "network", "service", "task", "workload", "threshold")
     )
-    hidden = {_SINGLE_SWITCH}
+    hidden = {_SINGLE_SWITCH_LIMIT_ID}
     if any(finding.code == "SINGLE_TASK" for finding in report.findings):
         hidden.add("single-point.service")  # The finding says the same.
     concerns = [
@@ -64,7 +64,7 @@ def render_check_errors(report: CheckData, file: str) -> str:
 def render_findings(findings: Iterable[Finding]) -> str:
     """Render findings about stack files, most severe first, each with its location and fix."""
     # WILL_NOT_DEPLOY only summarizes the other errors.
-    shown = [finding for finding in findings if finding.code != WILL_NOT_DEPLOY]
+    shown = [finding for finding in findings if finding.code != FINDING_WILL_NOT_DEPLOY]
     shown.sort(key=lambda finding: get_args(Severity).index(finding.severity))
     return "\n".join(
         _format_diagnostic(

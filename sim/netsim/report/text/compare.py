@@ -16,7 +16,7 @@ from netsim.core.formatting import (
 from netsim.core.metrics import WORKLOAD_METRICS
 from netsim.report.messages import render
 from netsim.report.text.layout import format_section, format_table
-from netsim.report.text.markdown import escape_markdown, markdown_table
+from netsim.report.text.markdown import escape_markdown, format_markdown_table
 from netsim.report.text.page import (
     FormattedTable,
     format_notes,
@@ -26,10 +26,10 @@ from netsim.report.text.page import (
 )
 
 # Limits that apply without `verbose`.
-MAX_INPUTS = 12
-MAX_METRICS = 20
+MAX_CHANGED_INPUTS_SHOWN = 12
+MAX_METRICS_SHOWN = 20
 _NOTE_BY_VERDICT = {"better": "better", "unclear": "not significant"}
-_LABELS = {name: metric.label for name, metric in WORKLOAD_METRICS.items()} | {
+_LABEL_BY_METRIC = {name: metric.label for name, metric in WORKLOAD_METRICS.items()} | {
     "completion_rate": "completion rate"
 }
 
@@ -49,7 +49,7 @@ def render_comparison_text(
         is_gate: Whether a regression makes the command fail.
         verbose: Whether to show all inputs and metrics, with confidence intervals.
     """
-    inputs = comparison.inputs[: None if verbose else MAX_INPUTS]
+    inputs = comparison.inputs[: None if verbose else MAX_CHANGED_INPUTS_SHOWN]
     hidden_inputs = len(comparison.inputs) - len(inputs)
     hidden_metrics = len(comparison.differences) - len(_select_changes(comparison, verbose=verbose))
     word, sentence = describe_verdict(comparison)
@@ -79,14 +79,14 @@ def render_comparison_markdown(comparison: ComparisonData) -> str:
     word, sentence = describe_verdict(comparison)
     inputs = [
         (change.path, shorten_value(change.a or MISSING), shorten_value(change.b or MISSING))
-        for change in comparison.inputs[:MAX_INPUTS]
+        for change in comparison.inputs[:MAX_CHANGED_INPUTS_SHOWN]
     ]
     notes = [*map(render, comparison.upgrade), *list_notes(comparison)]
     blocks = (
         f"## netsim: {escape_markdown(comparison.a)} → {escape_markdown(comparison.b)}",
         f"**{word}** {escape_markdown(sentence)}",
-        markdown_table(("Input", "Before", "After"), inputs) if inputs else "",
-        markdown_table(*build_table(comparison)),
+        format_markdown_table(("Input", "Before", "After"), inputs) if inputs else "",
+        format_markdown_table(*build_table(comparison)),
         "\n".join(f"- {escape_markdown(note)}" for note in notes),
     )
     return "\n\n".join(filter(None, blocks)) + "\n"
@@ -129,8 +129,8 @@ def label_metric(change: MetricChange) -> str:
     owner, _, name = change.metric.partition(".")
     if owner == "nodes" and change.is_judged:
         return f"CPU usage of {name.removesuffix('-*.cpu')} nodes"
-    is_workload = owner != "failover" and name in _LABELS
-    return f"{_LABELS[name]} of {owner}" if is_workload else change.metric
+    is_workload = owner != "failover" and name in _LABEL_BY_METRIC
+    return f"{_LABEL_BY_METRIC[name]} of {owner}" if is_workload else change.metric
 
 
 def build_table(comparison: ComparisonData, *, verbose: bool = False) -> FormattedTable:
@@ -158,7 +158,7 @@ def _select_changes(comparison: ComparisonData, *, verbose: bool) -> list[Metric
     if verbose:
         return list(comparison.differences)
     judged = (change for change in comparison.differences if change.is_judged)
-    return [change for change in judged if not is_minor_change(change)][:MAX_METRICS]
+    return [change for change in judged if not is_minor_change(change)][:MAX_METRICS_SHOWN]
 
 
 def _format_relative_change(change: MetricChange) -> str:

@@ -11,7 +11,7 @@ from netsim.report.text.layout import format_section, wrap
 from netsim.report.text.page import FormattedTable, format_page, shorten_value
 from netsim.scenario.problems import format_key_path
 
-MAX_ASSUMPTIONS = 10
+MAX_ASSUMPTIONS_SHOWN = 10
 
 
 def render_import(
@@ -25,7 +25,7 @@ def render_import(
         edited: The parts of an earlier version of the file that were kept as the user edited them.
         verbose: Whether to list all assumptions and findings.
     """
-    assumptions = imported.assumptions if verbose else imported.assumptions[:MAX_ASSUMPTIONS]
+    assumptions = imported.assumptions if verbose else imported.assumptions[:MAX_ASSUMPTIONS_SHOWN]
     hidden_count = len(imported.assumptions) - len(assumptions)
     table = FormattedTable(
         ("Input", "Assumed", "Plausible range"),

@@ -6,17 +6,20 @@ import shutil
 import textwrap
 from collections.abc import Collection, Sequence
 
-INDENT = 2
+INDENT_COLUMNS = 2
 COLUMN_GAP = "   "
-MIN_WIDTH, MAX_WIDTH = 60, 100
+MIN_OUTPUT_COLUMNS, MAX_OUTPUT_COLUMNS = 60, 100
 
 
-def get_width() -> int:
+def get_output_width() -> int:
     """Return the number of columns to fill: the terminal's width, within readable limits."""
-    return min(max(shutil.get_terminal_size((MAX_WIDTH, 24)).columns, MIN_WIDTH), MAX_WIDTH)
+    return min(
+        max(shutil.get_terminal_size((MAX_OUTPUT_COLUMNS, 24)).columns, MIN_OUTPUT_COLUMNS),
+        MAX_OUTPUT_COLUMNS,
+    )
 
 
-def wrap(text: str, prefix: str = " " * INDENT) -> str:
+def wrap(text: str, prefix: str = " " * INDENT_COLUMNS) -> str:
     """Wrap prose to the terminal's width. Do not use it for commands, which must stay copyable.
 
     Args:
@@ -25,7 +28,7 @@ def wrap(text: str, prefix: str = " " * INDENT) -> str:
     """
     return textwrap.fill(
         text,
-        max(get_width(), len(prefix) + 30),
+        max(get_output_width(), len(prefix) + 30),
         initial_indent=prefix,
         subsequent_indent=" " * len(prefix),
         break_long_words=False,
@@ -34,7 +37,7 @@ def wrap(text: str, prefix: str = " " * INDENT) -> str:
 
 
 def format_table(
-    rows: Sequence[Sequence[str]], right: Collection[int] = (), indent: int = INDENT
+    rows: Sequence[Sequence[str]], right: Collection[int] = (), indent: int = INDENT_COLUMNS
 ) -> str:
     """Align cells in columns. The last column wraps if it is left-aligned and too long.
 

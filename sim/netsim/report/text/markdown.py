@@ -7,12 +7,18 @@ from collections.abc import Collection, Sequence
 
 from netsim.report.hostnames import with_hostnames
 from netsim.report.presentation import present
-from netsim.report.text.run_sections import Block, ListEntry, ShellText, TextTable, build_sections
+from netsim.report.text.run_sections import (
+    ListEntry,
+    SectionContentBlock,
+    ShellText,
+    TextTable,
+    build_sections,
+)
 from netsim.results.result import ResultData
 
 # Characters with a meaning in GitHub Flavored Markdown 0.29. An underscore in a word has none.
-_MARKUP = re.compile(r"[\\`*\[\]<&|~]|(?<!\w)_|_(?!\w)|(?<=:)//|(?<=www)\.")
-_ICONS = {"good": "✅", "warning": "⚠️", "bad": "❌", "neutral": "ℹ️"}
+_MARKDOWN_SYNTAX_PATTERN = re.compile(r"[\\`*\[\]<&|~]|(?<!\w)_|_(?!\w)|(?<=:)//|(?<=www)\.")
+_ICON_BY_TONE = {"good": "✅", "warning": "⚠️", "bad": "❌", "neutral": "ℹ️"}
 
 
 def render_run_markdown(result: ResultData) -> str:
@@ -22,7 +28,7 @@ def render_run_markdown(result: ResultData) -> str:
     word, sentence, tone = view.verdict
     paragraphs = [
         f"## netsim: {escape_markdown(view.name)}",
-        f"{_ICONS[tone]} **{word}** {escape_markdown(sentence)}",
+        f"{_ICON_BY_TONE[tone]} **{word}** {escape_markdown(sentence)}",
         f"{view.header} ({view.runs})",
     ]
     for title, scope, blocks in build_sections(result, view, verbose=False):
@@ -34,10 +40,10 @@ def render_run_markdown(result: ResultData) -> str:
     return "\n\n".join(paragraphs) + "\n"
 
 
-def _format_block(block: Block) -> str:
+def _format_block(block: SectionContentBlock) -> str:
     if isinstance(block, TextTable):
         header = block.header or [""] * len(block.rows[0])
-        return markdown_table(header, block.rows, block.right)
+        return format_markdown_table(header, block.rows, block.right)
     if isinstance(block, ShellText):
         return f"`{' '.join(block.text.replace('`', '').split())}`"
     if isinstance(block, ListEntry):
@@ -46,7 +52,7 @@ def _format_block(block: Block) -> str:
     return escape_markdown(block)
 
 
-def markdown_table(
+def format_markdown_table(
     header: Sequence[str], rows: Sequence[Sequence[str]], right: Collection[int] = ()
 ) -> str:
     """Format a table with escaped cells. `right` has the indexes of the right-aligned columns."""
@@ -57,4 +63,4 @@ def markdown_table(
 
 def escape_markdown(text: str) -> str:
     """Put text on one line and escape anything that would be a tag, link, image or emphasis."""
-    return _MARKUP.sub(r"\\\g<0>", " ".join(text.split()))
+    return _MARKDOWN_SYNTAX_PATTERN.sub(r"\\\g<0>", " ".join(text.split()))

@@ -10,7 +10,7 @@ from netsim.core.formatting import format_number
 from netsim.report.text.layout import format_section, format_table, join_sections, wrap
 
 HOURS_PER_MONTH = 730
-_NODE_NAME = re.compile(r"(?<![\w-])[\w-]+-\d+(?![\w-])")
+_NODE_NAME_PATTERN = re.compile(r"(?<![\w-])[\w-]+-\d+(?![\w-])")
 
 
 class FormattedTable(NamedTuple):
@@ -54,7 +54,7 @@ def format_monthly_cost(price_per_h: float | None) -> str:
 
 def replace_node_names(text: str, hostnames: Mapping[str, str]) -> str:
     """Replace generated node names, such as `worker-1`, with the user's hostnames."""
-    return _NODE_NAME.sub(lambda name: hostnames.get(name[0], name[0]), text)
+    return _NODE_NAME_PATTERN.sub(lambda name: hostnames.get(name[0], name[0]), text)
 
 
 def shorten_value(text: str, max_length: int = 40) -> str:

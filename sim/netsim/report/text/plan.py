@@ -89,7 +89,10 @@ def describe_verdict(plan: PlanData) -> tuple[str, str]:
     summary, is_load = plan.summary, plan.question.max_load is not None
     subject = ("Max load" if is_load else "Minimum") + _describe_redundancy(plan)
     if plan.status == "found":
-        return "PASS", f"{subject}: {format_amount(plan, summary.value)} ({_compare_to_now(plan)})."
+        return (
+            "PASS",
+            f"{subject}: {format_amount(plan, summary.value)} ({_compare_to_current_scenario(plan)}).",
+        )
     if plan.status == "pass":
         return "PASS", f"All thresholds are met{_describe_redundancy(plan)}."
     if plan.status == "fail":
@@ -109,7 +112,7 @@ def describe_verdict(plan: PlanData) -> tuple[str, str]:
     return word, f"{subject}: {' and '.join(bounds)}."
 
 
-def _compare_to_now(plan: PlanData) -> str:
+def _compare_to_current_scenario(plan: PlanData) -> str:
     value, current = plan.summary.value or 0.0, plan.summary.current or 1.0
     if plan.question.max_load is not None:
         margin = format_percent(abs(value / current - 1), 2)
@@ -128,7 +131,7 @@ def list_facts(plan: PlanData) -> Iterator[tuple[str, str, str]]:
             "",
         )
     if summary.value is not None:
-        detail = _compare_to_now(plan)
+        detail = _compare_to_current_scenario(plan)
         if summary.high is not None and summary.low != summary.high:
             detail += f", 95% CI {format_number(summary.low)}-{format_amount(plan, summary.high)}"
         yield "Max load" if is_load else "Minimum size", format_amount(plan, summary.value), detail

@@ -24,13 +24,13 @@ from netsim.results.schema.summary import Summary
 from netsim.results.schema.workloads import WorkloadMetrics
 
 # Without `verbose`, longer lists are cut off.
-MAX_ROWS = 8
-MAX_RECOMMENDATIONS = 3
-MAX_FINDINGS = 4
+MAX_TABLE_ROWS_SHOWN = 8
+MAX_RECOMMENDATIONS_SHOWN = 3
+MAX_FINDINGS_SHOWN = 4
 # Unfinished requests get a column if they are at least this fraction of a workload.
-NOTABLE_UNFINISHED = 0.005
-HEADLINE_LATENCIES = ("p50", "p95", "p99")
-MILESTONES = {
+MIN_UNFINISHED_FRACTION_SHOWN = 0.005
+HEADLINE_LATENCY_PERCENTILES = ("p50", "p95", "p99")
+RECOVERY_MILESTONE_LABELS = {
     "exit_detected_s": "Exit detected",
     "gossip_removed_s": "Removed from LB",
     "node_down_s": "Node marked Down",
@@ -64,7 +64,7 @@ class ListEntry(NamedTuple):
     details: Sequence[str | ShellText]
 
 
-Block = str | TextTable | ShellText | ListEntry
+SectionContentBlock = str | TextTable | ShellText | ListEntry
 
 
 class TextSection(NamedTuple):
@@ -72,7 +72,7 @@ class TextSection(NamedTuple):
 
     title: str
     scope: str
-    blocks: list[Block]
+    blocks: list[SectionContentBlock]
 
 
 def build_sections(result: ResultData, view: RunView, *, verbose: bool) -> list[TextSection]:
@@ -84,11 +84,11 @@ def build_sections(result: ResultData, view: RunView, *, verbose: bool) -> list[
         verbose: Whether to include all rows and details.
     """
     has_events = bool(result.failovers)
-    limit = None if verbose else MAX_ROWS
+    limit = None if verbose else MAX_TABLE_ROWS_SHOWN
     workloads = list(_list_workloads(result, limit))
     main = result.workload_metrics.get(result.summary.workload or "")
     is_single = len(result.workload_metrics) == 1
-    if main and is_single and _is_unremarkable(main) and not (has_events or verbose):
+    if main and is_single and _can_omit_workload_table(main) and not (has_events or verbose):
         workloads = []  # The line with the current load says it all.
     assumptions = [row for row in view.assumptions if verbose or row.is_prominent]
     thresholds = view.thresholds
@@ -98,7 +98,7 @@ def build_sections(result: ResultData, view: RunView, *, verbose: bool) -> list[
         TextSection(
             "Assumptions",
             "not in the stack file; change them with --set KEY=VALUE",
-            _cut_table(
+            _truncate_table(
                 ("Input", "Assumed", "Max load in req/s if different", "Key"),
                 [row[:4] for row in assumptions],
                 hidden=len(view.assumptions) - len(assumptions),
@@ -107,7 +107,7 @@ def build_sections(result: ResultData, view: RunView, *, verbose: bool) -> list[
         TextSection(
             "Thresholds",
             "including faults and operations" if has_events else "all nodes up",
-            _cut_table((), thresholds, limit),
+            _truncate_table((), thresholds, limit),
         ),
         TextSection(
             "Capacity",
@@ -116,7 +116,7 @@ def build_sections(result: ResultData, view: RunView, *, verbose: bool) -> list[
             else "estimate"
             if view.assumptions
             else "",
-            list(_list_capacity(view, None if workloads else main)),
+            list(_list_capacity_blocks(view, None if workloads else main)),
         ),
         TextSection(
             "Workloads", "including faults and operations" if has_events else "", workloads
@@ -128,7 +128,9 @@ def build_sections(result: ResultData, view: RunView, *, verbose: bool) -> list[
         TextSection(
             "Recovery timeline",
             "time after the event",
-            list(_list_milestones(result, limit)) if verbose or not result.workload_metrics else [],
+            list(_list_recovery_milestones(result, limit))
+            if verbose or not result.workload_metrics
+            else [],
         ),
         TextSection(
             "Recommendations",
@@ -141,34 +143,39 @@ def build_sections(result: ResultData, view: RunView, *, verbose: bool) -> list[
     return [section for section in sections if section.blocks]
 
 
-def _is_unremarkable(workload: WorkloadMetrics) -> bool:
+def _can_omit_workload_table(workload: WorkloadMetrics) -> bool:
     """Return whether a workload needs no table: no request failed and it has no URL routes."""
-    return not (workload.failed or _has_unfinished(workload) or len(workload.routes) > 1)
+    return not (workload.failed or _has_unfinished_requests(workload) or len(workload.routes) > 1)
 
 
-def _has_unfinished(workload: WorkloadMetrics) -> bool:
-    return workload.sent - workload.completed - workload.failed > NOTABLE_UNFINISHED * workload.sent
+def _has_unfinished_requests(workload: WorkloadMetrics) -> bool:
+    return (
+        workload.sent - workload.completed - workload.failed
+        > MIN_UNFINISHED_FRACTION_SHOWN * workload.sent
+    )
 
 
-def _cut_table(
+def _truncate_table(
     header: Sequence[str],
     rows: Sequence[Sequence[str]],
     limit: int | None = None,
     right: Collection[int] = (),
     hidden: int = 0,
-) -> list[Block]:
+) -> list[SectionContentBlock]:
     """Return a table of the first `limit` rows, followed by a count of the others."""
     hidden += len(rows) - len(rows[:limit])
-    blocks: list[Block] = [TextTable(header, rows[:limit], right)] if rows else []
+    blocks: list[SectionContentBlock] = [TextTable(header, rows[:limit], right)] if rows else []
     return [*blocks, f"{hidden} more not shown (-v lists all)."] if hidden else blocks
 
 
-def _list_capacity(view: RunView, workload: WorkloadMetrics | None) -> Iterator[Block]:
+def _list_capacity_blocks(
+    view: RunView, workload: WorkloadMetrics | None
+) -> Iterator[SectionContentBlock]:
     figures = [view.current_load, view.max_load]
     if view.current_load and workload:
         latencies = (
             f"{p} {format_duration(workload.latency_s[p].value)}"
-            for p in HEADLINE_LATENCIES
+            for p in HEADLINE_LATENCY_PERCENTILES
             if workload.latency_s[p].value is not None
         )
         figures[0] = view.current_load._replace(detail="   ".join(latencies))
@@ -176,11 +183,11 @@ def _list_capacity(view: RunView, workload: WorkloadMetrics | None) -> Iterator[
     rows = [(each.label, f"{each.value:{width}}   {each.detail}") for each in figures if each]
     if view.bottleneck:
         rows.append((view.bottleneck.label, ", ".join(filter(None, view.bottleneck[1:]))))
-    yield from _cut_table((), rows)
+    yield from _truncate_table((), rows)
     yield from view.capacity_notes
 
 
-def _list_workloads(result: ResultData, limit: int | None) -> Iterator[Block]:
+def _list_workloads(result: ResultData, limit: int | None) -> Iterator[SectionContentBlock]:
     """Yield the tables of request workloads and bulk transfers.
 
     Requests are counted when they start, so that the successful and failed rates add up.
@@ -197,7 +204,7 @@ def _list_workloads(result: ResultData, limit: int | None) -> Iterator[Block]:
             time_s = workload.transfer_time_s.value
             duration = "not finished" if time_s is None else format_duration(time_s)
             transfers.append((name, format_bit_rate(workload.speed_bps.value), duration))
-    has_unfinished = any(_has_unfinished(each) for _, each in requests)
+    has_unfinished = any(_has_unfinished_requests(each) for _, each in requests)
     rate_titles = ("Offered", "Succeeded", "Failed", "Unfinished")[: 4 if has_unfinished else 3]
     rows = []
     for name, each in requests:
@@ -207,8 +214,8 @@ def _list_workloads(result: ResultData, limit: int | None) -> Iterator[Block]:
         error_rate = format_percent(each.error_rate.value)
         rows.append((name, *rates[: len(rate_titles)], error_rate, *latencies))
     header = ("Workload", *rate_titles, "Error rate", "p50", "p99")
-    yield from _cut_table(header, rows, limit, range(1, len(header)))
-    yield from _cut_table(("Transfer", "Speed", "Duration"), transfers, limit, (1, 2))
+    yield from _truncate_table(header, rows, limit, range(1, len(header)))
+    yield from _truncate_table(("Transfer", "Speed", "Duration"), transfers, limit, (1, 2))
     for name, workload in list(result.workload_metrics.items())[:limit]:
         if workload.errors:
             errors = Counter(workload.errors).most_common(3)
@@ -219,7 +226,7 @@ def _list_workloads(result: ResultData, limit: int | None) -> Iterator[Block]:
             yield f'No p99 for "{name}": {render(reason)}.'
 
 
-def list_service_tables(result: ResultData) -> Iterator[Block]:
+def list_service_tables(result: ResultData) -> Iterator[SectionContentBlock]:
     """Yield a table each for the jobs, autoscaled services and queues that a result has."""
     jobs, scaled = [], []
     for name, service in result.services.items():
@@ -230,11 +237,11 @@ def list_service_tables(result: ResultData) -> Iterator[Block]:
         else:
             figures = (service.replicas_mean, service.replicas_max, service.decisions)
             scaled.append((name, *(format_number(each.value) for each in figures)))
-    yield from _cut_table(
+    yield from _truncate_table(
         ("Job", "Completed tasks", "Failed tasks", "Finished at"), jobs, None, (1, 2)
     )
     header = ("Autoscaled service", "Mean replicas", "Max replicas", "Scaling steps")
-    yield from _cut_table(header, scaled, None, (1, 2, 3))
+    yield from _truncate_table(header, scaled, None, (1, 2, 3))
     queues = []
     for name, queue in result.queues.items():
         lost = sum(each.value or 0.0 for each in (queue.rejected, queue.dropped, queue.lost))
@@ -251,15 +258,17 @@ def list_service_tables(result: ResultData) -> Iterator[Block]:
         "Max depth",
         "Longest wait",
     )
-    yield from _cut_table(queue_header, queues, None, range(1, 7))
+    yield from _truncate_table(queue_header, queues, None, range(1, 7))
 
 
 def _build_events_section(events: EventsView, limit: int | None) -> TextSection:
     subject = "Node (services)" if events.title == "Node failure" else "Event"
     rows = [(row.event, row.errors_for, row.failed_requests, row.result) for row in events.rows]
-    blocks = _cut_table((subject, "Errors for", "Failed requests", "Result"), rows, limit, (1, 2))
+    blocks = _truncate_table(
+        (subject, "Errors for", "Failed requests", "Result"), rows, limit, (1, 2)
+    )
     if all(row.failed_requests == MISSING for row in events.rows):  # There is no load.
-        blocks = _cut_table((subject, "Result"), [row[:2] for row in events.rows], limit)
+        blocks = _truncate_table((subject, "Result"), [row[:2] for row in events.rows], limit)
     blocks += [row.cause for row in events.rows[:limit] if row.cause]
     blocks += events.notes
     if events.flags:
@@ -267,7 +276,7 @@ def _build_events_section(events: EventsView, limit: int | None) -> TextSection:
     return TextSection(events.title, events.scope, blocks)
 
 
-def _explain_missing_node_failure(result: ResultData) -> Iterator[Block]:
+def _explain_missing_node_failure(result: ResultData) -> Iterator[SectionContentBlock]:
     """Yield a sentence that explains why the automatic node failure test was not simulated."""
     if result.summary.capacity is None:
         return
@@ -279,16 +288,20 @@ def _explain_missing_node_failure(result: ResultData) -> Iterator[Block]:
         yield 'Not simulated automatically for this scenario. Add a crash under "faults".'
 
 
-def _list_milestones(result: ResultData, limit: int | None) -> Iterator[Block]:
+def _list_recovery_milestones(
+    result: ResultData, limit: int | None
+) -> Iterator[SectionContentBlock]:
     rows = []
     for event in result.failovers[:limit]:
         name = f"{event.fault} at {format_duration(event.at_s)}"
-        times = ((label, getattr(event, field)) for field, label in MILESTONES.items())
+        times = (
+            (label, getattr(event, field)) for field, label in RECOVERY_MILESTONE_LABELS.items()
+        )
         reached = [(label, time) for label, time in times if time and time.value is not None]
         for label, time in sorted(reached, key=lambda milestone: milestone[1].value):
             rows.append((name, label, _format_milestone(time)))
             name = ""
-    yield from _cut_table(("Event", "Milestone", "Mean (range)"), rows)
+    yield from _truncate_table(("Event", "Milestone", "Mean (range)"), rows)
 
 
 def _format_milestone(time_s: SampledEstimate) -> str:
@@ -305,8 +318,10 @@ def _format_milestone(time_s: SampledEstimate) -> str:
     return text
 
 
-def _list_recommendations(view: RunView, summary: Summary, *, verbose: bool) -> Iterator[Block]:
-    shown = view.recommendations[: None if verbose else MAX_RECOMMENDATIONS]
+def _list_recommendations(
+    view: RunView, summary: Summary, *, verbose: bool
+) -> Iterator[SectionContentBlock]:
+    shown = view.recommendations[: None if verbose else MAX_RECOMMENDATIONS_SHOWN]
     for number, each in enumerate(shown, 1):
         effects = [f"{label}: {before} -> {after}" for label, before, after in each.effects]
         details: list[str | ShellText] = [
@@ -322,17 +337,19 @@ def _list_recommendations(view: RunView, summary: Summary, *, verbose: bool) -> 
             if is_needed
             else "The current load needs no more capacity."
         )
-    yield from _cut_table((), [], hidden=len(view.recommendations) - len(shown))
+    yield from _truncate_table((), [], hidden=len(view.recommendations) - len(shown))
 
 
-def _list_findings(findings: Sequence[FindingRow], *, verbose: bool) -> Iterator[Block]:
+def _list_findings(
+    findings: Sequence[FindingRow], *, verbose: bool
+) -> Iterator[SectionContentBlock]:
     """Yield the problems and warnings to print for a run.
 
     Without `verbose`, only the most important kinds are included, with one finding of each.
     """
     first_by_code = {row.code: row for row in reversed(findings) if row.is_prominent}
     shown = [row for row in findings if verbose or first_by_code.get(row.code) is row]
-    shown = shown[: None if verbose else MAX_FINDINGS]
+    shown = shown[: None if verbose else MAX_FINDINGS_SHOWN]
     for row in shown:
         details = [row.problem, *([f"Fix: {row.fix}"] if row.fix else [])]
         similar = 0 if verbose else sum(each.code == row.code for each in findings) - 1
@@ -342,10 +359,10 @@ def _list_findings(findings: Sequence[FindingRow], *, verbose: bool) -> Iterator
             f"(+{similar} similar)" if similar else "",
         )
         yield ListEntry("", " ".join(filter(None, parts)), details)
-    yield from _cut_table((), [], hidden=len(findings) - len(shown) if shown else 0)
+    yield from _truncate_table((), [], hidden=len(findings) - len(shown) if shown else 0)
 
 
-def _list_run_details(result: ResultData, *, verbose: bool) -> Iterator[Block]:
+def _list_run_details(result: ResultData, *, verbose: bool) -> Iterator[SectionContentBlock]:
     manifest = result.manifest
     if (precision := manifest.precision) is not None:
         target, achieved = format_percent(precision.target), format_percent(precision.achieved, 2)

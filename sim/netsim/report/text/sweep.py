@@ -20,12 +20,16 @@ from netsim.report.text.layout import format_section
 from netsim.report.text.page import FormattedTable, format_monthly_cost, format_page, shorten_value
 
 #: Without `verbose`, the terminal shows at most this many points.
-MAX_ROWS = 50
-#: Without `verbose`, the table has at most this many columns for each of `_TITLE_BY_SUFFIX`.
-MAX_COLUMNS_PER_KIND = 2
-_TITLE_BY_SUFFIX = {P99_SUFFIX: "p99", ".errors": "errors", ".recovery_time": "recovery"}
-_VERBOSE_TITLE_BY_SUFFIX = {".latency.p50": "p50", ".throughput": "throughput"}
-_WORD_BY_STATUS = {"invalid": "INVALID", "limit": "OVER LIMIT", "error": "ERROR"}
+MAX_TABLE_ROWS_SHOWN = 50
+#: Without `verbose`, the table has at most this many columns for each of `_COLUMN_TITLE_BY_METRIC_SUFFIX`.
+MAX_COLUMNS_PER_METRIC_TYPE = 2
+_COLUMN_TITLE_BY_METRIC_SUFFIX = {
+    P99_SUFFIX: "p99",
+    ".errors": "errors",
+    ".recovery_time": "recovery",
+}
+_VERBOSE_COLUMN_TITLE_BY_METRIC_SUFFIX = {".latency.p50": "p50", ".throughput": "throughput"}
+_LABEL_BY_POINT_STATUS = {"invalid": "INVALID", "limit": "OVER LIMIT", "error": "ERROR"}
 
 
 def render_sweep_text(
@@ -34,7 +38,7 @@ def render_sweep_text(
     """Render a sweep for the terminal. `verbose` adds metrics and lifts the limit on rows."""
     columns, rows = build_table(sweep, verbose=verbose)
     # The points of a sensitivity analysis are only samples for its ranking.
-    shown = rows if verbose else rows[: 0 if sweep.sensitivity else MAX_ROWS]
+    shown = rows if verbose else rows[: 0 if sweep.sensitivity else MAX_TABLE_ROWS_SHOWN]
     metric_columns = range(len(sweep.varied), len(columns) - 1)
     sections = [
         format_section(
@@ -128,9 +132,11 @@ def _choose_metric_columns(sweep: SweepData, *, verbose: bool) -> dict[str, str]
         if ".routes." not in name and any(p.get_number(name) is not None for p in sweep.points)
     ]
     titles = {PRICE_METRIC: "Cost/month"} if PRICE_METRIC in known else {}
-    for suffix, title in ((_VERBOSE_TITLE_BY_SUFFIX if verbose else {}) | _TITLE_BY_SUFFIX).items():
+    for suffix, title in (
+        (_VERBOSE_COLUMN_TITLE_BY_METRIC_SUFFIX if verbose else {}) | _COLUMN_TITLE_BY_METRIC_SUFFIX
+    ).items():
         names = [name for name in known if name.endswith(suffix)]
-        for name in names[: None if verbose else MAX_COLUMNS_PER_KIND]:
+        for name in names[: None if verbose else MAX_COLUMNS_PER_METRIC_TYPE]:
             alone = title if title[-1].isdigit() else title.capitalize()
             titles[name] = f"{name.removesuffix(suffix)} {title}" if len(names) > 1 else alone
     return titles | ({UTILIZATION_METRIC: "Utilization"} if UTILIZATION_METRIC in known else {})
@@ -138,7 +144,7 @@ def _choose_metric_columns(sweep: SweepData, *, verbose: bool) -> dict[str, str]
 
 def _describe_point(point: SweepPoint, *, verbose: bool) -> str:
     if point.reason is not None:
-        return f"{_WORD_BY_STATUS[point.status]}: {render(point.reason)}"
+        return f"{_LABEL_BY_POINT_STATUS[point.status]}: {render(point.reason)}"
     if point.result is None:
         return "-" if point.status == "ok" else "not run"
     causes = [text for text, status in point.thresholds.items() if status == point.result != "pass"]

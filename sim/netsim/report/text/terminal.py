@@ -4,8 +4,20 @@ from __future__ import annotations
 
 from netsim.report.hostnames import with_hostnames
 from netsim.report.presentation import present
-from netsim.report.text.layout import INDENT, format_section, format_table, join_sections, wrap
-from netsim.report.text.run_sections import Block, ListEntry, ShellText, TextTable, build_sections
+from netsim.report.text.layout import (
+    INDENT_COLUMNS,
+    format_section,
+    format_table,
+    join_sections,
+    wrap,
+)
+from netsim.report.text.run_sections import (
+    ListEntry,
+    SectionContentBlock,
+    ShellText,
+    TextTable,
+    build_sections,
+)
 from netsim.results.result import ResultData
 
 
@@ -36,7 +48,7 @@ def render_run(result: ResultData, report_path: str | None = None, *, verbose: b
     )
 
 
-def _format_block(block: Block, indent: int = INDENT) -> str:
+def _format_block(block: SectionContentBlock, indent: int = INDENT_COLUMNS) -> str:
     margin = " " * indent
     if isinstance(block, TextTable):
         return format_table([*filter(None, [block.header]), *block.rows], block.right, indent)
@@ -44,6 +56,6 @@ def _format_block(block: Block, indent: int = INDENT) -> str:
         return margin + block.text
     if isinstance(block, ListEntry):
         prefix = f"{margin}{block.marker} " if block.marker else margin
-        details = (_format_block(detail, len(prefix) + INDENT) for detail in block.details)
+        details = (_format_block(detail, len(prefix) + INDENT_COLUMNS) for detail in block.details)
         return "\n".join([wrap(block.text, prefix), *details])
     return wrap(block, margin)

@@ -11,7 +11,7 @@ from netsim.report.text.layout import format_section, join_sections
 from netsim.report.text.page import FormattedTable, replace_node_names
 
 #: Host profiles describe only the stages that take CPU time. These are the others.
-_LINK_STAGES = {
+_LINK_STAGE_DESCRIPTIONS = {
     "nic.tx": "NIC transmits at line rate",
     "switch": "switch port transmits at line rate",
     "wire": "propagation delay of the link",
@@ -56,7 +56,7 @@ def _format_stages(trace: TraceData, stages: Sequence[TraceStage], *, verbose: b
             f"{stage.bytes_added:+d} B" if stage.bytes_added else "",
             replace_node_names(stage.node, trace.hostnames),
             *([replace_node_names(stage.resource, trace.hostnames)] if verbose else []),
-            _LINK_STAGES.get(stage.stage) or STAGE_DESCRIPTIONS.get(stage.stage, ""),
+            _LINK_STAGE_DESCRIPTIONS.get(stage.stage) or STAGE_DESCRIPTIONS.get(stage.stage, ""),
         )
         for stage in stages
     ]

@@ -30,9 +30,9 @@ from netsim.results.thresholds.verdict import (
     get_workload_metric,
     select_worst,
 )
-from netsim.scenario.problems import Problem, ScenarioError, suggest
+from netsim.scenario.problems import Problem, ScenarioError, suggest_valid_names
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.thresholds import Threshold, is_pattern, parse_threshold
+from netsim.scenario.thresholds import Threshold, has_wildcards, parse_threshold
 
 
 def evaluate_thresholds(
@@ -68,7 +68,7 @@ def check_threshold_resources(model: Model) -> None:
             continue
         names = list(list_resource_names(model))
         if set(names).isdisjoint(threshold.filter_matching_names(names)):
-            relation = "matches" if is_pattern(threshold.name) else "is named"
+            relation = "matches" if has_wildcards(threshold.name) else "is named"
             problems.append(
                 Problem(
                     scenario.source or "<scenario>",
@@ -76,7 +76,7 @@ def check_threshold_resources(model: Model) -> None:
                     "UNKNOWN_STATION",
                     f"thresholds[{index}]",
                     f'no resource {relation} "{threshold.name}"',
-                    suggest(threshold.name, names, "resources"),
+                    suggest_valid_names(threshold.name, names, "resources"),
                 )
             )
     if problems:
@@ -106,7 +106,7 @@ def _evaluate(
                 threshold,
                 _get_estimate(threshold, name, metrics),
                 runs,
-                match=name if is_pattern(threshold.name) else None,
+                match=name if has_wildcards(threshold.name) else None,
             )
             for name in names
         ]

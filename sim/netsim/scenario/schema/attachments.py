@@ -6,13 +6,19 @@ from typing import Annotated, Any
 
 from pydantic import BeforeValidator, WithJsonSchema
 
-from netsim.scenario.problems import PathTuple, format_yaml_value, suggest
-from netsim.scenario.schema.types import NAME_PATTERN, Name, any_of, schema_error, string_schema
+from netsim.scenario.problems import PathTuple, format_yaml_value, suggest_valid_names
+from netsim.scenario.schema.types import (
+    NAME_PATTERN,
+    ValidatedName,
+    any_of_schemas,
+    make_schema_error,
+    string_schema,
+)
 from netsim.scenario.validation.compose_hints import UNKNOWN_KEY_HINTS
 
 _ALIAS_PATTERN = r"^[a-zA-Z0-9_]([a-zA-Z0-9_.-]{0,251}[a-zA-Z0-9_])?$"
 _NAME_SCHEMA = string_schema(NAME_PATTERN)
-_OPTIONS = {
+_ATTACHMENT_OPTION_SCHEMAS = {
     "ipv4_address": {"type": "string", "description": "Static address in the network's subnet."},
     "gw_priority": {
         "type": "integer",
@@ -24,11 +30,11 @@ _OPTIONS = {
         "description": "Additional DNS names on this network.",
     },
 }
-_MAPPING_SCHEMA = {
+_ATTACHMENT_MAPPING_SCHEMA = {
     "type": "object",
     "additionalProperties": {
         "type": ["object", "null"],
-        "properties": _OPTIONS,
+        "properties": _ATTACHMENT_OPTION_SCHEMAS,
         "additionalProperties": False,
     },
 }
@@ -74,7 +80,7 @@ def _expand_single_attachment(value: Any) -> Any:
     if not isinstance(value, dict):
         return value
     if len(value) != 1:
-        raise schema_error("BAD_VALUE", expected="exactly one network", found=str(len(value)))
+        raise make_schema_error("BAD_VALUE", expected="exactly one network", found=str(len(value)))
     return _expand_attachments(value)[0]
 
 
@@ -83,29 +89,31 @@ def _parse_attachment(name: Any, options: Any) -> Any:
         return name
     if not isinstance(options, dict):
         expected = "a mapping such as {ipv4_address: 10.1.0.9}"
-        raise schema_error("WRONG_TYPE", expected=expected, at=(name,))
+        raise make_schema_error("WRONG_TYPE", expected=expected, at=(name,))
     for key in options:
-        if key not in _OPTIONS:
-            help = UNKNOWN_KEY_HINTS["NetworkAttachment"].get(key) or suggest(key, _OPTIONS, "keys")
-            raise schema_error("UNKNOWN_KEY", f'unknown key "{key}"', help=help, at=(name,))
+        if key not in _ATTACHMENT_OPTION_SCHEMAS:
+            help = UNKNOWN_KEY_HINTS["NetworkAttachment"].get(key) or suggest_valid_names(
+                key, _ATTACHMENT_OPTION_SCHEMAS, "keys"
+            )
+            raise make_schema_error("UNKNOWN_KEY", f'unknown key "{key}"', help=help, at=(name,))
     attachment = NetworkAttachment(name)
     if "ipv4_address" in options:
         attachment.ipv4_address = _parse_address(options["ipv4_address"], (name, "ipv4_address"))
     attachment.gw_priority = priority = options.get("gw_priority", 0)
     if type(priority) is not int or abs(priority) >= 2**31:
-        raise schema_error("WRONG_TYPE", expected="an integer", at=(name, "gw_priority"))
+        raise make_schema_error("WRONG_TYPE", expected="an integer", at=(name, "gw_priority"))
     attachment.aliases = _parse_aliases(options.get("aliases", []), (name, "aliases"))
     return attachment
 
 
 def _parse_aliases(value: Any, path: PathTuple) -> tuple[str, ...]:
     if not isinstance(value, list):
-        raise schema_error("WRONG_TYPE", expected="a list of names", at=path)
+        raise make_schema_error("WRONG_TYPE", expected="a list of names", at=path)
     for index, alias in enumerate(value):
         if not isinstance(alias, str) or not re.fullmatch(_ALIAS_PATTERN, alias):
             expected = "a name of letters, digits, dots, hyphens and underscores"
             found = format_yaml_value(alias)
-            raise schema_error("BAD_NAME", expected=expected, found=found, at=(*path, index))
+            raise make_schema_error("BAD_NAME", expected=expected, found=found, at=(*path, index))
     return tuple(dict.fromkeys(value))
 
 
@@ -114,18 +122,22 @@ def _parse_address(value: Any, path: PathTuple) -> str:
         return str(IPv4Address(value if isinstance(value, str) else ""))
     except ValueError:
         expected = "an IPv4 address such as 10.1.0.9"
-        raise schema_error("BAD_ADDRESS", expected=expected, at=path) from None
+        raise make_schema_error("BAD_ADDRESS", expected=expected, at=path) from None
 
 
 #: The `networks` of a service or container.
-AttachmentList = Annotated[
-    tuple[Name, ...],
+NetworkAttachmentList = Annotated[
+    tuple[ValidatedName, ...],
     BeforeValidator(_expand_attachments),
-    WithJsonSchema(any_of({"type": "array", "items": _NAME_SCHEMA}, _MAPPING_SCHEMA)),
+    WithJsonSchema(
+        any_of_schemas({"type": "array", "items": _NAME_SCHEMA}, _ATTACHMENT_MAPPING_SCHEMA)
+    ),
 ]
 #: The network of a `connect` operation, with the options of `docker network connect`.
-SingleAttachment = Annotated[
-    Name,
+SingleNetworkAttachment = Annotated[
+    ValidatedName,
     BeforeValidator(_expand_single_attachment),
-    WithJsonSchema(any_of(_NAME_SCHEMA, {**_MAPPING_SCHEMA, "maxProperties": 1})),
+    WithJsonSchema(
+        any_of_schemas(_NAME_SCHEMA, {**_ATTACHMENT_MAPPING_SCHEMA, "maxProperties": 1})
+    ),
 ]

@@ -5,19 +5,19 @@ from typing import Annotated, Any, ClassVar
 from pydantic import Field
 
 from netsim.core.formatting import format_list
-from netsim.scenario.problems import suggest_closest
-from netsim.scenario.schema.attachments import SingleAttachment
+from netsim.scenario.problems import suggest_closest_name
+from netsim.scenario.schema.attachments import SingleNetworkAttachment
 from netsim.scenario.schema.types import (
-    Duration,
-    Name,
+    DurationPs,
+    NonEmptyText,
     SchemaModel,
-    Text,
+    ValidatedName,
     integer_range,
-    schema_error,
+    make_schema_error,
 )
 
 #: The operations whose target is a node.
-NODE_OPERATIONS = ("drain", "pause", "activate", "promote", "demote", "unlock")
+OPERATIONS_TARGETING_NODES = ("drain", "pause", "activate", "promote", "demote", "unlock")
 
 
 class ScheduledEvent(SchemaModel):
@@ -27,7 +27,7 @@ class ScheduledEvent(SchemaModel):
     the target.
     """
 
-    at: Duration = Field(
+    at: DurationPs = Field(
         default=0, description="Time of the event, counted from the end of the warm-up."
     )
 
@@ -39,19 +39,21 @@ class ScheduledEvent(SchemaModel):
     def expand_short_form(cls, value: Any) -> Any:
         """Check that an event has exactly one action key, such as `crash`, with a value."""
         if not isinstance(value, dict):
-            raise schema_error("WRONG_TYPE", expected=f"a mapping such as {cls.example}")
+            raise make_schema_error("WRONG_TYPE", expected=f"a mapping such as {cls.example}")
         given = [verb for verb in cls.verbs if verb in value]
         if len(given) > 1:
             text = f"{format_list(given)} cannot be combined in one entry"
-            raise schema_error("BAD_VALUE", text, help="write a separate list entry for each")
+            raise make_schema_error("BAD_VALUE", text, help="write a separate list entry for each")
         if not given:
             unknown = next((key for key in value if key not in cls.get_fields_by_key()), None)
             text = f'unknown action "{unknown}"' if unknown else "the entry has no action"
-            help = suggest_closest(unknown, cls.verbs) or f"valid actions: {', '.join(cls.verbs)}"
-            raise schema_error("BAD_VALUE", text, help=help)
+            help = (
+                suggest_closest_name(unknown, cls.verbs) or f"valid actions: {', '.join(cls.verbs)}"
+            )
+            raise make_schema_error("BAD_VALUE", text, help=help)
         if value[given[0]] is None:
             text, help = f'"{given[0]}" has no target', f"add one, as in {cls.example}"
-            raise schema_error("WRONG_TYPE", text, help=help, at=(given[0],))
+            raise make_schema_error("WRONG_TYPE", text, help=help, at=(given[0],))
         return value
 
     @property
@@ -63,37 +65,39 @@ class ScheduledEvent(SchemaModel):
 class OperationSpec(ScheduledEvent):
     """An action that an operator takes during the run. Each entry has `at` and one other key."""
 
-    verbs = (*NODE_OPERATIONS, "scale", "update", "rollback", "connect", "disconnect")
+    verbs = (*OPERATIONS_TARGETING_NODES, "scale", "update", "rollback", "connect", "disconnect")
     example = "{at: 20s, scale: {web: 60}}"
 
-    drain: Text | None = Field(
+    drain: NonEmptyText | None = Field(
         default=None, description="Node to drain. Its tasks move to other nodes."
     )
-    pause: Text | None = Field(default=None, description="Node that stops accepting new tasks.")
-    activate: Text | None = Field(
+    pause: NonEmptyText | None = Field(
+        default=None, description="Node that stops accepting new tasks."
+    )
+    activate: NonEmptyText | None = Field(
         default=None, description="Node that accepts tasks again after `drain` or `pause`."
     )
-    promote: Text | None = Field(default=None, description="Worker to promote to manager.")
-    demote: Text | None = Field(default=None, description="Manager to demote to worker.")
-    unlock: Text | None = Field(
+    promote: NonEmptyText | None = Field(default=None, description="Worker to promote to manager.")
+    demote: NonEmptyText | None = Field(default=None, description="Manager to demote to worker.")
+    unlock: NonEmptyText | None = Field(
         default=None,
         description="Locked manager to unlock with the swarm's key. See `swarm.autolock`.",
     )
-    scale: dict[Name, Annotated[int, integer_range(0, 100_000)]] | None = Field(
+    scale: dict[ValidatedName, Annotated[int, integer_range(0, 100_000)]] | None = Field(
         default=None, description="New number of replicas, by service."
     )
-    update: dict[Name, dict[str, Any]] | None = Field(
+    update: dict[ValidatedName, dict[str, Any]] | None = Field(
         default=None, description="Service keys to change in a rolling update, by service."
     )
-    rollback: Text | None = Field(
+    rollback: NonEmptyText | None = Field(
         default=None, description="Service to roll back to its previous specification."
     )
-    connect: dict[Name, SingleAttachment] | None = Field(
+    connect: dict[ValidatedName, SingleNetworkAttachment] | None = Field(
         default=None,
         description="Network to connect to, by container: a name, or `{NAME: {gw_priority: 1, "
         "ipv4_address: 10.1.0.9}}`.",
     )
-    disconnect: dict[Name, Name] | None = Field(
+    disconnect: dict[ValidatedName, ValidatedName] | None = Field(
         default=None, description="Network to disconnect from, by container."
     )
 

@@ -11,12 +11,12 @@ from pydantic import Field
 
 from netsim.scenario.schema.events import ScheduledEvent
 from netsim.scenario.schema.types import (
-    BitRate,
-    Duration,
-    Flag,
-    PositiveDuration,
-    Share,
-    Text,
+    BitsPerSecond,
+    DurationPs,
+    NonEmptyText,
+    PositiveDurationPs,
+    StrictBoolean,
+    ZeroToOneFraction,
     integer_range,
     number_range,
 )
@@ -69,60 +69,68 @@ class FaultSpec(ScheduledEvent):
     verbs = tuple(FAULT_KINDS)
     example = "{at: 30s, crash: worker-3, for: 60s}"
 
-    for_: PositiveDuration | None = Field(
+    for_: PositiveDurationPs | None = Field(
         default=None,
         alias="for",
         description="How long the fault lasts. Default: until the end of the run.",
     )
-    crash: Text | None = Field(default=None, description="Node that loses power.")
-    reboot: Text | None = Field(
+    crash: NonEmptyText | None = Field(default=None, description="Node that loses power.")
+    reboot: NonEmptyText | None = Field(
         default=None, description="Node that reboots gracefully: its containers are stopped first."
     )
-    kill_daemon: Text | None = Field(default=None, description="Node whose dockerd is killed.")
-    link_down: Text | None = Field(default=None, description="Node whose network link goes down.")
-    flap: Text | None = Field(
+    kill_daemon: NonEmptyText | None = Field(
+        default=None, description="Node whose dockerd is killed."
+    )
+    link_down: NonEmptyText | None = Field(
+        default=None, description="Node whose network link goes down."
+    )
+    flap: NonEmptyText | None = Field(
         default=None, description="Node whose network link goes down and up repeatedly."
     )
-    link: Text | None = Field(
+    link: NonEmptyText | None = Field(
         default=None,
         description="Node whose network link is degraded by `loss`, `delay` or `rate`.",
     )
-    partition: tuple[tuple[Text, ...], ...] | None = Field(
+    partition: tuple[tuple[NonEmptyText, ...], ...] | None = Field(
         default=None, description="Groups of nodes that cannot reach each other."
     )
-    switch_down: Flag | Text | None = Field(
+    switch_down: StrictBoolean | NonEmptyText | None = Field(
         default=None,
         description="Name of the rack whose leaf switch fails, or `true` for all switches.",
     )
-    kill_task: Text | None = Field(
+    kill_task: NonEmptyText | None = Field(
         default=None, description="Task or standalone container whose process is killed."
     )
-    unhealthy: Text | None = Field(
+    unhealthy: NonEmptyText | None = Field(
         default=None,
         description="Task whose health checks fail. It keeps serving requests until it is stopped.",
     )
-    random: Text | None = Field(
+    random: NonEmptyText | None = Field(
         default=None,
         description="Node group or service whose members fail at random. See `mtbf` and `mttr`.",
     )
-    steal: Text | None = Field(
+    steal: NonEmptyText | None = Field(
         default=None,
         description="Node that loses CPU time to its hypervisor. At 99% or more, the node freezes.",
     )
-    slow_disk: Text | None = Field(
+    slow_disk: NonEmptyText | None = Field(
         default=None, description="Manager whose disk slows down, which delays Raft commits."
     )
-    registry_down: Flag | Text | None = Field(
+    registry_down: StrictBoolean | NonEmptyText | None = Field(
         default=None, description="Set to `true` to make image pulls fail."
     )
-    loss: Share | None = Field(default=None, description="With `link`: packet loss rate.")
-    delay: Duration | None = Field(
+    loss: ZeroToOneFraction | None = Field(
+        default=None, description="With `link`: packet loss rate."
+    )
+    delay: DurationPs | None = Field(
         default=None,
         description="With `link` or `slow_disk`: added latency. With `unhealthy`: time that a "
         "health check takes to fail, up to its timeout.",
     )
-    rate: BitRate | None = Field(default=None, description="With `link`: remaining bandwidth.")
-    one_way: Flag = Field(
+    rate: BitsPerSecond | None = Field(
+        default=None, description="With `link`: remaining bandwidth."
+    )
+    one_way: StrictBoolean = Field(
         default=False,
         description="With `link`, `link_down` or `flap`: affect only outgoing packets.",
     )
@@ -130,24 +138,24 @@ class FaultSpec(ScheduledEvent):
         default=None,
         description="With `link_down`: take down only this link of a bonded NIC, counting from 1.",
     )
-    share: Share | None = Field(
+    share: ZeroToOneFraction | None = Field(
         default=None, description="With `steal`: fraction of CPU time lost. Default: 50%."
     )
     factor: Annotated[float, number_range(1, 1e6)] | None = Field(
         default=None,
         description="With `slow_disk`: slowdown factor. Default: 10, or 1 if `delay` is set.",
     )
-    period: PositiveDuration | None = Field(
+    period: PositiveDurationPs | None = Field(
         default=None, description="With `flap`: length of one down-and-up cycle. Default: 2s."
     )
     times: Annotated[int, integer_range(1, 100_000)] | None = Field(
         default=None,
         description="With `flap`: number of cycles. Default: as many as fit in `for`, or 5.",
     )
-    mtbf: PositiveDuration | None = Field(
+    mtbf: PositiveDurationPs | None = Field(
         default=None, description="With `random`: mean time between failures of each node or task."
     )
-    mttr: PositiveDuration | None = Field(
+    mttr: PositiveDurationPs | None = Field(
         default=None, description="With `random`: mean time to repair a node."
     )
 

@@ -7,13 +7,13 @@ from pydantic import BeforeValidator, Field
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import UnitError
 from netsim.scenario.schema.types import (
-    Duration,
-    Flag,
-    Name,
-    PositiveDuration,
+    DurationPs,
+    PositiveDurationPs,
     SchemaModel,
+    StrictBoolean,
+    ValidatedName,
     ValueParser,
-    any_of,
+    any_of_schemas,
     choice,
     integer_range,
 )
@@ -21,18 +21,18 @@ from netsim.scenario.schema.types import (
 #: The highest VRRP priority, reserved for the node that owns the address (RFC 5798, 5.2.4).
 VRRP_OWNER_PRIORITY = 255
 #: The priority of a node that is not listed in `priorities` (keepalived.conf(5)).
-DEFAULT_PRIORITY = 100
+DEFAULT_VRRP_PRIORITY = 100
 
 
 class LoadBalancerHealthcheck(SchemaModel):
     """The health check with which the external load balancer detects failed nodes."""
 
-    interval: PositiveDuration = Field(default=2 * PS_PER_S, description="Time between checks.")
+    interval: PositiveDurationPs = Field(default=2 * PS_PER_S, description="Time between checks.")
     failures: Annotated[int, integer_range(1, 1000)] = Field(
         default=3,
         description="Number of consecutive failures after which a node is taken out of rotation.",
     )
-    timeout: PositiveDuration = Field(
+    timeout: PositiveDurationPs = Field(
         default=1 * PS_PER_S, description="Time after which a check without a response fails."
     )
 
@@ -56,7 +56,9 @@ IngressNodes = Annotated[
     str | tuple[str, ...],
     ValueParser(
         _parse_ingress_nodes,
-        any_of({"enum": ["all"]}, {"type": "array", "items": {"type": "string"}, "minItems": 1}),
+        any_of_schemas(
+            {"enum": ["all"]}, {"type": "array", "items": {"type": "string"}, "minItems": 1}
+        ),
     ),
 ]
 
@@ -79,7 +81,7 @@ class TrackScript(SchemaModel):
         description="What the script checks. `dockerd` passes if `docker info` responds. `quorum` "
         "passes if `docker node ls` works, which requires a manager with a leader."
     )
-    interval: PositiveDuration = Field(
+    interval: PositiveDurationPs = Field(
         default=PS_PER_S, description="Time between runs of the script."
     )
     fall: Annotated[int, integer_range(1, 1000)] = Field(
@@ -103,28 +105,28 @@ class VrrpSpec(SchemaModel):
     version: Annotated[int, integer_range(2, 3)] = Field(
         default=2, description="VRRP version (`vrrp_version`)."
     )
-    priorities: dict[Name, Annotated[int, integer_range(1, VRRP_OWNER_PRIORITY)]] = Field(
+    priorities: dict[ValidatedName, Annotated[int, integer_range(1, VRRP_OWNER_PRIORITY)]] = Field(
         default={},
-        description=f"Priority by node name. Other nodes have {DEFAULT_PRIORITY}. "
+        description=f"Priority by node name. Other nodes have {DEFAULT_VRRP_PRIORITY}. "
         f"{VRRP_OWNER_PRIORITY} marks the owner of the address.",
     )
-    advert_int: PositiveDuration = Field(
+    advert_int: PositiveDurationPs = Field(
         default=PS_PER_S,
         description="Interval between the master's advertisements. Version 2 allows only whole "
         "seconds.",
     )
-    nopreempt: Flag = Field(
+    nopreempt: StrictBoolean = Field(
         default=False,
         description="Leave the VIP where it is when a node with a higher priority comes back.",
     )
-    preempt_delay: Duration = Field(
+    preempt_delay: DurationPs = Field(
         default=0,
         description="Time that a node with a higher priority waits before it takes the VIP back.",
     )
     garp_master_repeat: Annotated[int, integer_range(1, 1000)] = Field(
         default=5, description="Number of gratuitous ARP packets that a new master sends at once."
     )
-    garp_master_delay: Duration = Field(
+    garp_master_delay: DurationPs = Field(
         default=5 * PS_PER_S,
         description="Delay before the second burst of gratuitous ARP packets. `0s` disables it.",
     )
@@ -134,7 +136,7 @@ class VrrpSpec(SchemaModel):
 
     def priority(self, node: str) -> int:
         """Return the configured priority of the named node."""
-        return self.priorities.get(node, DEFAULT_PRIORITY)
+        return self.priorities.get(node, DEFAULT_VRRP_PRIORITY)
 
     def get_healthy_priority(self, node: str) -> int:
         """Return a node's VRRP priority, including the weights of passing track scripts."""

@@ -5,21 +5,21 @@ from typing import Any, get_args, get_origin
 
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.types import SchemaModel, WrittenAs
+from netsim.scenario.schema.types import ParsedFromInputForm, SchemaModel
 
 
-def list_keys_at(path: PathTuple) -> list[str] | None:
+def list_valid_keys_at_path(path: PathTuple) -> list[str] | None:
     """Return the keys that the scenario schema allows in the mapping at a key path.
 
     Returns None if the value there is not a mapping, or if users choose its keys freely.
     """
-    model = find_model_at(path)
+    model = find_schema_model_at_path(path)
     return None if model is None else list(model.get_fields_by_key())
 
 
 def describe_key(path: PathTuple) -> str | None:
     """Return the first sentence of a key's description, to be used as a help line."""
-    model = find_model_at(path[:-1])
+    model = find_schema_model_at_path(path[:-1])
     field = model.get_fields_by_key().get(str(path[-1])) if model else None
     if field is None or not field.description:
         return None
@@ -27,7 +27,7 @@ def describe_key(path: PathTuple) -> str | None:
     return f'add "{path[-1]}" ({sentence[0].lower()}{sentence[1:]})'
 
 
-def find_model_at(path: PathTuple) -> type[SchemaModel] | None:
+def find_schema_model_at_path(path: PathTuple) -> type[SchemaModel] | None:
     """Return the model of the mapping at a path, or None if the value there is not a model."""
     model: type[SchemaModel] | None = Scenario
     containers = 0  # Levels of lists and named entries between the current position and `model`.
@@ -46,7 +46,7 @@ def _find_inner_model(
 ) -> tuple[type[SchemaModel] | None, int]:
     """Return the Pydantic model in a type annotation, and its nesting depth in dicts or tuples."""
     for item in metadata:
-        if isinstance(item, WrittenAs):
+        if isinstance(item, ParsedFromInputForm):
             return item.form, 0
     if isinstance(annotation, type) and issubclass(annotation, SchemaModel):
         return annotation, 0

@@ -9,37 +9,37 @@ from netsim.core.units import UnitError, format_exact_duration, parse_duration, 
 from netsim.scenario.problems import format_yaml_value
 from netsim.scenario.schema.types import (
     PER_SECOND_PATTERN,
-    Duration,
+    DurationPs,
     InputForm,
-    PositiveDuration,
-    PositiveSize,
+    NonEmptyText,
+    ParsedFromInputForm,
+    PositiveDurationPs,
+    PositiveSizeBytes,
     SchemaModel,
-    Size,
-    Text,
+    SizeBytes,
     ValueParser,
-    WrittenAs,
-    any_of,
+    any_of_schemas,
     integer_range,
+    make_schema_error,
     number_range,
     require_single_key,
-    schema_error,
     string_schema,
 )
 from netsim.scenario.schema.work import (
     ZERO_DURATION,
-    ConnectionField,
     ConnectionPolicy,
+    ConnectionPolicyField,
     DnsSpec,
     RandomDuration,
     RetrySpec,
-    RouteName,
-    split_route,
+    UrlRouteName,
+    split_url_route_from_target,
 )
 
 #: A point of a load profile: a time in picoseconds and a rate in requests per second.
-RatePoint = tuple[int, float]
-MAX_USERS = 1_000_000
-MAX_FLOWS = 100_000
+LoadProfilePoint = tuple[int, float]
+MAX_USERS_PER_WORKLOAD = 1_000_000
+MAX_FLOWS_PER_WORKLOAD = 100_000
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,16 +53,16 @@ class ArrivalRate:
     """
 
     kind: str
-    points: tuple[RatePoint, ...]
+    points: tuple[LoadProfilePoint, ...]
     cv: float = 1.0
 
 
-def _parse_rate_profile(value: Any) -> tuple[RatePoint, ...]:
+def _parse_rate_profile(value: Any) -> tuple[LoadProfilePoint, ...]:
     if not isinstance(value, list):
         return ((0, parse_per_second(value)),)
     if not value:
         raise UnitError("BAD_VALUE", "at least one [time, rate] pair, such as [0s, 1000/s]")
-    points: list[RatePoint] = []
+    points: list[LoadProfilePoint] = []
     for item in value:
         if not isinstance(item, list) or len(item) != 2:
             expected = "[time, rate] pairs such as [[0s, 1000/s], [60s, 4000/s]]"
@@ -76,7 +76,7 @@ def _parse_rate_profile(value: Any) -> tuple[RatePoint, ...]:
 
 
 # The last two forms name a CSV file, which `load_series` replaces with points before validation.
-_RATE_PROFILE_SCHEMA = any_of(
+_RATE_PROFILE_SCHEMA = any_of_schemas(
     string_schema(PER_SECOND_PATTERN),
     {
         "type": "array",
@@ -102,7 +102,7 @@ _RATE_PROFILE_SCHEMA = any_of(
     },
 )
 RateProfile = Annotated[
-    tuple[RatePoint, ...], ValueParser(_parse_rate_profile, _RATE_PROFILE_SCHEMA)
+    tuple[LoadProfilePoint, ...], ValueParser(_parse_rate_profile, _RATE_PROFILE_SCHEMA)
 ]
 
 
@@ -142,7 +142,7 @@ class ArrivalsForm(InputForm):
             return {"poisson": value}
         if not isinstance(value, dict):
             help = f"write {value}/s if that is what you mean" if type(value) is int else None
-            raise schema_error("WRONG_TYPE", expected=cls.expected, help=help)
+            raise make_schema_error("WRONG_TYPE", expected=cls.expected, help=help)
         require_single_key(value, cls.model_fields)
         return value
 
@@ -153,7 +153,7 @@ class ArrivalsForm(InputForm):
         for kind, points in (("poisson", self.poisson), ("constant", self.constant)):
             if points is not None:
                 return ArrivalRate(kind, points)
-        raise schema_error("WRONG_TYPE", expected=self.expected)
+        raise make_schema_error("WRONG_TYPE", expected=self.expected)
 
 
 class WorkloadSpec(SchemaModel):
@@ -164,27 +164,27 @@ class WorkloadSpec(SchemaModel):
 
     expected = "a workload such as {from: outside, to: web:8080, rate: 100/s}"
 
-    from_: Text = Field(
+    from_: NonEmptyText = Field(
         alias="from",
         description="Source of the traffic: `outside`, a service, a task, a container or a node. "
         "The tasks of a service share the load, also while it scales.",
     )
-    to: Text = Field(
+    to: NonEmptyText = Field(
         description="Destination: a service (`web:8080`, `db`), a route (`web:8080/search`), a "
         "task, a container, `outside`, or a port published on a node (`node-2:8080`). From a "
         "node, `localhost:8080` also works."
     )
-    route: RouteName | None = Field(
+    route: UrlRouteName | None = Field(
         default=None,
         description="Route of the target to request; can also be appended to `to`. Default: a "
         "random route, weighted by `share`.",
     )
-    rate: Annotated[ArrivalRate, WrittenAs(ArrivalsForm)] | None = Field(
+    rate: Annotated[ArrivalRate, ParsedFromInputForm(ArrivalsForm)] | None = Field(
         default=None,
         description="Total request rate of an open-loop workload, which sends regardless of "
         "responses. A plain rate such as `100/s` means Poisson arrivals.",
     )
-    users: Annotated[int, integer_range(1, MAX_USERS)] | None = Field(
+    users: Annotated[int, integer_range(1, MAX_USERS_PER_WORKLOAD)] | None = Field(
         default=None,
         description="Number of virtual users of a closed-loop workload. Each user waits for a "
         "response before sending the next request.",
@@ -193,9 +193,9 @@ class WorkloadSpec(SchemaModel):
         default=ZERO_DURATION,
         description="Pause between a response and the user's next request. Requires `users`.",
     )
-    request_size: Size = Field(default=400, description="Size of each request.")
-    response_size: Size = Field(default=4096, description="Size of each response.")
-    connection: ConnectionField = Field(
+    request_size: SizeBytes = Field(default=400, description="Size of each request.")
+    response_size: SizeBytes = Field(default=4096, description="Size of each response.")
+    connection: ConnectionPolicyField = Field(
         default=ConnectionPolicy(),
         description="`new` for one connection per request, or a connection pool whose size is the "
         "total over all clients.",
@@ -204,10 +204,10 @@ class WorkloadSpec(SchemaModel):
         default=DnsSpec.defaults(),
         description="How a source inside the swarm resolves the target's name.",
     )
-    timeout: PositiveDuration | None = Field(
+    timeout: PositiveDurationPs | None = Field(
         default=None, description="Time after which an attempt fails. Default: no timeout."
     )
-    connect_timeout: PositiveDuration | None = Field(
+    connect_timeout: PositiveDurationPs | None = Field(
         default=None,
         description="Time after which an attempt to connect fails. Default: the kernel gives up "
         "after about two minutes.",
@@ -215,24 +215,24 @@ class WorkloadSpec(SchemaModel):
     retries: RetrySpec = Field(
         default=RetrySpec.defaults(), description="Retry policy. A number is short for `{max: N}`."
     )
-    bulk: PositiveSize | None = Field(
+    bulk: PositiveSizeBytes | None = Field(
         default=None, description="Total size of a bulk transfer, split over `flows` connections."
     )
-    datagram: PositiveSize | None = Field(
+    datagram: PositiveSizeBytes | None = Field(
         default=None,
         description="Send UDP datagrams of this size at `rate` instead of requests. Datagrams get "
         "no response and are not retransmitted.",
     )
-    write_size: PositiveSize | None = Field(
+    write_size: PositiveSizeBytes | None = Field(
         default=None,
         description="Size of each write by the sender of a bulk transfer. Default: large enough "
         "to always fill a GSO packet.",
     )
-    start: Duration = Field(
+    start: DurationPs = Field(
         default=0,
         description="Time at which the workload starts, counted from the end of the warm-up.",
     )
-    flows: Annotated[int, integer_range(1, MAX_FLOWS)] = Field(
+    flows: Annotated[int, integer_range(1, MAX_FLOWS_PER_WORKLOAD)] = Field(
         default=1,
         description="Number of parallel connections of a bulk transfer, or of sockets that send "
         "datagrams in turn.",
@@ -241,7 +241,7 @@ class WorkloadSpec(SchemaModel):
     @classmethod
     def expand_short_form(cls, value: Any) -> Any:
         """Expand `to: web:8080/search` to separate `to` and `route` keys."""
-        return split_route(value)
+        return split_url_route_from_target(value)
 
     @property
     def sizes(self) -> tuple[int, int]:

@@ -6,41 +6,45 @@ from typing import Annotated, Any
 from pydantic import Field
 
 from netsim.scenario.schema.types import (
-    Flag,
+    DriverOptionValue,
     Mtu,
-    OptionValue,
+    NonEmptyText,
     PortNumber,
     SchemaModel,
+    StrictBoolean,
     Subnet,
-    Text,
     choice,
-    schema_error,
+    make_schema_error,
 )
 
 #: The networks that every Docker Engine has.
 BUILT_IN_NETWORKS = ("bridge", "host", "none")
-_SHORT_PORT = re.compile(r"(?:(?P<published>\d{1,9}):)?(?P<target>\d{1,9})(?:/(?P<protocol>\w+))?")
+_SHORT_PORT_SYNTAX_PATTERN = re.compile(
+    r"(?:(?P<published>\d{1,9}):)?(?P<target>\d{1,9})(?:/(?P<protocol>\w+))?"
+)
 
 
 class NetworkSpec(SchemaModel):
     """A Docker network that services and containers attach to."""
 
-    driver: Text = Field(
+    driver: NonEmptyText = Field(
         default="overlay",
         description="Network driver: `overlay`, `bridge`, `macvlan`, `ipvlan`, or the name of a "
         "plug-in.",
     )
-    encrypted: Flag = Field(
+    encrypted: StrictBoolean = Field(
         default=False,
         description="Encrypt traffic between nodes with IPsec. Overlay networks only.",
     )
-    attachable: Flag = Field(
+    attachable: StrictBoolean = Field(
         default=False, description="Allow standalone containers to attach. Overlay networks only."
     )
-    internal: Flag = Field(
+    internal: StrictBoolean = Field(
         default=False, description="Block traffic to and from external addresses."
     )
-    ingress: Flag = Field(default=False, description="Use this network for the routing mesh.")
+    ingress: StrictBoolean = Field(
+        default=False, description="Use this network for the routing mesh."
+    )
     subnet: Subnet | None = Field(
         default=None, description="IPv4 subnet. Default: allocated from `swarm.default_addr_pool`."
     )
@@ -49,19 +53,19 @@ class NetworkSpec(SchemaModel):
         description="MTU of the containers' interfaces in bytes. Default: 1500 minus the driver's "
         "encapsulation overhead.",
     )
-    parent: Text | None = Field(
+    parent: NonEmptyText | None = Field(
         default=None, description="Parent interface of a macvlan or ipvlan network."
     )
-    mode: Text | None = Field(
+    mode: NonEmptyText | None = Field(
         default=None,
         description="Mode of a macvlan or ipvlan network, such as `bridge`, `private`, `l2` or "
         "`l3`.",
     )
-    icc: Flag = Field(
+    icc: StrictBoolean = Field(
         default=True,
         description="Allow containers on a bridge network to communicate with each other.",
     )
-    options: dict[Text, OptionValue] = Field(
+    options: dict[NonEmptyText, DriverOptionValue] = Field(
         default={},
         description="Driver options, as in `docker network create -o`, such as "
         "`com.docker.network.driver.mtu`.",
@@ -102,14 +106,14 @@ class PublishedPortSpec(SchemaModel):
     def expand_short_form(cls, value: Any) -> Any:
         """Expand `[PUBLISHED:]TARGET[/PROTOCOL]` to a mapping."""
         if value is None:
-            raise schema_error("WRONG_TYPE", expected=cls.expected)
+            raise make_schema_error("WRONG_TYPE", expected=cls.expected)
         if type(value) not in (str, int):
             return value
-        match = _SHORT_PORT.fullmatch(str(value))
+        match = _SHORT_PORT_SYNTAX_PATTERN.fullmatch(str(value))
         if match is None:
             help = _get_port_syntax_hint(str(value))
-            raise schema_error("BAD_VALUE", expected=cls.expected, help=help)
+            raise make_schema_error("BAD_VALUE", expected=cls.expected, help=help)
         ports = {key: int(match[key]) for key in ("published", "target") if match[key]}
         if not all(1 <= port <= 65535 for port in ports.values()):
-            raise schema_error("OUT_OF_RANGE", expected="port numbers from 1 to 65535")
+            raise make_schema_error("OUT_OF_RANGE", expected="port numbers from 1 to 65535")
         return {**ports, "protocol": match["protocol"]} if match["protocol"] else ports

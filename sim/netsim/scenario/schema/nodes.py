@@ -10,30 +10,30 @@ from netsim.core.time_units import PS_PER_S
 from netsim.core.units import UnitError, parse_duration, parse_size
 from netsim.scenario.engine_versions import get_default_release, list_releases, parse_release
 from netsim.scenario.instance_types import apply_machine_defaults, load_machine_catalog
-from netsim.scenario.problems import suggest
+from netsim.scenario.problems import suggest_valid_names
 from netsim.scenario.schema.ingress import LoadBalancerSpec
 from netsim.scenario.schema.types import (
     DURATION_PATTERN,
-    NONEMPTY_STRING,
+    NONEMPTY_STRING_SCHEMA,
     SIZE_PATTERN,
-    BitRate,
-    Duration,
-    Flag,
+    BitsPerSecond,
+    DurationPs,
     HourlyPrice,
     LabelName,
     LabelValue,
     Mtu,
-    Name,
-    PerSecond,
-    PositiveDuration,
-    PositiveMemory,
-    PositiveSize,
+    NonEmptyText,
+    PositiveDurationPs,
+    PositiveMemoryBytes,
+    PositiveSizeBytes,
+    RatePerSecond,
     SchemaModel,
-    Share,
+    StrictBoolean,
     Subnet,
-    Text,
+    ValidatedName,
     ValueParser,
-    any_of,
+    ZeroToOneFraction,
+    any_of_schemas,
     choice,
     integer_range,
     number_range,
@@ -45,11 +45,11 @@ BPS_PER_GBIT = 10**9
 PS_PER_US = 10**6
 PS_PER_MS = 10**9
 #: The data plane counts credit in millionths of a byte, which must fit in 64 bits.
-MAX_CREDIT_BYTES = 4 * 2**40
+MAX_BURST_CREDIT_BYTES = 4 * 2**40
 #: Docker Engine needs Linux 3 or later.
-MIN_KERNEL_MAJOR = 3
+MIN_KERNEL_MAJOR_VERSION = 3
 
-OFFLOADS = (
+NIC_OFFLOAD_NAMES = (
     "tso",
     "gso",
     "gro",
@@ -67,14 +67,14 @@ OFFLOADS = (
 def _parse_machine_name(value: Any) -> str:
     catalog = load_machine_catalog()
     if not isinstance(value, str) or value not in catalog:
-        help = suggest(value, catalog) or "see docs/machines.md for the list"
+        help = suggest_valid_names(value, catalog) or "see docs/machines.md for the list"
         raise UnitError("BAD_VALUE", "a known instance type, such as aws/c5.xlarge", help)
     return value
 
 
-def _parse_credit(value: Any) -> int:
+def _parse_burst_credit_bytes(value: Any) -> int:
     size_bytes = parse_size(value)
-    if size_bytes > MAX_CREDIT_BYTES:
+    if size_bytes > MAX_BURST_CREDIT_BYTES:
         raise UnitError("OUT_OF_RANGE", "at most 4TiB")
     return size_bytes
 
@@ -89,12 +89,14 @@ EngineRelease = Annotated[
 class Burst(SchemaModel):
     """Burstable bandwidth of a cloud instance: line rate while credit lasts, then a baseline."""
 
-    baseline: BitRate = Field(
+    baseline: BitsPerSecond = Field(
         description="Bandwidth that is always available. Credit also refills at this rate."
     )
-    credit: Annotated[int, ValueParser(_parse_credit, string_schema(SIZE_PATTERN))] = Field(
-        description="Amount of data that can be sent at line rate before the NIC is throttled to "
-        "`baseline`. The credit is full at the start."
+    credit: Annotated[int, ValueParser(_parse_burst_credit_bytes, string_schema(SIZE_PATTERN))] = (
+        Field(
+            description="Amount of data that can be sent at line rate before the NIC is throttled to "
+            "`baseline`. The credit is full at the start."
+        )
     )
 
 
@@ -109,7 +111,7 @@ class BondSpec(SchemaModel):
         description="`balance` assigns each connection to a link by its hash (802.3ad, "
         "balance-xor). `active-backup` uses one link and fails over to another.",
     )
-    miimon: PositiveDuration = Field(
+    miimon: PositiveDurationPs = Field(
         default=100 * PS_PER_MS,
         description="Link monitoring interval. Packets sent over a failed link are lost until the "
         "next check.",
@@ -119,10 +121,12 @@ class BondSpec(SchemaModel):
 class NicSpec(SchemaModel):
     """The network interface of a node or hypervisor."""
 
-    name: Name = Field(
+    name: ValidatedName = Field(
         default="eth0", description="Interface name, used in the names of resources."
     )
-    rate: BitRate = Field(default=10 * BPS_PER_GBIT, description="Line rate in each direction.")
+    rate: BitsPerSecond = Field(
+        default=10 * BPS_PER_GBIT, description="Line rate in each direction."
+    )
     mtu: Mtu = Field(default=1500, description="Maximum IP packet size in bytes.")
     rx_queues: Annotated[int, integer_range(1, 256)] | None = Field(
         default=None, description="Number of receive queues. Default: one per core, up to 8."
@@ -130,7 +134,7 @@ class NicSpec(SchemaModel):
     ring: Annotated[int, integer_range(1, 65536)] = Field(
         default=1024, description="Number of descriptors in each transmit and receive ring."
     )
-    offloads: tuple[Annotated[str, choice(*OFFLOADS)], ...] = Field(
+    offloads: tuple[Annotated[str, choice(*NIC_OFFLOAD_NAMES)], ...] = Field(
         default=("tso", "gso", "gro", "rx-checksum", "tx-checksum", "udp-tunnel-tso"),
         description="Enabled offloads; replaces the default list. `rps` spreads received packets "
         "over all cores by flow, and `rfs` steers them to the core that reads them. On a "
@@ -149,7 +153,7 @@ class NicSpec(SchemaModel):
         description="Burstable bandwidth, applied to each direction. Default: the line rate is "
         "always available.",
     )
-    pps: PerSecond | None = Field(
+    pps: RatePerSecond | None = Field(
         default=None,
         description="Packet rate limit in each direction. Default: no limit.",
     )
@@ -159,7 +163,7 @@ def _allow_single_label_value(schema: dict[str, Any]) -> None:
     """Let the JSON Schema of `labels` accept one value as well as a list."""
     labels = schema["patternProperties"]
     for pattern, values in labels.items():
-        labels[pattern] = any_of(values["items"], {**values, "minItems": 1})
+        labels[pattern] = any_of_schemas(values["items"], {**values, "minItems": 1})
 
 
 def parse_kernel_version(value: Any) -> str:
@@ -175,8 +179,8 @@ def parse_kernel_version(value: Any) -> str:
     if not match:
         raise UnitError("BAD_VALUE", "a Linux version such as 6.1 or 5.10")
     major, minor, patch = f"{match[1]}.0.0".split(".")[:3]
-    if not MIN_KERNEL_MAJOR <= int(major) < 100:
-        raise UnitError("OUT_OF_RANGE", f"Linux {MIN_KERNEL_MAJOR}.0 or later, such as 6.1")
+    if not MIN_KERNEL_MAJOR_VERSION <= int(major) < 100:
+        raise UnitError("OUT_OF_RANGE", f"Linux {MIN_KERNEL_MAJOR_VERSION}.0 or later, such as 6.1")
     return f"{major}.{minor}.{patch}" if int(patch) else f"{major}.{minor}"
 
 
@@ -192,10 +196,12 @@ class NodeGroup(SchemaModel):
     count: Annotated[int, integer_range(1, 10_000)] = Field(
         default=1, description="Number of nodes in the group."
     )
-    machine: Annotated[str, ValueParser(_parse_machine_name, NONEMPTY_STRING)] | None = Field(
-        default=None,
-        description="Instance type, such as `aws/c5.xlarge`. Supplies the defaults for `cores`, "
-        "`memory`, `nic` and `price`. See docs/machines.md.",
+    machine: Annotated[str, ValueParser(_parse_machine_name, NONEMPTY_STRING_SCHEMA)] | None = (
+        Field(
+            default=None,
+            description="Instance type, such as `aws/c5.xlarge`. Supplies the defaults for `cores`, "
+            "`memory`, `nic` and `price`. See docs/machines.md.",
+        )
     )
     role: Annotated[str, choice("worker", "manager")] = Field(
         default="worker", description="Role of the nodes in the swarm."
@@ -203,7 +209,7 @@ class NodeGroup(SchemaModel):
     cores: Annotated[int, integer_range(1, 1024)] = Field(
         default=4, description="Number of CPU cores (vCPUs) per node."
     )
-    memory: PositiveMemory | None = Field(
+    memory: PositiveMemoryBytes | None = Field(
         default=None,
         description="Memory per node, such as `8GiB` or `8G`. Default: unlimited.",
     )
@@ -217,7 +223,7 @@ class NodeGroup(SchemaModel):
         description="Treat `cores` as hardware threads, two per physical core. The value is the "
         "relative speed of a thread while its sibling is busy, typically 0.6.",
     )
-    profile: Text = Field(
+    profile: NonEmptyText = Field(
         default="stock",
         description="Host profile with kernel settings and network stack costs: `stock`, `tuned`, "
         "`lab`, or the path of a YAML file relative to the scenario.",
@@ -233,7 +239,7 @@ class NodeGroup(SchemaModel):
         "`6.1` means 6.1.0. Default: that of the profile.",
     )
     nic: NicSpec = Field(default=NicSpec.defaults(), description="Network interface of each node.")
-    hostnames: tuple[Text, ...] = Field(
+    hostnames: tuple[NonEmptyText, ...] = Field(
         default=(),
         description="Real hostnames of the nodes, in order. They match `node.hostname` "
         "constraints and can be used wherever a node is named. Default: GROUP-1, GROUP-2 and so "
@@ -253,7 +259,7 @@ class NodeGroup(SchemaModel):
     engine: EngineRelease | None = Field(
         default=None, description="Docker Engine version of this group. Default: `swarm.engine`."
     )
-    live_restore: Flag = Field(
+    live_restore: StrictBoolean = Field(
         default=False,
         description="Keep containers running while dockerd restarts. Swarm mode does not allow "
         "this, so it is hypothetical for services.",
@@ -283,7 +289,7 @@ class Hypervisor(SchemaModel):
     """A physical host whose CPU cores several nodes share."""
 
     cores: Annotated[int, integer_range(1, 4096)] = Field(description="Number of physical cores.")
-    nodes: tuple[Text, ...] = Field(
+    nodes: tuple[NonEmptyText, ...] = Field(
         description="Nodes that run on this host. Wildcards such as `worker-*` are allowed."
     )
     nic: NicSpec | None = Field(
@@ -306,7 +312,7 @@ VlanId = Annotated[str, ValueParser(_parse_vlan_id, string_schema("^[1-9][0-9]{0
 class Vlan(SchemaModel):
     """A VLAN that is configured on the switch."""
 
-    gateway: Flag = Field(
+    gateway: StrictBoolean = Field(
         default=True,
         description="Whether the switch routes this VLAN to the nodes and to external clients.",
     )
@@ -315,14 +321,14 @@ class Vlan(SchemaModel):
 class LeafSpine(SchemaModel):
     """A leaf switch per rack, connected by spine switches. ECMP spreads flows over the spines."""
 
-    label: Text = Field(default="rack", description="Node label that names a node's rack.")
+    label: NonEmptyText = Field(default="rack", description="Node label that names a node's rack.")
     spines: Annotated[int, integer_range(1, 64)] = Field(
         default=2, description="Number of spine switches. Each has one link to every leaf switch."
     )
-    uplink: BitRate = Field(
+    uplink: BitsPerSecond = Field(
         default=40 * BPS_PER_GBIT, description="Bandwidth of each link between a leaf and a spine."
     )
-    buffer: PositiveSize = Field(
+    buffer: PositiveSizeBytes = Field(
         default=12 * 2**20,
         description="Buffer size of each port between switches. Packets that do not fit are "
         "dropped.",
@@ -332,17 +338,17 @@ class LeafSpine(SchemaModel):
 class Wan(SchemaModel):
     """Several sites, each connected to the others by one WAN link."""
 
-    label: Text = Field(default="site", description="Node label that names a node's site.")
-    latency: PositiveDuration = Field(
+    label: NonEmptyText = Field(default="site", description="Node label that names a node's site.")
+    latency: PositiveDurationPs = Field(
         description="One-way latency between two sites, in addition to the switch latency."
     )
-    between: dict[Text, PositiveDuration] = Field(
+    between: dict[NonEmptyText, PositiveDurationPs] = Field(
         default={},
         description="One-way latency for specific pairs of sites, such as `east/west: 30ms`. "
         "Overrides `latency`.",
     )
-    rate: BitRate = Field(description="Bandwidth of each site's WAN link.")
-    buffer: PositiveSize = Field(
+    rate: BitsPerSecond = Field(description="Bandwidth of each site's WAN link.")
+    buffer: PositiveSizeBytes = Field(
         default=12 * 2**20,
         description="Buffer size of each WAN link. Packets that do not fit are dropped.",
     )
@@ -358,15 +364,15 @@ class Wan(SchemaModel):
 class FabricSpec(SchemaModel):
     """The physical network: one switch, or several switches in racks and sites."""
 
-    latency: Duration = Field(
+    latency: DurationPs = Field(
         default=1 * PS_PER_US, description="Forwarding latency of a switch, without queueing."
     )
-    rate: BitRate | None = Field(
+    rate: BitsPerSecond | None = Field(
         default=None,
         description="Total forwarding capacity of the switch across all ports. Default: "
         "non-blocking.",
     )
-    buffer: PositiveSize = Field(
+    buffer: PositiveSizeBytes = Field(
         default=12 * 2**20,
         description="Buffer size of each port. Packets that do not fit are dropped.",
     )
@@ -385,7 +391,7 @@ class FabricSpec(SchemaModel):
         description="VLANs on the nodes' ports, by ID. If empty, the switch forwards and routes "
         "every VLAN.",
     )
-    reflective_relay: Flag = Field(
+    reflective_relay: StrictBoolean = Field(
         default=False,
         description="Let a frame leave by the port it arrived on (hairpin mode, 802.1Qbg). "
         "Required for `vepa` mode.",
@@ -406,14 +412,14 @@ class OutsideSpec(SchemaModel):
     clients: Annotated[int, integer_range(1, 10_000_000)] = Field(
         default=1000, description="Number of external clients. Each has a distinct IP address."
     )
-    rtt: Duration = Field(
+    rtt: DurationPs = Field(
         default=20 * PS_PER_MS,
         description="Round-trip time between a client and the edge of the swarm.",
     )
-    loss: Share = Field(
+    loss: ZeroToOneFraction = Field(
         default=0.0, description="Fraction of the packets from external clients that are lost."
     )
-    reorder: Share = Field(
+    reorder: ZeroToOneFraction = Field(
         default=0.0,
         description="Fraction of the packets from external clients that arrive after their "
         "retransmission. Behind NAT, kernels before 6.1 treat them as invalid and reset the "
@@ -436,16 +442,16 @@ class ClusterStore(SchemaModel):
     kind: Annotated[str, choice("consul", "etcd", "zookeeper")] = Field(
         description="Key-value store product."
     )
-    nodes: tuple[Text, ...] = Field(
+    nodes: tuple[NonEmptyText, ...] = Field(
         description="Nodes that run the store, ideally 3 or 5. Wildcards such as `store-*` are "
         "allowed."
     )
-    heartbeat: PositiveDuration = Field(
+    heartbeat: PositiveDurationPs = Field(
         default=20 * PS_PER_S,
         description="Interval at which each Docker Engine renews its registration "
         "(`discovery.heartbeat`).",
     )
-    ttl: PositiveDuration = Field(
+    ttl: PositiveDurationPs = Field(
         default=60 * PS_PER_S,
         description="Lifetime of a registration (`discovery.ttl`). ZooKeeper uses its session "
         "timeout instead.",
@@ -467,7 +473,7 @@ class SwarmSpec(SchemaModel):
         description="Docker Engine version, 20.10 or later, or `next` for the development branch. "
         f"Default: {get_default_release()}, or 20.10 with `cluster_store`.",
     )
-    dispatcher_heartbeat: PositiveDuration = Field(
+    dispatcher_heartbeat: PositiveDurationPs = Field(
         default=5 * PS_PER_S, description="Interval between heartbeats from a node to its manager."
     )
     task_history_limit: Annotated[int, integer_range(0, 1000)] = Field(
@@ -488,7 +494,7 @@ class SwarmSpec(SchemaModel):
         description="Validity period of node certificates, at least 1h. A node whose certificate "
         "expires while it is down cannot rejoin.",
     )
-    autolock: Flag = Field(
+    autolock: StrictBoolean = Field(
         default=False,
         description="Require a key to start a manager after a restart. See the `unlock` operation.",
     )

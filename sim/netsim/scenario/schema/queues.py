@@ -5,8 +5,8 @@ from typing import Annotated
 from pydantic import Field
 
 from netsim.scenario.schema.types import (
-    Name,
     SchemaModel,
+    ValidatedName,
     choice,
     integer_range,
 )
@@ -18,7 +18,7 @@ class QueueSpec(SchemaModel):
     Services publish with `calls: [{publish: NAME}]` and consume with `consume: NAME`.
     """
 
-    at: Name = Field(
+    at: ValidatedName = Field(
         description="Service that acts as the broker, such as `rabbitmq`. If it has several "
         "tasks, the queue is partitioned over them."
     )

@@ -30,35 +30,38 @@ from netsim.scenario.schema.queues import QueueSpec
 from netsim.scenario.schema.services import ContainerSpec, EndpointSpec, ServiceSpec
 from netsim.scenario.schema.software import AppliedPreset
 from netsim.scenario.schema.types import (
-    NONEMPTY_STRING,
-    Duration,
-    Name,
-    PositiveDuration,
-    Precision,
+    NONEMPTY_STRING_SCHEMA,
+    DurationPs,
+    NonEmptyText,
+    PositiveDurationPs,
+    RelativePrecision,
     SchemaModel,
-    Text,
     ThresholdText,
+    ValidatedName,
     ValueParser,
-    any_of,
+    any_of_schemas,
     integer_range,
-    schema_error,
+    make_schema_error,
     wrap_in_list,
 )
 from netsim.scenario.yaml_tree import YamlNode
 
 
-def _parse_language_version(value: Any) -> int:
+def _parse_scenario_format_version(value: Any) -> int:
     if type(value) is not int or value != 1:
         raise UnitError("VERSION", "1, the only version of the scenario language")
     return 1
 
 
 #: One path or a list of paths, relative to the scenario file.
-FileList = Annotated[
-    tuple[Text, ...],
+FilePathList = Annotated[
+    tuple[NonEmptyText, ...],
     BeforeValidator(wrap_in_list),
     WithJsonSchema(
-        any_of(NONEMPTY_STRING, {"type": "array", "items": NONEMPTY_STRING, "minItems": 1})
+        any_of_schemas(
+            NONEMPTY_STRING_SCHEMA,
+            {"type": "array", "items": NONEMPTY_STRING_SCHEMA, "minItems": 1},
+        )
     ),
 ]
 
@@ -66,20 +69,22 @@ FileList = Annotated[
 class Scenario(SchemaModel):
     """A swarm, the load and faults to apply to it, and the thresholds that it must meet."""
 
-    netsim: Annotated[int, ValueParser(_parse_language_version, {"enum": [1]})] = Field(
+    netsim: Annotated[int, ValueParser(_parse_scenario_format_version, {"enum": [1]})] = Field(
         description="Version of the scenario language. Must be `1`."
     )
-    name: Name = Field(default="scenario", description="Name of the scenario, shown in results.")
-    description: Text | None = Field(
+    name: ValidatedName = Field(
+        default="scenario", description="Name of the scenario, shown in results."
+    )
+    description: NonEmptyText | None = Field(
         default=None, description="Free text that describes the scenario."
     )
-    stack: FileList = Field(
+    stack: FilePathList = Field(
         default=(),
         description="Stack files to include, merged as by `docker stack deploy -c A -c B`. Their "
         "services and networks become part of the scenario. Values in the scenario take "
         "precedence.",
     )
-    env_file: FileList = Field(
+    env_file: FilePathList = Field(
         default=(),
         description="Files with variables to substitute in the stack files. Environment variables "
         "take precedence. Note that `docker stack deploy` itself reads no such file.",
@@ -87,10 +92,10 @@ class Scenario(SchemaModel):
     seed: Annotated[int, integer_range(0, 2**63 - 1)] = Field(
         default=1, description="Random seed. The same seed gives the same results."
     )
-    duration: PositiveDuration = Field(
+    duration: PositiveDurationPs = Field(
         default=60 * PS_PER_S, description="Simulated time to measure, after the warm-up."
     )
-    warmup: Duration | None = Field(
+    warmup: DurationPs | None = Field(
         default=None,
         description="Simulated time before measurement starts at t = 0. Default: 10% of "
         "`duration`, but at least 5s.",
@@ -99,7 +104,7 @@ class Scenario(SchemaModel):
         default=5,
         description="Number of independent runs. More runs give narrower confidence intervals.",
     )
-    precision: Precision | None = Field(
+    precision: RelativePrecision | None = Field(
         default=None,
         description="Add runs until the 95% confidence intervals of throughput, mean latency and "
         "p99 latency are within this fraction of their values, such as `5%`.",
@@ -108,7 +113,7 @@ class Scenario(SchemaModel):
         default=None,
         description="Maximum number of runs to spend on reaching `precision`. Default: 100.",
     )
-    max_time: PositiveDuration | None = Field(
+    max_time: PositiveDurationPs | None = Field(
         default=None,
         description="Wall-clock budget for reaching `precision`. No new run starts after it.",
     )
@@ -116,8 +121,10 @@ class Scenario(SchemaModel):
         default=SwarmSpec.defaults(),
         description="Swarm-wide settings and the Docker Engine version.",
     )
-    nodes: dict[Name, NodeGroup] = Field(description="Groups of identical nodes, by group name.")
-    hypervisors: dict[Name, Hypervisor] = Field(
+    nodes: dict[ValidatedName, NodeGroup] = Field(
+        description="Groups of identical nodes, by group name."
+    )
+    hypervisors: dict[ValidatedName, Hypervisor] = Field(
         default={}, description="Physical hosts that several nodes share, by name."
     )
     cluster_store: ClusterStore | None = Field(
@@ -132,13 +139,19 @@ class Scenario(SchemaModel):
         default=OutsideSpec.defaults(),
         description="External clients and the load balancer in front of the swarm.",
     )
-    networks: dict[Name, NetworkSpec] = Field(default={}, description="Docker networks, by name.")
-    services: dict[Name, ServiceSpec] = Field(default={}, description="Swarm services, by name.")
-    queues: dict[Name, QueueSpec] = Field(default={}, description="Message queues, by name.")
-    containers: dict[Name, ContainerSpec] = Field(
+    networks: dict[ValidatedName, NetworkSpec] = Field(
+        default={}, description="Docker networks, by name."
+    )
+    services: dict[ValidatedName, ServiceSpec] = Field(
+        default={}, description="Swarm services, by name."
+    )
+    queues: dict[ValidatedName, QueueSpec] = Field(
+        default={}, description="Message queues, by name."
+    )
+    containers: dict[ValidatedName, ContainerSpec] = Field(
         default={}, description="Standalone containers, by name."
     )
-    load: dict[Name, WorkloadSpec] = Field(
+    load: dict[ValidatedName, WorkloadSpec] = Field(
         default={}, description="Workloads that send traffic, by name."
     )
     faults: tuple[FaultSpec, ...] = Field(
@@ -168,7 +181,9 @@ class Scenario(SchemaModel):
     def _require_nodes(cls, value: Any) -> Any:
         if isinstance(value, dict) and "nodes" in value and value["nodes"] in ({}, None):
             help = "add a node group, such as manager: {role: manager}"
-            raise schema_error("BAD_VALUE", "the scenario has no nodes", help=help, at=("nodes",))
+            raise make_schema_error(
+                "BAD_VALUE", "the scenario has no nodes", help=help, at=("nodes",)
+            )
         return value
 
     @property

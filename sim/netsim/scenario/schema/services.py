@@ -7,38 +7,38 @@ from pydantic import Field
 
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import UnitError
-from netsim.scenario.schema.attachments import AttachmentList
+from netsim.scenario.schema.attachments import NetworkAttachmentList
 from netsim.scenario.schema.networks import PublishedPortSpec
 from netsim.scenario.schema.software import PresetName
 from netsim.scenario.schema.types import (
-    NONEMPTY_STRING,
-    ContainerRestart,
-    Cpus,
-    Duration,
-    Flag,
-    Memory,
-    Name,
-    PerSecond,
-    PositiveDuration,
-    PositiveMemory,
+    NONEMPTY_STRING_SCHEMA,
+    ContainerRestartPolicy,
+    CpuCores,
+    DurationPs,
+    MemoryBytes,
+    NonEmptyText,
+    PositiveDurationPs,
+    PositiveMemoryBytes,
+    RatePerSecond,
     SchemaModel,
-    Share,
-    Size,
-    Text,
+    SizeBytes,
+    StrictBoolean,
+    ValidatedName,
     ValueParser,
-    any_of,
+    ZeroToOneFraction,
+    any_of_schemas,
     choice,
     integer_range,
+    make_schema_error,
     parse_text,
-    schema_error,
 )
-from netsim.scenario.schema.work import CallSpec, RandomDuration, RouteName, RouteSpec, WorkSpec
+from netsim.scenario.schema.work import CallSpec, RandomDuration, RouteSpec, UrlRouteName, WorkSpec
 
 #: The syntax that SwarmKit accepts (manager/constraint/constraint.go).
-_CONSTRAINT = re.compile(
+_PLACEMENT_CONSTRAINT_PATTERN = re.compile(
     r"\s*([a-zA-Z_][\w.-]+)\s*(==|!=)\s*([\w:.*()?+\[\]\\^$|/-]+(?: [\w:.*()?+\[\]\\^$|/-]+)*)\s*"
 )
-_CONSTRAINT_KEYS = (
+_PLACEMENT_CONSTRAINT_KEYS = (
     "node.id",
     "node.hostname",
     "node.role",
@@ -47,7 +47,7 @@ _CONSTRAINT_KEYS = (
     "node.platform.arch",
 )
 _LABEL_PREFIXES = ("node.labels.", "engine.labels.")
-_Count = Annotated[int, integer_range(0, 1_000_000)]
+_NonNegativeCount = Annotated[int, integer_range(0, 1_000_000)]
 
 
 def parse_constraint(value: Any) -> str:
@@ -59,11 +59,11 @@ def parse_constraint(value: Any) -> str:
     expected = 'a constraint such as "node.role == worker" or "node.labels.zone != b"'
     if not isinstance(value, str):
         raise UnitError("WRONG_TYPE", expected)
-    match = _CONSTRAINT.fullmatch(value)
+    match = _PLACEMENT_CONSTRAINT_PATTERN.fullmatch(value)
     if match is None:
         raise UnitError("BAD_CONSTRAINT", expected)
     key, operator, operand = match.groups()
-    if key not in _CONSTRAINT_KEYS and not key.startswith(_LABEL_PREFIXES):
+    if key not in _PLACEMENT_CONSTRAINT_KEYS and not key.startswith(_LABEL_PREFIXES):
         help = "use node.role, node.hostname, node.labels.NAME or engine.labels.NAME"
         raise UnitError("BAD_CONSTRAINT", expected, help)
     if key == "node.role" and operand not in ("worker", "manager"):
@@ -71,7 +71,7 @@ def parse_constraint(value: Any) -> str:
     return f"{key} {operator} {operand}"
 
 
-def _parse_preference(value: Any) -> str:
+def _parse_placement_preference(value: Any) -> str:
     if isinstance(value, dict) and set(value) == {"spread"}:
         value = value["spread"]
     if not isinstance(value, str) or not value.startswith(_LABEL_PREFIXES):
@@ -79,7 +79,7 @@ def _parse_preference(value: Any) -> str:
     return value
 
 
-_PREFERENCE_SCHEMA = {
+_PLACEMENT_PREFERENCE_SCHEMA = {
     "type": "object",
     "properties": {"spread": {"type": "string", "description": "Label, such as node.labels.zone."}},
     "required": ["spread"],
@@ -95,9 +95,9 @@ class Placement(SchemaModel):
             description="Constraints that a node must all satisfy, such as `node.role == worker`.",
         )
     )
-    preferences: tuple[Annotated[str, ValueParser(_parse_preference, _PREFERENCE_SCHEMA)], ...] = (
-        Field(default=(), description="Labels over whose values the tasks are spread evenly.")
-    )
+    preferences: tuple[
+        Annotated[str, ValueParser(_parse_placement_preference, _PLACEMENT_PREFERENCE_SCHEMA)], ...
+    ] = Field(default=(), description="Labels over whose values the tasks are spread evenly.")
     max_replicas_per_node: Annotated[int, integer_range(0, 100_000)] = Field(
         default=0, description="Maximum number of tasks per node. 0 means no limit."
     )
@@ -106,8 +106,8 @@ class Placement(SchemaModel):
 class ResourceAmounts(SchemaModel):
     """The amounts of CPU, memory and processes in a limit or a reservation."""
 
-    cpus: Cpus | None = Field(default=None, description="Number of CPU cores, such as `0.5`.")
-    memory: PositiveMemory | None = Field(
+    cpus: CpuCores | None = Field(default=None, description="Number of CPU cores, such as `0.5`.")
+    memory: PositiveMemoryBytes | None = Field(
         default=None, description="Amount of memory, such as `512M`."
     )
     pids: Annotated[int, integer_range(1, 10**7)] | None = Field(
@@ -134,8 +134,8 @@ class MemoryUse(SchemaModel):
     memory, the kernel kills the largest process.
     """
 
-    base: Memory = Field(default=0, description="Memory in use after startup.")
-    per_request: Memory = Field(
+    base: MemoryBytes = Field(default=0, description="Memory in use after startup.")
+    per_request: MemoryBytes = Field(
         default=0, description="Additional memory for each request in progress."
     )
 
@@ -154,13 +154,13 @@ class RestartPolicy(SchemaModel):
     condition: Annotated[str, choice("any", "on-failure", "none")] = Field(
         default="any", description="Which exits cause a task to be replaced."
     )
-    delay: Duration = Field(
+    delay: DurationPs = Field(
         default=5 * PS_PER_S, description="Delay before the replacement starts."
     )
-    max_attempts: _Count = Field(
+    max_attempts: _NonNegativeCount = Field(
         default=0, description="Maximum number of restarts. 0 means no limit."
     )
-    window: Duration = Field(
+    window: DurationPs = Field(
         default=0, description="Time that a task must run for its restart to count as successful."
     )
 
@@ -168,17 +168,17 @@ class RestartPolicy(SchemaModel):
 class UpdateConfig(SchemaModel):
     """The pace and failure handling of a rolling update or a rollback."""
 
-    parallelism: _Count = Field(
+    parallelism: _NonNegativeCount = Field(
         default=1, description="Number of tasks to update at a time. 0 means all."
     )
-    delay: Duration = Field(default=0, description="Delay between batches.")
+    delay: DurationPs = Field(default=0, description="Delay between batches.")
     failure_action: Annotated[str, choice("pause", "continue", "rollback")] = Field(
         default="pause", description="What to do if the update fails."
     )
-    monitor: Duration = Field(
+    monitor: DurationPs = Field(
         default=5 * PS_PER_S, description="Time for which each new task is monitored for failure."
     )
-    max_failure_ratio: Share = Field(
+    max_failure_ratio: ZeroToOneFraction = Field(
         default=0.0, description="Fraction of the tasks that may fail before the update fails."
     )
     order: Annotated[str, choice("stop-first", "start-first")] = Field(
@@ -190,28 +190,28 @@ class UpdateConfig(SchemaModel):
 class Healthcheck(SchemaModel):
     """A container health check, as in a Compose file."""
 
-    test: Text | tuple[Text, ...] | None = Field(
+    test: NonEmptyText | tuple[NonEmptyText, ...] | None = Field(
         default=None, description="Command to run. It is accepted but not executed."
     )
-    interval: PositiveDuration = Field(default=30 * PS_PER_S, description="Time between checks.")
-    timeout: PositiveDuration = Field(
+    interval: PositiveDurationPs = Field(default=30 * PS_PER_S, description="Time between checks.")
+    timeout: PositiveDurationPs = Field(
         default=30 * PS_PER_S, description="Time after which a check fails."
     )
     retries: Annotated[int, integer_range(1, 1000)] = Field(
         default=3,
         description="Number of consecutive failures after which the container is unhealthy.",
     )
-    start_period: Duration = Field(
+    start_period: DurationPs = Field(
         default=0, description="Time after startup during which failures do not count."
     )
-    start_interval: PositiveDuration = Field(
+    start_interval: PositiveDurationPs = Field(
         default=5 * PS_PER_S, description="Time between checks during the start period."
     )
-    disable: Flag = Field(default=False, description="Turn the health check off.")
+    disable: StrictBoolean = Field(default=False, description="Turn the health check off.")
 
 
 #: The IPVS schedulers in the Linux kernel. Docker uses only `rr`.
-SCHEDULERS = (
+IPVS_SCHEDULERS = (
     "rr",
     "wrr",
     "lc",
@@ -233,7 +233,10 @@ class Ipvs(SchemaModel):
     """Hypothetical IPVS settings for a service. Docker always uses `rr` with equal weights."""
 
     scheduler: Annotated[
-        str, ValueParser(parse_text, any_of({"enum": list(SCHEDULERS)}, NONEMPTY_STRING))
+        str,
+        ValueParser(
+            parse_text, any_of_schemas({"enum": list(IPVS_SCHEDULERS)}, NONEMPTY_STRING_SCHEMA)
+        ),
     ] = Field(
         default="rr",
         description="Algorithm that picks the backend for a new connection. Plug-ins can add more "
@@ -244,7 +247,7 @@ class Ipvs(SchemaModel):
         description="Flags for the `sh` and `mh` schedulers. `fallback` picks another task if the "
         "chosen one is unavailable. `port` includes the source port in the hash.",
     )
-    persistence: PositiveDuration | None = Field(
+    persistence: PositiveDurationPs | None = Field(
         default=None,
         description="Session affinity timeout (`ipvsadm -p`). A client stays with its task until "
         "it has opened no connection for this time.",
@@ -258,14 +261,14 @@ class Ipvs(SchemaModel):
 class Image(SchemaModel):
     """A container image, and how long its process takes to start and to exit."""
 
-    name: Text = Field(default="image", description="Image name and tag.")
-    size: Size = Field(
+    name: NonEmptyText = Field(default="image", description="Image name and tag.")
+    size: SizeBytes = Field(
         default=0, description="Amount of data to pull on a node that does not have the image."
     )
-    startup_time: Duration = Field(
+    startup_time: DurationPs = Field(
         default=0, description="Time from container start until the process can serve requests."
     )
-    shutdown_time: Duration | None = Field(
+    shutdown_time: DurationPs | None = Field(
         default=None,
         description="Time from SIGTERM until the process exits. Default: the process ignores "
         "SIGTERM, as PID 1 does without a handler, and is killed after `stop_grace_period`.",
@@ -288,8 +291,10 @@ class Image(SchemaModel):
 class ScaleTarget(SchemaModel):
     """The metric that an autoscaler tracks. Exactly one key must be given."""
 
-    requests: PerSecond | None = Field(default=None, description="Target request rate per task.")
-    workers: Share | None = Field(
+    requests: RatePerSecond | None = Field(
+        default=None, description="Target request rate per task."
+    )
+    workers: ZeroToOneFraction | None = Field(
         default=None,
         description="Target utilization of a task's workers, measured from completed requests.",
     )
@@ -300,7 +305,7 @@ class ScaleTarget(SchemaModel):
     def expand_short_form(cls, value: Any) -> Any:
         """Reject a mapping that does not have exactly one key."""
         if isinstance(value, dict) and len(value) != 1:
-            raise schema_error("BAD_VALUE", expected=cls.expected, found=f"{len(value)} keys")
+            raise make_schema_error("BAD_VALUE", expected=cls.expected, found=f"{len(value)} keys")
         return value
 
     @property
@@ -319,11 +324,11 @@ class Autoscale(SchemaModel):
     max: Annotated[int, integer_range(1, 100_000)] = Field(
         description="Maximum number of replicas."
     )
-    interval: PositiveDuration = Field(
+    interval: PositiveDurationPs = Field(
         default=15 * PS_PER_S,
         description="Time between evaluations. The metric is averaged over this interval.",
     )
-    cooldown: Duration = Field(
+    cooldown: DurationPs = Field(
         default=60 * PS_PER_S, description="Minimum time between two scaling actions."
     )
 
@@ -342,7 +347,7 @@ class ServiceSpec(SchemaModel):
         default=1,
         description="Number of tasks. For a `replicated-job`, the number of tasks to complete.",
     )
-    max_concurrent: _Count = Field(
+    max_concurrent: _NonNegativeCount = Field(
         default=0,
         description="Maximum number of tasks of a `replicated-job` that run at once. 0 means all.",
     )
@@ -350,7 +355,7 @@ class ServiceSpec(SchemaModel):
         default=None,
         description="Adjust `replicas` during the run, as an external autoscaler would.",
     )
-    networks: AttachmentList = Field(
+    networks: NetworkAttachmentList = Field(
         default=(),
         description="Networks to attach the tasks to. Services that list none and call each other "
         "share the network `default`, as in a stack.",
@@ -389,7 +394,7 @@ class ServiceSpec(SchemaModel):
         default=None,
         description="Container health check. Default: a running task counts as healthy.",
     )
-    stop_grace_period: Duration = Field(
+    stop_grace_period: DurationPs = Field(
         default=10 * PS_PER_S, description="Time between SIGTERM and SIGKILL."
     )
     software: PresetName | None = Field(
@@ -410,12 +415,12 @@ class ServiceSpec(SchemaModel):
     calls: tuple[CallSpec, ...] = Field(
         default=(), description="Calls to other services that each request makes, in order."
     )
-    consume: Name | None = Field(
+    consume: ValidatedName | None = Field(
         default=None,
         description="Queue that the tasks consume. Each task processes up to `work.workers` "
         "messages at a time.",
     )
-    routes: dict[RouteName, RouteSpec] = Field(
+    routes: dict[UrlRouteName, RouteSpec] = Field(
         default={},
         description="Request types with different work or calls, by path. A workload or call can "
         "select one, as in `to: web:8080/search`.",
@@ -442,13 +447,13 @@ class ServiceSpec(SchemaModel):
 class ContainerSpec(SchemaModel):
     """A standalone container, as started by `docker run`."""
 
-    node: Text = Field(description="Node that runs the container, such as `worker-1`.")
-    networks: AttachmentList = Field(
+    node: NonEmptyText = Field(description="Node that runs the container, such as `worker-1`.")
+    networks: NetworkAttachmentList = Field(
         default=("bridge",),
         description="Networks to attach to: a list of names, or a mapping from names to "
         "`ipv4_address`, `gw_priority` and `aliases`.",
     )
-    links: tuple[Name, ...] = Field(
+    links: tuple[ValidatedName, ...] = Field(
         default=(),
         description="Containers on the same node that this one can reach by name on the default "
         "bridge.",
@@ -462,7 +467,7 @@ class ContainerSpec(SchemaModel):
         description="Memory that the process actually uses. An amount is short for `{base: "
         "AMOUNT}`.",
     )
-    restart: ContainerRestart = Field(
+    restart: ContainerRestartPolicy = Field(
         default="no",
         description="Restart policy, as in `docker run --restart`. `on-failure` and "
         "`on-failure:N` restart a killed process. `always` and `unless-stopped` also restart it "

@@ -5,11 +5,11 @@ from importlib.resources import files
 from typing import Annotated, Any, NamedTuple
 
 from netsim.core.units import UnitError
-from netsim.scenario.problems import suggest_closest
-from netsim.scenario.schema.types import NONEMPTY_STRING, ValueParser
+from netsim.scenario.problems import suggest_closest_name
+from netsim.scenario.schema.types import NONEMPTY_STRING_SCHEMA, ValueParser
 
 #: The name that turns presets off, regardless of the image name.
-NO_PRESET = "unknown"
+DISABLED_PRESET_NAME = "unknown"
 
 
 @cache
@@ -20,14 +20,14 @@ def list_presets() -> tuple[str, ...]:
 
 
 def _parse_preset_name(value: Any) -> str:
-    names = (*list_presets(), NO_PRESET)
+    names = (*list_presets(), DISABLED_PRESET_NAME)
     if isinstance(value, str) and value in names:
         return value
-    help = suggest_closest(value, names) or f"valid names: {', '.join(names)}"
+    help = suggest_closest_name(value, names) or f"valid names: {', '.join(names)}"
     raise UnitError("BAD_VALUE", "the name of a software preset", help)
 
 
-PresetName = Annotated[str, ValueParser(_parse_preset_name, NONEMPTY_STRING)]
+PresetName = Annotated[str, ValueParser(_parse_preset_name, NONEMPTY_STRING_SCHEMA)]
 
 
 class PresetValue(NamedTuple):

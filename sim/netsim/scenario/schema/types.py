@@ -20,7 +20,7 @@ from pydantic_core import CoreSchema, PydanticCustomError, core_schema
 from netsim.core import units
 from netsim.core.formatting import format_list
 from netsim.core.units import UnitError
-from netsim.scenario.problems import PathTuple, format_yaml_value, suggest_closest
+from netsim.scenario.problems import PathTuple, format_yaml_value, suggest_closest_name
 
 JsonSchema = dict[str, Any]
 
@@ -32,12 +32,12 @@ _NUMBER_PATTERN = r"^[0-9]+(\.[0-9]+)?"
 SIZE_PATTERN = _NUMBER_PATTERN + r" *(B|kB|KB|MB|GB|TB|KiB|MiB|GiB|TiB)$"
 PER_SECOND_PATTERN = _NUMBER_PATTERN + r" */ *(s|m|h)$"
 _MEMORY_PATTERN = _NUMBER_PATTERN + r" *([kKmMgGtT]([iI]?[bB])?|[bB])$"
-_RESTART_PATTERN = r"^(no|always|unless-stopped|on-failure(:[1-9][0-9]{0,5})?)$"
-_THIS_NETWORK = IPv4Network("0.0.0.0/8")  # Not valid for hosts (RFC 1122, 3.2.1.3).
+_RESTART_POLICY_PATTERN = r"^(no|always|unless-stopped|on-failure(:[1-9][0-9]{0,5})?)$"
+_RESERVED_ZERO_SUBNET = IPv4Network("0.0.0.0/8")  # Not valid for hosts (RFC 1122, 3.2.1.3).
 MAX_TEXT_CHARS = 1000
 
 
-def schema_error(
+def make_schema_error(
     code: str,
     message: str | None = None,
     *,
@@ -84,7 +84,7 @@ class ValueParser:
         try:
             return self.parse(value)
         except UnitError as error:
-            raise schema_error(
+            raise make_schema_error(
                 error.code, expected=error.expected, found=error.found, help=error.help
             ) from None
 
@@ -94,7 +94,7 @@ def string_schema(pattern: str) -> JsonSchema:
     return {"type": "string", "pattern": pattern}
 
 
-def any_of(*schemas: JsonSchema) -> JsonSchema:
+def any_of_schemas(*schemas: JsonSchema) -> JsonSchema:
     """Return the JSON Schema of a value that matches at least one of the given schemas."""
     return {"anyOf": list(schemas)}
 
@@ -117,12 +117,14 @@ def choice(*options: str) -> ValueParser:
     def parse(value: Any) -> str:
         if isinstance(value, str) and value in options:
             return value
-        raise UnitError("BAD_VALUE", format_list(options, "or"), suggest_closest(value, options))
+        raise UnitError(
+            "BAD_VALUE", format_list(options, "or"), suggest_closest_name(value, options)
+        )
 
     return ValueParser(parse, {"type": "string", "enum": list(options)})
 
 
-def name_matching(pattern: str, expected: str, max_chars: int = MAX_TEXT_CHARS) -> ValueParser:
+def make_name_parser(pattern: str, expected: str, max_chars: int = MAX_TEXT_CHARS) -> ValueParser:
     """Return the parser of a name that matches `pattern`, which errors describe as `expected`."""
 
     def parse(value: Any) -> str:
@@ -179,16 +181,16 @@ def _parse_flag(value: Any) -> bool:
     raise UnitError("WRONG_TYPE", "true or false", meant and f"write {meant}")
 
 
-def _parse_restart(value: Any) -> str:
+def _parse_restart_policy(value: Any) -> str:
     """Parse a policy of `docker run --restart`. YAML 1.1 reads an unquoted `no` as false."""
     if value is False:
         return "no"
-    if isinstance(value, str) and re.fullmatch(_RESTART_PATTERN, value):
+    if isinstance(value, str) and re.fullmatch(_RESTART_POLICY_PATTERN, value):
         return value
     policies = ("no", "always", "unless-stopped", "on-failure")
     code = "BAD_VALUE" if isinstance(value, str) else "WRONG_TYPE"
     raise UnitError(
-        code, format_list([*policies, "on-failure:N"], "or"), suggest_closest(value, policies)
+        code, format_list([*policies, "on-failure:N"], "or"), suggest_closest_name(value, policies)
     )
 
 
@@ -218,7 +220,11 @@ def _parse_subnet(value: Any) -> str:
     if network.prefixlen > 31:  # The driver checks know which engine versions accept a /31.
         help = "a network needs addresses for its gateway and at least one container"
         raise UnitError("BAD_SUBNET", "a prefix length of at most 31", help)
-    if network.is_multicast or network.is_loopback or network.network_address in _THIS_NETWORK:
+    if (
+        network.is_multicast
+        or network.is_loopback
+        or network.network_address in _RESERVED_ZERO_SUBNET
+    ):
         help = "multicast, loopback and 0.0.0.0/8 addresses cannot be assigned to containers"
         raise UnitError("BAD_SUBNET", "a unicast subnet such as 10.1.0.0/24", help)
     return value
@@ -229,13 +235,13 @@ def _parse_mtu(value: Any) -> int:
     return units.parse_integer(size_bytes, low=576, high=65535, noun="an MTU in bytes")
 
 
-def _quantity(parse: Callable[..., Any], pattern: str, **options: bool) -> ValueParser:
+def _make_quantity_parser(parse: Callable[..., Any], pattern: str, **options: bool) -> ValueParser:
     return ValueParser(partial(parse, **options), string_schema(pattern))
 
 
-_PERCENT = string_schema(_NUMBER_PATTERN + r" *%$")
-NONEMPTY_STRING = {"type": "string", "minLength": 1}
-_BASELINE_MAPPING = {
+_PERCENT_SCHEMA = string_schema(_NUMBER_PATTERN + r" *%$")
+NONEMPTY_STRING_SCHEMA = {"type": "string", "minLength": 1}
+_BASELINE_THRESHOLD_SCHEMA = {
     "type": "object",
     "properties": {"baseline": string_schema(r"^\+?[0-9]+(\.[0-9]+)? *%$")},
     "required": ["baseline"],
@@ -243,62 +249,82 @@ _BASELINE_MAPPING = {
 }
 
 #: Picoseconds.
-Duration = Annotated[int, _quantity(units.parse_duration, DURATION_PATTERN)]
-PositiveDuration = Annotated[int, _quantity(units.parse_duration, DURATION_PATTERN, positive=True)]
+DurationPs = Annotated[int, _make_quantity_parser(units.parse_duration, DURATION_PATTERN)]
+PositiveDurationPs = Annotated[
+    int, _make_quantity_parser(units.parse_duration, DURATION_PATTERN, positive=True)
+]
 #: Bits per second.
-BitRate = Annotated[
-    int, _quantity(units.parse_bit_rate, _NUMBER_PATTERN + r" *(|k|M|G|T)bit(/s)?$")
+BitsPerSecond = Annotated[
+    int, _make_quantity_parser(units.parse_bit_rate, _NUMBER_PATTERN + r" *(|k|M|G|T)bit(/s)?$")
 ]
 #: Bytes.
-Size = Annotated[int, _quantity(units.parse_size, SIZE_PATTERN)]
-PositiveSize = Annotated[int, _quantity(units.parse_size, SIZE_PATTERN, positive=True)]
-#: Bytes, in Docker's notation: M, MB and MiB all mean 1024 * 1024.
-Memory = Annotated[int, _quantity(units.parse_memory, _MEMORY_PATTERN, positive=False)]
-PositiveMemory = Annotated[int, _quantity(units.parse_memory, _MEMORY_PATTERN)]
-PerSecond = Annotated[float, _quantity(units.parse_per_second, PER_SECOND_PATTERN)]
-HourlyPrice = Annotated[float, _quantity(units.parse_price, _NUMBER_PATTERN + r" */ *h$")]
-#: A fraction from 0 to 1.
-Share = Annotated[
-    float, ValueParser(units.parse_fraction, any_of(number_range(0, 1).json_schema, _PERCENT))
+SizeBytes = Annotated[int, _make_quantity_parser(units.parse_size, SIZE_PATTERN)]
+PositiveSizeBytes = Annotated[
+    int, _make_quantity_parser(units.parse_size, SIZE_PATTERN, positive=True)
 ]
-Precision = Annotated[
+#: Bytes, in Docker's notation: M, MB and MiB all mean 1024 * 1024.
+MemoryBytes = Annotated[
+    int, _make_quantity_parser(units.parse_memory, _MEMORY_PATTERN, positive=False)
+]
+PositiveMemoryBytes = Annotated[int, _make_quantity_parser(units.parse_memory, _MEMORY_PATTERN)]
+RatePerSecond = Annotated[float, _make_quantity_parser(units.parse_per_second, PER_SECOND_PATTERN)]
+HourlyPrice = Annotated[
+    float, _make_quantity_parser(units.parse_price, _NUMBER_PATTERN + r" */ *h$")
+]
+#: A fraction from 0 to 1.
+ZeroToOneFraction = Annotated[
+    float,
+    ValueParser(
+        units.parse_fraction, any_of_schemas(number_range(0, 1).json_schema, _PERCENT_SCHEMA)
+    ),
+]
+RelativePrecision = Annotated[
     float,
     ValueParser(
         units.parse_precision,
-        any_of({"type": "number", "exclusiveMinimum": 0, "exclusiveMaximum": 1}, _PERCENT),
+        any_of_schemas(
+            {"type": "number", "exclusiveMinimum": 0, "exclusiveMaximum": 1}, _PERCENT_SCHEMA
+        ),
     ),
 ]
 Mtu = Annotated[
     int,
     ValueParser(
-        _parse_mtu, any_of(integer_range(576, 65535).json_schema, string_schema(SIZE_PATTERN))
+        _parse_mtu,
+        any_of_schemas(integer_range(576, 65535).json_schema, string_schema(SIZE_PATTERN)),
     ),
 ]
-Cpus = Annotated[
+CpuCores = Annotated[
     float,
     ValueParser(
         _parse_cpus,
-        any_of({"type": "number", "exclusiveMinimum": 0}, string_schema(_NUMBER_PATTERN)),
+        any_of_schemas({"type": "number", "exclusiveMinimum": 0}, string_schema(_NUMBER_PATTERN)),
     ),
 ]
-ContainerRestart = Annotated[str, ValueParser(_parse_restart, string_schema(_RESTART_PATTERN))]
-Flag = Annotated[bool, ValueParser(_parse_flag, {"type": "boolean"})]
-Text = Annotated[str, ValueParser(parse_text, NONEMPTY_STRING)]
-ThresholdText = Annotated[
-    str, ValueParser(_parse_threshold_text, any_of(NONEMPTY_STRING, _BASELINE_MAPPING))
+ContainerRestartPolicy = Annotated[
+    str, ValueParser(_parse_restart_policy, string_schema(_RESTART_POLICY_PATTERN))
 ]
-OptionValue = Annotated[
+StrictBoolean = Annotated[bool, ValueParser(_parse_flag, {"type": "boolean"})]
+NonEmptyText = Annotated[str, ValueParser(parse_text, NONEMPTY_STRING_SCHEMA)]
+ThresholdText = Annotated[
+    str,
+    ValueParser(
+        _parse_threshold_text, any_of_schemas(NONEMPTY_STRING_SCHEMA, _BASELINE_THRESHOLD_SCHEMA)
+    ),
+]
+DriverOptionValue = Annotated[
     str | int | bool,
     ValueParser(_parse_option_value, {"type": ["string", "integer", "boolean", "null"]}),
 ]
 LabelValue = Annotated[
     str, ValueParser(_parse_label_value, {"type": ["string", "integer", "boolean"]})
 ]
-Name = Annotated[
-    str, name_matching(NAME_PATTERN, "a name of up to 63 letters, digits, hyphens and underscores")
+ValidatedName = Annotated[
+    str,
+    make_name_parser(NAME_PATTERN, "a name of up to 63 letters, digits, hyphens and underscores"),
 ]
 LabelName = Annotated[
-    str, name_matching(LABEL_PATTERN, 'a label name of letters, digits, ".", "-", "/" and "_"')
+    str, make_name_parser(LABEL_PATTERN, 'a label name of letters, digits, ".", "-", "/" and "_"')
 ]
 Subnet = Annotated[str, ValueParser(_parse_subnet, string_schema(r"^[0-9]+(\.[0-9]+){3}/[0-9]+$"))]
 PortNumber = Annotated[int, integer_range(1, 65535)]
@@ -343,14 +369,14 @@ class SchemaModel(BaseModel):
             return value
         keys = format_list(list(cls.get_fields_by_key())[:3])
         expected = cls.expected or f"a mapping with keys such as {keys}"
-        raise schema_error("WRONG_TYPE", expected=expected)
+        raise make_schema_error("WRONG_TYPE", expected=expected)
 
     @classmethod
     def __get_pydantic_json_schema__(
         cls, schema: CoreSchema, handler: GetJsonSchemaHandler
     ) -> JsonSchema:
         full = handler(schema)
-        return full if cls.short_schema is None else any_of(cls.short_schema, full)
+        return full if cls.short_schema is None else any_of_schemas(cls.short_schema, full)
 
 
 class InputForm(SchemaModel):
@@ -366,15 +392,17 @@ def require_single_key(mapping: Mapping[str, Any], valid_keys: Collection[str]) 
     options = format_list(valid_keys, "or")
     if len(mapping) != 1:
         found = f"{len(mapping)} keys"
-        raise schema_error("BAD_VALUE", expected=f"exactly one of {options}", found=found)
+        raise make_schema_error("BAD_VALUE", expected=f"exactly one of {options}", found=found)
     (key,) = mapping
     if key not in valid_keys:
-        help = suggest_closest(key, valid_keys)
-        raise schema_error("UNKNOWN_KEY", expected=options, found=format_yaml_value(key), help=help)
+        help = suggest_closest_name(key, valid_keys)
+        raise make_schema_error(
+            "UNKNOWN_KEY", expected=options, found=format_yaml_value(key), help=help
+        )
 
 
 @dataclass(frozen=True, slots=True)
-class WrittenAs:
+class ParsedFromInputForm:
     """Annotation for a field that is written as an `InputForm` and stored as its resolved value.
 
     Errors and the JSON Schema refer to the form, because that is what the user writes.
@@ -393,4 +421,4 @@ class WrittenAs:
         self, schema: CoreSchema, handler: GetJsonSchemaHandler
     ) -> JsonSchema:
         full, short = handler(self.form.__pydantic_core_schema__), self.form.short_schema
-        return full if short is None or "anyOf" in full else any_of(short, full)
+        return full if short is None or "anyOf" in full else any_of_schemas(short, full)

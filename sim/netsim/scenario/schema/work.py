@@ -9,35 +9,35 @@ from netsim.core.time_units import PS_PER_S
 from netsim.core.units import UnitError, parse_duration
 from netsim.scenario.schema.types import (
     DURATION_PATTERN,
-    Duration,
-    Flag,
+    DurationPs,
     InputForm,
-    Name,
-    PositiveDuration,
+    NonEmptyText,
+    ParsedFromInputForm,
+    PositiveDurationPs,
     SchemaModel,
-    Share,
-    Size,
-    Text,
+    SizeBytes,
+    StrictBoolean,
+    ValidatedName,
     ValueParser,
-    WrittenAs,
-    any_of,
+    ZeroToOneFraction,
+    any_of_schemas,
     choice,
     integer_range,
-    name_matching,
+    make_name_parser,
+    make_schema_error,
     number_range,
     require_single_key,
-    schema_error,
     string_schema,
 )
 
 #: The supported TCP congestion control algorithms. The first is the default.
-CONGESTION_CONTROLS = ("cubic", "reno", "bbr")
+TCP_CONGESTION_ALGORITHMS = ("cubic", "reno", "bbr")
 #: In Docker's DNS, `tasks.NAME` resolves to the addresses of a service's tasks instead of its VIP.
-TASKS_PREFIX = "tasks."
+TASKS_DNS_PREFIX = "tasks."
 #: The target by which a workload on a node reaches that node's published ports.
 LOCALHOST = "localhost"
 #: The loader rewrites the target `node-2:80` as `web:80@node-2`, naming the port's owner.
-NODE_SEPARATOR = "@"
+TARGET_NODE_SEPARATOR = "@"
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,13 +62,13 @@ class Distribution:
 class Exponential(SchemaModel):
     """An exponential distribution of durations."""
 
-    mean: PositiveDuration = Field(description="Mean duration.")
+    mean: PositiveDurationPs = Field(description="Mean duration.")
 
 
 class Lognormal(SchemaModel):
     """A lognormal distribution of durations."""
 
-    mean: PositiveDuration = Field(description="Mean duration.")
+    mean: PositiveDurationPs = Field(description="Mean duration.")
     cv: Annotated[float, number_range(0.001, 100)] = Field(
         default=1.0,
         description="Coefficient of variation: the standard deviation divided by the mean.",
@@ -78,14 +78,14 @@ class Lognormal(SchemaModel):
 class Uniform(SchemaModel):
     """A uniform distribution of durations."""
 
-    low: Duration = Field(default=0, description="Minimum duration.")
-    high: PositiveDuration = Field(description="Maximum duration.")
+    low: DurationPs = Field(default=0, description="Minimum duration.")
+    high: PositiveDurationPs = Field(description="Maximum duration.")
 
 
 class DistributionForm(InputForm):
     """A fixed duration such as `2ms`, or a mapping with exactly one distribution."""
 
-    constant: Duration | None = Field(default=None, description="Fixed duration.")
+    constant: DurationPs | None = Field(default=None, description="Fixed duration.")
     exponential: Exponential | None = Field(default=None, description="Exponential distribution.")
     lognormal: Lognormal | None = Field(default=None, description="Lognormal distribution.")
     uniform: Uniform | None = Field(default=None, description="Uniform distribution.")
@@ -103,7 +103,7 @@ class DistributionForm(InputForm):
             parse_duration(value)
         except UnitError as error:
             expected = cls.expected if error.code in ("UNIT", "WRONG_TYPE") else error.expected
-            raise schema_error(error.code, expected=expected, help=error.help) from None
+            raise make_schema_error(error.code, expected=expected, help=error.help) from None
         return {"constant": value}
 
     def resolve(self) -> Distribution:
@@ -116,14 +116,14 @@ class DistributionForm(InputForm):
             low, high = self.uniform.low, self.uniform.high
             if low > high:
                 text, help = '"low" is greater than "high"', "swap the two values"
-                raise schema_error("BAD_VALUE", text, help=help, at=("uniform", "low"))
+                raise make_schema_error("BAD_VALUE", text, help=help, at=("uniform", "low"))
             return Distribution("uniform", (low + high) // 2, 0.0, low, high)
         if self.constant is None:
-            raise schema_error("WRONG_TYPE", expected=self.expected)
+            raise make_schema_error("WRONG_TYPE", expected=self.expected)
         return Distribution("constant", self.constant)
 
 
-RandomDuration = Annotated[Distribution, WrittenAs(DistributionForm)]
+RandomDuration = Annotated[Distribution, ParsedFromInputForm(DistributionForm)]
 ZERO_DURATION = Distribution("constant", 0)
 
 
@@ -137,14 +137,14 @@ class PoolForm(InputForm):
         default=None,
         description="Close a connection after this number of requests. Default: no limit.",
     )
-    idle: PositiveDuration | None = Field(
+    idle: PositiveDurationPs | None = Field(
         default=None,
         description="Close a connection after it has been idle for this time. Default: never.",
     )
-    tls: Flag = Field(
+    tls: StrictBoolean = Field(
         default=False, description="Use TLS 1.3, which adds a round trip and CPU time."
     )
-    congestion: Annotated[str, choice(*CONGESTION_CONTROLS)] = Field(
+    congestion: Annotated[str, choice(*TCP_CONGESTION_ALGORITHMS)] = Field(
         default="cubic",
         description="TCP congestion control at both ends (`net.ipv4.tcp_congestion_control`).",
     )
@@ -159,7 +159,7 @@ class PoolForm(InputForm):
             return {"requests": 1}
         if not isinstance(value, dict) or set(value) == {"new"}:
             code = "BAD_VALUE" if isinstance(value, (str, dict)) else "WRONG_TYPE"
-            raise schema_error(code, expected=cls.expected)
+            raise make_schema_error(code, expected=cls.expected)
         return value
 
     def resolve(self) -> "ConnectionPolicy":
@@ -179,7 +179,7 @@ class ConnectionPolicy:
         requests: The number of requests after which a connection is closed; None for no limit.
         idle: The idle timeout in picoseconds; None for no timeout.
         tls: Whether connections use TLS 1.3.
-        congestion: One of `CONGESTION_CONTROLS`.
+        congestion: One of `TCP_CONGESTION_ALGORITHMS`.
     """
 
     kind: str = "new"
@@ -190,7 +190,7 @@ class ConnectionPolicy:
     congestion: str = "cubic"
 
 
-ConnectionField = Annotated[ConnectionPolicy, WrittenAs(PoolForm)]
+ConnectionPolicyField = Annotated[ConnectionPolicy, ParsedFromInputForm(PoolForm)]
 
 
 class RetrySpec(SchemaModel):
@@ -199,9 +199,11 @@ class RetrySpec(SchemaModel):
     max: Annotated[int, integer_range(0, 100)] = Field(
         default=0, description="Maximum number of retries."
     )
-    backoff: Duration = Field(default=0, description="Delay before the first retry.")
-    jitter: Share = Field(default=0.0, description="Fraction of the delay that is randomized.")
-    exponential: Flag = Field(
+    backoff: DurationPs = Field(default=0, description="Delay before the first retry.")
+    jitter: ZeroToOneFraction = Field(
+        default=0.0, description="Fraction of the delay that is randomized."
+    )
+    exponential: StrictBoolean = Field(
         default=True,
         description="Double the delay after each retry. If false, the delay is fixed and counts "
         "from the start of the previous attempt.",
@@ -211,12 +213,12 @@ class RetrySpec(SchemaModel):
         description="Failures to retry. `any` includes error responses, `no-response` covers "
         "attempts that got no response, and `no-connection` covers only failures to connect.",
     )
-    try_all_backends: Flag = Field(
+    try_all_backends: StrictBoolean = Field(
         default=False,
         description="Try each discovered backend once, as nginx does, instead of using `max`. See "
         "`discovery`.",
     )
-    same_backend: Flag = Field(
+    same_backend: StrictBoolean = Field(
         default=False,
         description="Retry the same backend, as HAProxy does. If false, a retry goes to the next "
         "known backend.",
@@ -237,7 +239,7 @@ class PassiveCheck(SchemaModel):
         default=1,
         description="Number of attempts without a response after which a backend is ejected.",
     )
-    fail_timeout: PositiveDuration = Field(
+    fail_timeout: PositiveDurationPs = Field(
         default=10 * PS_PER_S,
         description="Time for which the backend stays ejected. One request then probes it.",
     )
@@ -248,12 +250,12 @@ class PassiveCheck(SchemaModel):
 class DnsSpec(SchemaModel):
     """How a client resolves names through Docker's embedded DNS server."""
 
-    cache: Flag = Field(
+    cache: StrictBoolean = Field(
         default=False,
         description="Cache a response for its TTL of 600s, even if the address goes away. If "
         "false, every new connection does a lookup.",
     )
-    once: Flag = Field(
+    once: StrictBoolean = Field(
         default=False,
         description="Resolve the name once and keep the result forever, as many proxies do.",
     )
@@ -266,34 +268,38 @@ class DnsSpec(SchemaModel):
 
 
 #: The value of `CallSpec.discovery` for `once`: resolve the tasks only at startup.
-DISCOVER_ONCE = 0
+DISCOVERY_ONLY_AT_STARTUP = 0
 #: The size of a broker's confirmation: an AMQP frame (8 bytes) with `basic.ack` (13 bytes).
-PUBLISH_CONFIRM_SIZE = "21B"
+BROKER_CONFIRMATION_SIZE = "21B"
 
 
-def _parse_discovery(value: Any) -> int:
-    return DISCOVER_ONCE if value == "once" else parse_duration(value, positive=True)
+def _parse_discovery_interval(value: Any) -> int:
+    return DISCOVERY_ONLY_AT_STARTUP if value == "once" else parse_duration(value, positive=True)
 
 
-DiscoveryInterval = Annotated[
-    int, ValueParser(_parse_discovery, any_of({"const": "once"}, string_schema(DURATION_PATTERN)))
+DiscoveryIntervalPs = Annotated[
+    int,
+    ValueParser(
+        _parse_discovery_interval,
+        any_of_schemas({"const": "once"}, string_schema(DURATION_PATTERN)),
+    ),
 ]
-RouteName = Annotated[str, name_matching(r"^/[^\s?#]*$", "a route such as /search", 200)]
+UrlRouteName = Annotated[str, make_name_parser(r"^/[^\s?#]*$", "a route such as /search", 200)]
 
 
-def split_route(value: Any) -> Any:
+def split_url_route_from_target(value: Any) -> Any:
     """Expand `to: web:8080/search` in a call or workload to `to: web:8080, route: /search`."""
     target = value.get("to") if isinstance(value, dict) else None
     if not isinstance(target, str) or "/" not in target:
         return value
     if "route" in value:
         text = 'the route is given both in "to" and as "route"'
-        raise schema_error("BAD_VALUE", text, help="remove one of them", at=("to",))
+        raise make_schema_error("BAD_VALUE", text, help="remove one of them", at=("to",))
     endpoint, _, route = target.partition("/")
     return {**value, "to": endpoint, "route": f"/{route}"}
 
 
-def _require_to_or_publish(schema: dict[str, Any]) -> None:
+def _require_target_or_queue_in_schema(schema: dict[str, Any]) -> None:
     del schema["required"]
     schema["anyOf"] = [{"required": ["to"]}, {"required": ["publish"]}]
 
@@ -301,22 +307,22 @@ def _require_to_or_publish(schema: dict[str, Any]) -> None:
 class CallSpec(SchemaModel):
     """A call that a task makes to another service while it handles a request."""
 
-    model_config = ConfigDict(json_schema_extra=_require_to_or_publish)
+    model_config = ConfigDict(json_schema_extra=_require_target_or_queue_in_schema)
 
-    to: Text = Field(
+    to: NonEmptyText = Field(
         description="Service or container to call, such as `db` or `db:5432`. Use `tasks.db` to "
         "bypass the VIP, and `api/search` to call a route."
     )
-    route: RouteName | None = Field(
+    route: UrlRouteName | None = Field(
         default=None,
         description="Route of the target to call; can also be appended to `to`. Default: a random "
         "route, weighted by `share`.",
     )
-    share: Share = Field(
+    share: ZeroToOneFraction = Field(
         default=1.0,
         description="Fraction of requests that make this call, such as `10%` for cache misses.",
     )
-    discovery: DiscoveryInterval | None = Field(
+    discovery: DiscoveryIntervalPs | None = Field(
         default=None,
         description="Keep a list of the target's tasks and balance over them round-robin. A "
         "duration is the interval for polling a manager, as Traefik does. `once` resolves the "
@@ -327,12 +333,12 @@ class CallSpec(SchemaModel):
         description="Temporarily eject discovered backends whose requests fail (nginx "
         "`max_fails`, outlier detection).",
     )
-    publish: Name | None = Field(
+    publish: ValidatedName | None = Field(
         default=None,
         description="Queue to publish a message of `request_size` to, instead of calling `to`. "
         "The broker confirms the message when it has received it.",
     )
-    wait: Flag = Field(
+    wait: StrictBoolean = Field(
         default=True,
         description="Wait for the response. If false, the call is fire-and-forget and its failure "
         "does not fail the request.",
@@ -340,14 +346,14 @@ class CallSpec(SchemaModel):
     count: Annotated[int, integer_range(1, 1000)] = Field(
         default=1, description="Number of times that each request makes this call."
     )
-    request_size: Size = Field(default=400, description="Size of the request.")
-    response_size: Size = Field(default=4096, description="Size of the response.")
-    parallel: Flag = Field(
+    request_size: SizeBytes = Field(default=400, description="Size of the request.")
+    response_size: SizeBytes = Field(default=4096, description="Size of the response.")
+    parallel: StrictBoolean = Field(
         default=False,
         description="Make these calls concurrently, together with adjacent calls that are also "
         "parallel.",
     )
-    connection: ConnectionField = Field(
+    connection: ConnectionPolicyField = Field(
         default=ConnectionPolicy("pool", 64, None),
         description="`new` for one connection per call, or a connection pool for each calling "
         "task.",
@@ -355,10 +361,10 @@ class CallSpec(SchemaModel):
     dns: DnsSpec = Field(
         default=DnsSpec.defaults(), description="How the caller resolves the target's name."
     )
-    timeout: PositiveDuration | None = Field(
+    timeout: PositiveDurationPs | None = Field(
         default=None, description="Time after which an attempt fails. Default: no timeout."
     )
-    connect_timeout: PositiveDuration | None = Field(
+    connect_timeout: PositiveDurationPs | None = Field(
         default=None,
         description="Time after which an attempt to connect fails. Default: the kernel gives up "
         "after about two minutes.",
@@ -371,12 +377,12 @@ class CallSpec(SchemaModel):
     def expand_short_form(cls, value: Any) -> Any:
         """Expand `to: web/search` to `to` and `route`, or add the defaults of a `publish` call."""
         if not isinstance(value, dict) or "publish" not in value:
-            return split_route(value)
+            return split_url_route_from_target(value)
         if "to" in value or "route" in value:
             text = '"publish" cannot be combined with "to" or "route"'
-            raise schema_error("BAD_VALUE", text, help="write two calls", at=("publish",))
+            raise make_schema_error("BAD_VALUE", text, help="write two calls", at=("publish",))
         # The loader later replaces `to` with the queue's broker.
-        return {"response_size": PUBLISH_CONFIRM_SIZE, **value, "to": value["publish"]}
+        return {"response_size": BROKER_CONFIRMATION_SIZE, **value, "to": value["publish"]}
 
     @property
     def per_request(self) -> float:
@@ -400,7 +406,7 @@ class RouteWork(SchemaModel):
 class RouteSpec(SchemaModel):
     """One type of request that a service handles, such as `/search`."""
 
-    share: Share | None = Field(
+    share: ZeroToOneFraction | None = Field(
         default=None,
         description="Fraction of the requests that go to this route when the caller names none. "
         "Routes without a share split the remainder equally.",
@@ -433,7 +439,7 @@ class WorkSpec(SchemaModel):
         description="Number of requests that one task handles concurrently. The default is "
         "practically unlimited, as in a server with an event loop.",
     )
-    blocking: Flag = Field(
+    blocking: StrictBoolean = Field(
         default=True, description="Whether a worker stays occupied while it waits for its calls."
     )
     background_threads: Annotated[int, integer_range(0, 1024)] = Field(
@@ -449,7 +455,7 @@ class WorkSpec(SchemaModel):
         default=4096,
         description="Length of the accept queue. When it is full, new SYN packets are dropped.",
     )
-    receive_buffer: Size | None = Field(
+    receive_buffer: SizeBytes | None = Field(
         default=None,
         description="Size of the UDP receive buffer, counted as the kernel does "
         "(`skb->truesize`). Datagrams that do not fit are dropped. Default: the node's "

@@ -9,49 +9,49 @@ from typing import NamedTuple
 
 from netsim.scenario.call_graph import (
     MAX_CALL_DEPTH,
-    NEGLIGIBLE_REQUESTS,
-    HandlerKey,
+    NEGLIGIBLE_REQUEST_COUNT,
+    RouteHandlerKey,
     iter_calls,
-    list_consumers,
+    list_queue_consumers,
     list_route_handlers,
-    resolve_endpoint,
+    resolve_target_to_endpoint,
 )
-from netsim.scenario.problems import PathTuple, suggest
+from netsim.scenario.problems import PathTuple, suggest_valid_names
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.work import TASKS_PREFIX, CallSpec
+from netsim.scenario.schema.work import TASKS_DNS_PREFIX, CallSpec
 from netsim.scenario.validation.collector import ProblemCollector
 from netsim.scenario.validation.networks import check_shared_network
 
-_SHARE_TOLERANCE = 1e-9
+_FRACTION_ROUNDING_TOLERANCE = 1e-9
 
 
 class _AwaitedCall(NamedTuple):
     """An edge of the call graph: a handler calls `callee` and waits for the response."""
 
-    callee: HandlerKey
+    callee: RouteHandlerKey
     probability: float
     repeats: int
     path: PathTuple
 
 
-_AwaitGraph = dict[HandlerKey, list[_AwaitedCall]]
+_AwaitedCallsByHandler = dict[RouteHandlerKey, list[_AwaitedCall]]
 
 
 def check_calls(collector: ProblemCollector) -> None:
     """Report the problems of all routes and calls."""
     scenario = collector.scenario
     for name, spec in scenario.endpoints.items():
-        _check_route_shares(collector, name)
+        _check_url_route_fractions(collector, name)
         for path, call in iter_calls(spec):
             _check_call(collector, (*scenario.get_endpoint_path(name), *path), name, call)
-    graph = _build_await_graph(scenario)
-    cycles = list(_iter_certain_cycles(graph))
+    graph = _build_awaited_call_graph(scenario)
+    cycles = list(_iter_unconditional_call_cycles(graph))
     for names, path in cycles:
         text = f"these calls wait for each other forever: {' -> '.join(names)}"
         help = "give one of them a share below 100%, or set wait: false"
         collector.report(path, "CALL_CYCLE", text, help)
     if not cycles:
-        _check_cycles_die_out(collector, graph)
+        _check_call_cycles_terminate(collector, graph)
 
 
 def _check_call(collector: ProblemCollector, path: PathTuple, caller: str, call: CallSpec) -> None:
@@ -63,17 +63,17 @@ def _check_call(collector: ProblemCollector, path: PathTuple, caller: str, call:
     name, _, port = call.to.partition(":")
     if port:
         check_port_number(collector, to_path, port)
-    target = name.removeprefix(TASKS_PREFIX)
+    target = name.removeprefix(TASKS_DNS_PREFIX)
     if target != name and target in scenario.containers:
-        text = f'"{TASKS_PREFIX}" works only for services, but {target} is a container'
+        text = f'"{TASKS_DNS_PREFIX}" works only for services, but {target} is a container'
         collector.report(to_path, "UNKNOWN_SERVICE", text, f"write to: {target}")
     elif target in scenario.services or collector.check_reference(
         to_path, name, scenario.endpoints, "service"
     ):
         if call.discovery is not None and target == name:
             text = '"discovery" requires the tasks of a service as the target'
-            collector.report(to_path, "BAD_VALUE", text, f"write to: {TASKS_PREFIX}{call.to}")
-        check_route(collector, path, target, call.route)
+            collector.report(to_path, "BAD_VALUE", text, f"write to: {TASKS_DNS_PREFIX}{call.to}")
+        check_url_route_exists(collector, path, target, call.route)
         check_shared_network(collector, to_path, caller, target)
 
 
@@ -88,40 +88,42 @@ def check_port_number(collector: ProblemCollector, path: PathTuple, port: str) -
     return False
 
 
-def check_route(
+def check_url_route_exists(
     collector: ProblemCollector, path: PathTuple, target: str, route: str | None
 ) -> None:
     """Report a problem if a call or workload requests a URL route that its target lacks."""
     routes = getattr(collector.scenario.services.get(target), "routes", {})
     if route is not None and route not in routes:
         help = (
-            suggest(route, routes, "routes") if routes else f"add routes: {{{route}: {{}}}} to it"
+            suggest_valid_names(route, routes, "routes")
+            if routes
+            else f"add routes: {{{route}: {{}}}} to it"
         )
         key = "to" if collector.tree.find((*path, "route")) is None else "route"
         collector.report((*path, key), "UNKNOWN_ROUTE", f"{target} has no route {route}", help)
 
 
-def _check_route_shares(collector: ProblemCollector, name: str) -> None:
+def _check_url_route_fractions(collector: ProblemCollector, name: str) -> None:
     routes = getattr(collector.scenario.services.get(name), "routes", {})
     shares = [route.share for route in routes.values()]
     total = sum(share or 0.0 for share in shares)
-    is_short = shares and None not in shares and total < 1 - _SHARE_TOLERANCE
-    if is_short or total > 1 + _SHARE_TOLERANCE:
+    is_short = shares and None not in shares and total < 1 - _FRACTION_ROUNDING_TOLERANCE
+    if is_short or total > 1 + _FRACTION_ROUNDING_TOLERANCE:
         text = f"the shares of the routes add up to {100 * total:g}% instead of 100%"
         help = "adjust the shares; a route without a share gets the remainder"
         collector.report(("services", name, "routes"), "BAD_VALUE", text, help, of_key=True)
 
 
-def _build_await_graph(scenario: Scenario) -> _AwaitGraph:
+def _build_awaited_call_graph(scenario: Scenario) -> _AwaitedCallsByHandler:
     specs = scenario.endpoints
     handlers = {name: list_route_handlers(spec) for name, spec in specs.items()}
-    graph: _AwaitGraph = {}
+    graph: _AwaitedCallsByHandler = {}
     for name, spec in specs.items():
         paths = [(*scenario.get_endpoint_path(name), *path, "to") for path, _ in iter_calls(spec)]
         for index, handler in enumerate(handlers[name]):
             edges = graph[name, index] = []
             for call, path in zip(handler.calls, paths[handler.first_call_index :], strict=False):
-                target = resolve_endpoint(scenario, call.to)
+                target = resolve_target_to_endpoint(scenario, call.to)
                 for callee_index, callee in enumerate(handlers.get(target, ())):
                     share = callee.share if call.route is None else callee.route == call.route
                     if share and call.wait:
@@ -130,20 +132,24 @@ def _build_await_graph(scenario: Scenario) -> _AwaitGraph:
     return graph
 
 
-def _check_cycles_die_out(collector: ProblemCollector, graph: _AwaitGraph) -> None:
+def _check_call_cycles_terminate(
+    collector: ProblemCollector, graph: _AwaitedCallsByHandler
+) -> None:
     """Report cycles of probabilistic calls that would generate requests without end.
 
     A cycle is valid only if the expected number of requests shrinks with each round.
     """
     requests = dict.fromkeys(graph, 1.0)
     for _ in range(MAX_CALL_DEPTH + 1):
-        if not requests or sum(requests.values()) >= 1 / NEGLIGIBLE_REQUESTS:
+        if not requests or sum(requests.values()) >= 1 / NEGLIGIBLE_REQUEST_COUNT:
             break
-        following: dict[HandlerKey, float] = defaultdict(float)
+        following: dict[RouteHandlerKey, float] = defaultdict(float)
         for key, count in requests.items():
             for edge in graph[key]:
                 following[edge.callee] += count * edge.probability * edge.repeats
-        requests = {key: count for key, count in following.items() if count > NEGLIGIBLE_REQUESTS}
+        requests = {
+            key: count for key, count in following.items() if count > NEGLIGIBLE_REQUEST_COUNT
+        }
     if requests:
         busiest = max(requests, key=requests.__getitem__)
         path = graph[busiest][0].path if graph[busiest] else ("services", busiest[0])
@@ -152,12 +158,14 @@ def _check_cycles_die_out(collector: ProblemCollector, graph: _AwaitGraph) -> No
         collector.report(path, "CALL_CYCLE", text, help)
 
 
-def _iter_certain_cycles(graph: _AwaitGraph) -> Iterator[tuple[list[str], PathTuple]]:
+def _iter_unconditional_call_cycles(
+    graph: _AwaitedCallsByHandler,
+) -> Iterator[tuple[list[str], PathTuple]]:
     """Yield each cycle in the call graph whose calls are all made with probability 1.
 
     Each cycle comes with the key path of its last call.
     """
-    finished: set[HandlerKey] = set()
+    finished: set[RouteHandlerKey] = set()
     for root in graph:
         # The current branch of a depth-first search, with the edges left to follow at each step.
         branch = {} if root in finished else {root: iter(graph[root])}
@@ -179,7 +187,7 @@ def check_queues(collector: ProblemCollector) -> None:
         has_broker = collector.check_reference(
             ("queues", name, "at"), queue.at, services, "service"
         )
-        if has_broker and not list_consumers(collector.scenario, name):
+        if has_broker and not list_queue_consumers(collector.scenario, name):
             text, help = "no service consumes this queue", f"add consume: {name} to a service"
             collector.report(("queues", name), "BAD_VALUE", text, help, of_key=True)
     for name, service in services.items():

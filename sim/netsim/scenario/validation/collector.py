@@ -10,13 +10,13 @@ from netsim.scenario.problems import (
     Problem,
     describe_mismatch,
     format_yaml_value,
-    suggest,
+    suggest_valid_names,
 )
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.yaml_tree import YamlNode
 
 
-class NetworkFacts(Protocol):
+class NetworkDriverChecker(Protocol):
     """The checks and properties of a scenario's networks that depend on their drivers."""
 
     def check(self) -> None:
@@ -30,7 +30,7 @@ class NetworkFacts(Protocol):
 
 
 #: Creates the driver checks for a collector. The `network` package provides the implementation.
-DriverChecks = Callable[["ProblemCollector"], NetworkFacts]
+DriverCheckerFactory = Callable[["ProblemCollector"], NetworkDriverChecker]
 
 
 class ProblemCollector:
@@ -43,7 +43,9 @@ class ProblemCollector:
         facts: What the network drivers know about the scenario's networks.
     """
 
-    def __init__(self, scenario: Scenario, tree: YamlNode, driver_checks: DriverChecks) -> None:
+    def __init__(
+        self, scenario: Scenario, tree: YamlNode, driver_checks: DriverCheckerFactory
+    ) -> None:
         self.scenario = scenario
         self.tree = tree
         self.problems: list[Problem] = []
@@ -100,7 +102,7 @@ class ProblemCollector:
         """
         names = list(valid_names)
         if name not in names:
-            help = suggest(name, names, f"{kind}s")
+            help = suggest_valid_names(name, names, f"{kind}s")
             self.report(
                 path, f"UNKNOWN_{kind.upper()}", f'unknown {kind} "{format_yaml_value(name)}"', help
             )

@@ -17,7 +17,7 @@ def check_endpoints(collector: ProblemCollector) -> None:
     taken |= dict.fromkeys(("outside", "leader"), "a reserved name")
     for name, service in scenario.services.items():
         _check_name_and_networks(collector, ("services", name), service, taken.get(name))
-        _check_job(collector, name, service)
+        _check_job_service(collector, name, service)
         if service.autoscale is not None:
             _check_autoscale(collector, name, service, service.autoscale)
     taken |= dict.fromkeys(scenario.services, "already the name of a service")
@@ -25,7 +25,7 @@ def check_endpoints(collector: ProblemCollector) -> None:
         path = ("containers", name)
         _check_name_and_networks(collector, path, container, taken.get(name))
         collector.check_reference((*path, "node"), container.node, scenario.node_names(), "node")
-        _check_links(collector, name, container)
+        _check_container_links(collector, name, container)
 
 
 def _check_name_and_networks(
@@ -44,7 +44,9 @@ def _check_name_and_networks(
             collector.report(network_path, "BAD_VALUE", text, "remove the duplicate")
 
 
-def _check_links(collector: ProblemCollector, name: str, container: ContainerSpec) -> None:
+def _check_container_links(
+    collector: ProblemCollector, name: str, container: ContainerSpec
+) -> None:
     """Apply Docker's rules for links ("cannot link to" in daemon/container_operations.go)."""
     containers = collector.scenario.containers
     order = list(containers)
@@ -67,7 +69,7 @@ def _check_links(collector: ProblemCollector, name: str, container: ContainerSpe
                 collector.report(path, "NO_COMMON_NETWORK", text, "attach both to the same network")
 
 
-def _check_job(collector: ProblemCollector, name: str, service: ServiceSpec) -> None:
+def _check_job_service(collector: ProblemCollector, name: str, service: ServiceSpec) -> None:
     if service.is_job and service.image.job_duration is None:
         text, help = "a job needs a duration for its tasks", "add image: {job_duration: 30s}"
         collector.report(("services", name), "MISSING", text, help)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from netsim.scenario.engine_versions import get_engine_value, list_releases
+from netsim.scenario.engine_versions import get_engine_behavior_value, list_releases
 from netsim.scenario.validation.collector import ProblemCollector
 
 
@@ -13,7 +13,9 @@ def check_engine_versions(collector: ProblemCollector) -> None:
     """
     scenario = collector.scenario
     releases = {group: scenario.release(group) for group in scenario.nodes}
-    too_old = [name for name in releases.values() if not get_engine_value("start_interval", name)]
+    too_old = [
+        name for name in releases.values() if not get_engine_behavior_value("start_interval", name)
+    ]
     for name, service in scenario.services.items():
         healthcheck = service.healthcheck
         if too_old and healthcheck and "start_interval" in healthcheck.model_fields_set:

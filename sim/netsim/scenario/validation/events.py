@@ -6,26 +6,26 @@ from pydantic import ValidationError
 
 from netsim.core.units import format_exact_duration
 from netsim.scenario.problems import PathTuple
-from netsim.scenario.schema.events import NODE_OPERATIONS, OperationSpec, ScheduledEvent
+from netsim.scenario.schema.events import OPERATIONS_TARGETING_NODES, OperationSpec, ScheduledEvent
 from netsim.scenario.schema.networks import BUILT_IN_NETWORKS
 from netsim.scenario.schema.services import ServiceSpec
 from netsim.scenario.validation.collector import ProblemCollector
 from netsim.scenario.validation.faults import check_fault
 from netsim.scenario.validation.schema_errors import translate_schema_errors
-from netsim.scenario.validation.targets import check_node_target
+from netsim.scenario.validation.targets import check_single_node_target
 
 
 def check_events(collector: ProblemCollector) -> None:
     """Report the problems of all faults and operations."""
     for index, fault in enumerate(collector.scenario.faults):
-        _check_time(collector, ("faults", index), fault)
+        _check_event_time(collector, ("faults", index), fault)
         check_fault(collector, ("faults", index), fault)
     for index, operation in enumerate(collector.scenario.operations):
-        _check_time(collector, ("operations", index), operation)
+        _check_event_time(collector, ("operations", index), operation)
         _check_operation(collector, ("operations", index, operation.verb), operation)
 
 
-def _check_time(collector: ProblemCollector, path: PathTuple, event: ScheduledEvent) -> None:
+def _check_event_time(collector: ProblemCollector, path: PathTuple, event: ScheduledEvent) -> None:
     if event.at >= collector.scenario.duration:
         time, end = map(format_exact_duration, (event.at, collector.scenario.duration))
         text = f"the event at {time} would never happen because the run ends at {end}"
@@ -36,8 +36,8 @@ def _check_operation(
     collector: ProblemCollector, path: PathTuple, operation: OperationSpec
 ) -> None:
     scenario, services = collector.scenario, collector.scenario.services
-    if operation.verb in NODE_OPERATIONS:
-        check_node_target(collector, path, getattr(operation, operation.verb))
+    if operation.verb in OPERATIONS_TARGETING_NODES:
+        check_single_node_target(collector, path, getattr(operation, operation.verb))
     if operation.rollback is not None:
         collector.check_reference(path, operation.rollback, services, "service")
     for name in operation.scale or {}:
@@ -47,13 +47,13 @@ def _check_operation(
             collector.report((*path, name), "BAD_VALUE", text, "make it a replicated service")
     for name in operation.update or {}:
         if collector.check_reference((*path, name), name, services, "service"):
-            _check_update(collector, (*path, name), name, operation)
+            _check_service_update(collector, (*path, name), name, operation)
     for name, network in (operation.connect or operation.disconnect or {}).items():
         if collector.check_reference((*path, name), name, scenario.containers, "container"):
             collector.check_reference((*path, name), network, scenario.networks, "network")
 
 
-def _check_update(
+def _check_service_update(
     collector: ProblemCollector, path: PathTuple, name: str, operation: OperationSpec
 ) -> None:
     update, mode = (operation.update or {})[name], collector.scenario.services[name].mode

@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
-from netsim.scenario.problems import PathTuple, suggest
+from netsim.scenario.problems import PathTuple, suggest_valid_names
 from netsim.scenario.schema.fault_spec import FAULT_KINDS, FaultSpec
 from netsim.scenario.validation.collector import ProblemCollector
-from netsim.scenario.validation.targets import RANDOM_TARGET, check_nodes_target, check_task_target
+from netsim.scenario.validation.targets import (
+    RANDOM_TARGET_PATTERN,
+    check_multi_node_target,
+    check_task_target,
+)
 
 
 def check_fault(collector: ProblemCollector, path: PathTuple, fault: FaultSpec) -> None:
@@ -27,14 +31,14 @@ def check_fault(collector: ProblemCollector, path: PathTuple, fault: FaultSpec) 
             )
     target_path = (*path, fault.verb)
     if fault.kind.targets_nodes:
-        check_nodes_target(collector, target_path, fault.target)
+        check_multi_node_target(collector, target_path, fault.target)
     match fault.verb:
         case "link_down" if fault.cable is not None:
             _check_bond_link(collector, (*path, "cable"), fault.target, fault.cable)
         case "partition":
-            _check_partition(collector, target_path, fault.target)
+            _check_partition_groups(collector, target_path, fault.target)
         case "switch_down":
-            _check_switch(collector, target_path, fault)
+            _check_switch_down_target(collector, target_path, fault)
         case "kill_task":
             check_task_target(
                 collector, target_path, fault.target, tuple(collector.scenario.containers)
@@ -42,7 +46,7 @@ def check_fault(collector: ProblemCollector, path: PathTuple, fault: FaultSpec) 
         case "unhealthy":
             _check_has_healthcheck(collector, target_path, fault.target)
         case "random":
-            _check_random(collector, path, fault)
+            _check_random_fault(collector, path, fault)
 
 
 def _check_bond_link(collector: ProblemCollector, path: PathTuple, target: str, cable: int) -> None:
@@ -60,7 +64,7 @@ def _check_bond_link(collector: ProblemCollector, path: PathTuple, target: str, 
         )
 
 
-def _check_partition(
+def _check_partition_groups(
     collector: ProblemCollector, path: PathTuple, groups: tuple[tuple[str, ...], ...]
 ) -> None:
     seen: set[str] = set()
@@ -80,7 +84,9 @@ def _check_partition(
             seen.add(name)
 
 
-def _check_switch(collector: ProblemCollector, path: PathTuple, fault: FaultSpec) -> None:
+def _check_switch_down_target(
+    collector: ProblemCollector, path: PathTuple, fault: FaultSpec
+) -> None:
     """Check that the target of a `switch_down` fault names an existing switch.
 
     Valid targets are `true`, the name of a rack, or `switch` if one switch connects all nodes.
@@ -90,7 +96,11 @@ def _check_switch(collector: ProblemCollector, path: PathTuple, fault: FaultSpec
     racks = [] if leaf_spine is None else collector.scenario.list_label_values(leaf_spine.label)
     has_single_switch = leaf_spine is None and fabric.wan is None
     if rack is not True and rack not in racks and not (has_single_switch and rack == "switch"):
-        hint = suggest(rack, racks, "racks") if racks else "define racks with fabric.leaf_spine"
+        hint = (
+            suggest_valid_names(rack, racks, "racks")
+            if racks
+            else "define racks with fabric.leaf_spine"
+        )
         collector.report_mismatch(
             path, "UNKNOWN_SWITCH", "the name of a rack, or true for all switches", rack, hint
         )
@@ -115,11 +125,11 @@ def _check_has_healthcheck(collector: ProblemCollector, path: PathTuple, target:
         )
 
 
-def _check_random(collector: ProblemCollector, path: PathTuple, fault: FaultSpec) -> None:
+def _check_random_fault(collector: ProblemCollector, path: PathTuple, fault: FaultSpec) -> None:
     scenario, target = collector.scenario, fault.target
     names = [*scenario.nodes, *scenario.services, *scenario.node_names(), "worker", "manager"]
-    if RANDOM_TARGET.sub(r"\1", target) not in names:
-        hint = suggest(target, names, "names")
+    if RANDOM_TARGET_PATTERN.sub(r"\1", target) not in names:
+        hint = suggest_valid_names(target, names, "names")
         collector.report_mismatch(
             (*path, "random"), "UNKNOWN_TARGET", "a node group or a service", target, hint
         )

@@ -6,9 +6,9 @@ import re
 
 from netsim.scenario.problems import Problem, ScenarioError
 
-_CI_HELP = "see docs/howto/ci.md for how to run netsim in a pipeline"
+_HELP_FOR_CI_CONFIG_FILE = "see docs/howto/ci.md for how to run netsim in a pipeline"
 #: The patterns that must all occur in the file, its description, and the help line.
-_FOREIGN_FILES: tuple[tuple[tuple[str, ...], str, str], ...] = (
+_NON_SCENARIO_FILE_SIGNATURES: tuple[tuple[tuple[str, ...], str, str], ...] = (
     (
         (r"^\s*\{", r'"schema": ', r'"workloads": '),
         "a netsim result",
@@ -31,8 +31,8 @@ _FOREIGN_FILES: tuple[tuple[tuple[str, ...], str, str], ...] = (
         "pass the stack file that runs the image",
     ),
     ((r"^scrape_configs\s*:",), "a Prometheus configuration", "pass your stack file"),
-    ((r"^(stages|\.?[\w-]+)\s*:", r"^  script\s*:"), "a GitLab pipeline", _CI_HELP),
-    ((r"^jobs\s*:", r"^(on|true)\s*:"), "a GitHub workflow", _CI_HELP),
+    ((r"^(stages|\.?[\w-]+)\s*:", r"^  script\s*:"), "a GitLab pipeline", _HELP_FOR_CI_CONFIG_FILE),
+    ((r"^jobs\s*:", r"^(on|true)\s*:"), "a GitHub workflow", _HELP_FOR_CI_CONFIG_FILE),
     (
         (r"^[\w-]+\s*:\s*$", r"^\s+(image|build)\s*:"),
         "a version 1 Compose file",
@@ -46,9 +46,9 @@ _FOREIGN_FILES: tuple[tuple[tuple[str, ...], str, str], ...] = (
 )
 
 
-def reject_foreign_file(text: str, file: str) -> None:
+def reject_non_scenario_file(text: str, file: str) -> None:
     """Raise `ScenarioError` if the text looks like a well-known file of another kind."""
-    for patterns, description, help in _FOREIGN_FILES:
+    for patterns, description, help in _NON_SCENARIO_FILE_SIGNATURES:
         if all(re.search(pattern, text, re.MULTILINE) for pattern in patterns):
             reason = f"this looks like {description}, not a scenario or a stack file"
             raise ScenarioError([Problem(file, 1, 1, "ANOTHER_KIND", "", reason, help)])

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import format_exact_duration
-from netsim.scenario.problems import suggest
+from netsim.scenario.problems import suggest_valid_names
 from netsim.scenario.schema.ingress import VrrpSpec
 from netsim.scenario.validation.collector import ProblemCollector
 
-_PATH = ("outside", "load_balancer")
+_LOAD_BALANCER_KEY_PATH = ("outside", "load_balancer")
 #: The resolution and the maximum of the advertisement interval, by VRRP version. The field has
 #: 8 bits of seconds (RFC 3768, 5.3.7) or 12 bits of centiseconds (RFC 5798, 5.2.7).
-_ADVERT_INTERVAL_LIMITS_PS = {
+_VRRP_ADVERT_INTERVAL_LIMITS_PS = {
     2: (PS_PER_S, 255 * PS_PER_S),
     3: (PS_PER_S // 100, 4095 * PS_PER_S // 100),
 }
@@ -22,20 +22,22 @@ def check_load_balancer(collector: ProblemCollector) -> None:
     balancer, names = collector.scenario.outside.load_balancer, collector.scenario.node_names()
     if isinstance(balancer.nodes, tuple):
         for index, name in enumerate(balancer.nodes):
-            collector.check_reference((*_PATH, "nodes", index), name, names, "node")
+            collector.check_reference(
+                (*_LOAD_BALANCER_KEY_PATH, "nodes", index), name, names, "node"
+            )
     if balancer.vrrp is None:
         return
     for key in ("algorithm", "healthcheck"):
         if key in balancer.model_fields_set:
             text = f'"{key}" cannot be combined with "vrrp", where one node gets all traffic'
             help = f'remove "{key}"; use vrrp.track_script for health checks'
-            collector.report((*_PATH, key), "BAD_VALUE", text, help, of_key=True)
+            collector.report((*_LOAD_BALANCER_KEY_PATH, key), "BAD_VALUE", text, help, of_key=True)
     _check_vrrp(collector, balancer.vrrp, names if balancer.nodes == "all" else [*balancer.nodes])
 
 
 def _check_vrrp(collector: ProblemCollector, vrrp: VrrpSpec, members: list[str]) -> None:
-    path = (*_PATH, "vrrp")
-    resolution_ps, max_ps = _ADVERT_INTERVAL_LIMITS_PS[vrrp.version]
+    path = (*_LOAD_BALANCER_KEY_PATH, "vrrp")
+    resolution_ps, max_ps = _VRRP_ADVERT_INTERVAL_LIMITS_PS[vrrp.version]
     if vrrp.advert_int % resolution_ps or vrrp.advert_int > max_ps:
         collector.report_mismatch(
             (*path, "advert_int"),
@@ -48,7 +50,7 @@ def _check_vrrp(collector: ProblemCollector, vrrp: VrrpSpec, members: list[str])
     for name in vrrp.priorities:
         if name not in members:
             text = f'"{name}" is not one of the nodes of the load balancer'
-            help = suggest(name, members, "nodes")
+            help = suggest_valid_names(name, members, "nodes")
             collector.report((*path, "priorities", name), "UNKNOWN_NODE", text, help, of_key=True)
     if vrrp.nopreempt and vrrp.preempt_delay:
         text = '"preempt_delay" has no effect with "nopreempt"'

@@ -4,23 +4,23 @@ from __future__ import annotations
 
 from netsim.core.formatting import format_list
 from netsim.scenario.call_graph import find_port_owner
-from netsim.scenario.problems import PathTuple, suggest
+from netsim.scenario.problems import PathTuple, suggest_valid_names
 from netsim.scenario.schema.load import WorkloadSpec
-from netsim.scenario.schema.work import LOCALHOST, TASKS_PREFIX
-from netsim.scenario.validation.calls import check_port_number, check_route
+from netsim.scenario.schema.work import LOCALHOST, TASKS_DNS_PREFIX
+from netsim.scenario.validation.calls import check_port_number, check_url_route_exists
 from netsim.scenario.validation.collector import ProblemCollector
 from netsim.scenario.validation.networks import check_shared_network
-from netsim.scenario.validation.targets import TASK_NAME
+from netsim.scenario.validation.targets import TASK_NAME_PATTERN
 
 #: Keys that are valid only together with at least one of some other keys.
-_REQUIRED_COMPANIONS = {
+_PREREQUISITE_KEYS_BY_KEY = {
     "think_time": ("users",),
     "flows": ("bulk", "datagram"),
     "write_size": ("bulk",),
     "datagram": ("rate",),
 }
 #: Keys that rule out other keys.
-_EXCLUDED_KEYS = {
+_INCOMPATIBLE_KEYS_BY_KEY = {
     "bulk": ("route",),
     "datagram": (
         "route",
@@ -39,12 +39,12 @@ def check_workloads(collector: ProblemCollector) -> None:
     for name, workload in collector.scenario.load.items():
         path = ("load", name)
         _check_key_combination(collector, path, workload)
-        source = _resolve_name(collector, (*path, "from"), workload.from_)
-        target = _resolve_target(collector, (*path, "to"), workload)
+        source = _resolve_source_or_target_name(collector, (*path, "from"), workload.from_)
+        target = _resolve_workload_target(collector, (*path, "to"), workload)
         if target:
-            check_route(collector, path, target, workload.route)
+            check_url_route_exists(collector, path, target, workload.route)
         if source and target:
-            _check_reachable(collector, (*path, "to"), workload, source, target)
+            _check_target_is_reachable(collector, (*path, "to"), workload, source, target)
 
 
 def _check_key_combination(
@@ -58,12 +58,12 @@ def _check_key_combination(
         )
         help = 'set exactly one of "rate" (such as 100/s), "users" and "bulk"'
         collector.report(path, "BAD_LOAD", text, help)
-    for key, companions in _REQUIRED_COMPANIONS.items():
+    for key, companions in _PREREQUISITE_KEYS_BY_KEY.items():
         if key in given and given.isdisjoint(companions):
             names = format_list((f'"{name}"' for name in companions), "or")
             help = f'add {names}, or remove "{key}"'
             collector.report((*path, key), "BAD_LOAD", f'"{key}" requires {names}', help)
-    for kind, excluded in _EXCLUDED_KEYS.items():
+    for kind, excluded in _INCOMPATIBLE_KEYS_BY_KEY.items():
         for key in excluded:
             if kind in given and key in given:
                 text = f'"{key}" applies only to requests, not to a "{kind}" workload'
@@ -77,7 +77,9 @@ def _check_key_combination(
         collector.report((*path, "rate"), "OUT_OF_RANGE", text, help)
 
 
-def _resolve_name(collector: ProblemCollector, path: PathTuple, name: str) -> str | None:
+def _resolve_source_or_target_name(
+    collector: ProblemCollector, path: PathTuple, name: str
+) -> str | None:
     """Check the name of a workload's source or target, and return what the name refers to.
 
     A task name such as `web.2` resolves to its service. An unknown name is reported as a problem,
@@ -87,10 +89,10 @@ def _resolve_name(collector: ProblemCollector, path: PathTuple, name: str) -> st
     names, nodes = ["outside", *scenario.endpoints], scenario.node_names()
     if name in names or name in nodes:
         return name
-    match = TASK_NAME.fullmatch(name)
+    match = TASK_NAME_PATTERN.fullmatch(name)
     if match is None or match[1] not in scenario.services:
         text = f'"{name}" is not a service, task, container or node'
-        help = suggest(name, names + nodes) or suggest(name, names)
+        help = suggest_valid_names(name, names + nodes) or suggest_valid_names(name, names)
         collector.report(path, "UNKNOWN_TARGET", text, help)
         return None
     service = scenario.services[match[1]]
@@ -101,7 +103,7 @@ def _resolve_name(collector: ProblemCollector, path: PathTuple, name: str) -> st
     return match[1]
 
 
-def _resolve_target(
+def _resolve_workload_target(
     collector: ProblemCollector, path: PathTuple, workload: WorkloadSpec
 ) -> str | None:
     name, colon, port = workload.to.partition(":")
@@ -109,21 +111,23 @@ def _resolve_target(
         return None
     if name == LOCALHOST and workload.from_ in collector.scenario.node_names():
         return LOCALHOST
-    service = name.removeprefix(TASKS_PREFIX)
+    service = name.removeprefix(TASKS_DNS_PREFIX)
     return (
-        service if service in collector.scenario.services else _resolve_name(collector, path, name)
+        service
+        if service in collector.scenario.services
+        else _resolve_source_or_target_name(collector, path, name)
     )
 
 
-def _check_reachable(
+def _check_target_is_reachable(
     collector: ProblemCollector, path: PathTuple, workload: WorkloadSpec, source: str, target: str
 ) -> None:
     scenario, endpoints = collector.scenario, collector.scenario.endpoints
     if source in endpoints:
         if target in endpoints:
             check_shared_network(collector, path, source, target)
-    elif workload.to.startswith(TASKS_PREFIX) and target in scenario.services:
-        text = f'names with "{TASKS_PREFIX}" resolve only inside containers'
+    elif workload.to.startswith(TASKS_DNS_PREFIX) and target in scenario.services:
+        text = f'names with "{TASKS_DNS_PREFIX}" resolve only inside containers'
         collector.report(path, "BAD_LOAD", text, f"use a published port, as in {target}:8080")
     elif target in endpoints:
         # Without a port, a node reaches its local containers at their bridge addresses.

@@ -10,13 +10,13 @@ from netsim.scenario.problems import (
     Problem,
     describe_mismatch,
     format_yaml_value,
-    suggest,
+    suggest_valid_names,
 )
-from netsim.scenario.schema.introspection import describe_key, find_model_at
+from netsim.scenario.schema.introspection import describe_key, find_schema_model_at_path
 from netsim.scenario.validation.compose_hints import UNKNOWN_KEY_HINTS
 from netsim.scenario.yaml_tree import YamlNode
 
-_EXPECTED_BY_ERROR_TYPE = {
+_EXPECTED_TEXT_BY_ERROR_TYPE = {
     "dict_type": "a mapping",
     "tuple_type": "a list",
     "list_type": "a list",
@@ -34,10 +34,13 @@ def translate_schema_errors(
         error: The exception from validating the scenario or a service update.
         update_path: The key path of the service update that was validated, if it was one.
     """
-    return [_translate(tree, details, update_path) for details in error.errors(include_url=False)]
+    return [
+        _convert_error_to_problem(tree, details, update_path)
+        for details in error.errors(include_url=False)
+    ]
 
 
-def locate_error(tree: YamlNode, error: ErrorDetails, base: PathTuple = ()) -> PathTuple:
+def find_error_key_path(tree: YamlNode, error: ErrorDetails, base: PathTuple = ()) -> PathTuple:
     """Return the key path of an error, without the union branches that Pydantic inserts."""
     path = base
     for part in error["loc"]:
@@ -46,15 +49,15 @@ def locate_error(tree: YamlNode, error: ErrorDetails, base: PathTuple = ()) -> P
     return (*path, *error["ctx"]["at"]) if error["type"] == "netsim" else path
 
 
-def _translate(tree: YamlNode, error: ErrorDetails, base: PathTuple) -> Problem:
-    path, of_key = locate_error(tree, error, base), "[key]" in error["loc"]
+def _convert_error_to_problem(tree: YamlNode, error: ErrorDetails, base: PathTuple) -> Problem:
+    path, of_key = find_error_key_path(tree, error, base), "[key]" in error["loc"]
     schema_base = ("services", "*") if base else ()
     if error["type"] == "extra_forbidden":
-        key, model = str(path[-1]), find_model_at((*schema_base, *path[len(base) : -1]))
+        key, model = str(path[-1]), find_schema_model_at_path((*schema_base, *path[len(base) : -1]))
         help = None
         if model is not None:
             hint = UNKNOWN_KEY_HINTS.get(model.__name__, {}).get(key)
-            help = hint or suggest(key, model.get_fields_by_key(), "keys")
+            help = hint or suggest_valid_names(key, model.get_fields_by_key(), "keys")
         text = f'unknown key "{format_yaml_value(key)}"'
         return tree.create_problem(path, "UNKNOWN_KEY", text, help, of_key=True)
     if error["type"] == "missing":
@@ -62,7 +65,7 @@ def _translate(tree: YamlNode, error: ErrorDetails, base: PathTuple) -> Problem:
         help = describe_key((*schema_base, *error["loc"]))
         return tree.create_problem((*base, *error["loc"]), "MISSING", text, help)
     if error["type"] != "netsim":
-        expected = _EXPECTED_BY_ERROR_TYPE.get(error["type"], "a different type of value")
+        expected = _EXPECTED_TEXT_BY_ERROR_TYPE.get(error["type"], "a different type of value")
         text = describe_mismatch(expected, format_yaml_value(error["input"]))
         return tree.create_problem(path, "WRONG_TYPE", text, of_key=of_key)
     context, node = error["ctx"], tree.find(path)

@@ -4,16 +4,16 @@ from __future__ import annotations
 
 import re
 
-from netsim.scenario.problems import PathTuple, suggest
+from netsim.scenario.problems import PathTuple, suggest_valid_names
 from netsim.scenario.validation.collector import ProblemCollector
 
 #: Matches `random(GROUP)` and captures the group.
-RANDOM_TARGET = re.compile(r"random\((.*)\)")
+RANDOM_TARGET_PATTERN = re.compile(r"random\((.*)\)")
 #: Matches a task name such as `web.3` and captures the service and the slot.
-TASK_NAME = re.compile(r"(.+)\.([1-9][0-9]{0,6})")
+TASK_NAME_PATTERN = re.compile(r"(.+)\.([1-9][0-9]{0,6})")
 
 
-def check_nodes_target(collector: ProblemCollector, path: PathTuple, target: str) -> None:
+def check_multi_node_target(collector: ProblemCollector, path: PathTuple, target: str) -> None:
     """Check a target that is a hypervisor, a label such as `rack=a`, or a single node."""
     if "=" in target:
         labels = {
@@ -24,24 +24,30 @@ def check_nodes_target(collector: ProblemCollector, path: PathTuple, target: str
         }
         if target not in labels:
             help = (
-                suggest(target, sorted(labels), "labels") if labels else "add labels to the nodes"
+                suggest_valid_names(target, sorted(labels), "labels")
+                if labels
+                else "add labels to the nodes"
             )
             collector.report(path, "UNKNOWN_TARGET", f'no node has the label "{target}"', help)
     elif target not in collector.scenario.hypervisors:
-        check_node_target(collector, path, target)
+        check_single_node_target(collector, path, target)
 
 
-def check_node_target(collector: ProblemCollector, path: PathTuple, target: str) -> None:
+def check_single_node_target(collector: ProblemCollector, path: PathTuple, target: str) -> None:
     """Check a target that selects one node: by name, as `leader`, at random, or by a task on it."""
     scenario = collector.scenario
     groups, names = [*scenario.nodes, *scenario.services], [*scenario.node_names(), "leader"]
-    if match := RANDOM_TARGET.fullmatch(target):
+    if match := RANDOM_TARGET_PATTERN.fullmatch(target):
         valid = [*groups, "worker", "manager"]
         if match[1] not in valid:
             text = f'"{match[1]}" is not a node group, a role or a service'
-            collector.report(path, "UNKNOWN_TARGET", text, suggest(match[1], dict.fromkeys(valid)))
+            collector.report(
+                path, "UNKNOWN_TARGET", text, suggest_valid_names(match[1], dict.fromkeys(valid))
+            )
     elif target not in names and _check_service_or_task(collector, path, target) is None:
-        help = suggest(target, [*names, *(f"random({group})" for group in groups)], "targets")
+        help = suggest_valid_names(
+            target, [*names, *(f"random({group})" for group in groups)], "targets"
+        )
         fallback = "use a node name, leader or random(GROUP)"
         collector.report(path, "UNKNOWN_NODE", f'unknown node "{target}"', help or fallback)
 
@@ -55,13 +61,13 @@ def check_task_target(
         The name of the task's service, or None if the target is a container or is invalid.
     """
     services = collector.scenario.services
-    match = RANDOM_TARGET.fullmatch(target)
+    match = RANDOM_TARGET_PATTERN.fullmatch(target)
     if match and match[1] in services:
         return match[1]
     service = _check_service_or_task(collector, path, target)
     if service is None and target not in containers:
         forms = [form.format(name) for form in ("{}.1", "{}", "random({})") for name in services]
-        help = suggest(target, [*forms, *containers], "targets")
+        help = suggest_valid_names(target, [*forms, *containers], "targets")
         fallback = "use a task such as web.1, a service, or random(SERVICE)"
         collector.report(path, "UNKNOWN_TASK", f'unknown task "{target}"', help or fallback)
     return service
@@ -73,7 +79,7 @@ def _check_service_or_task(collector: ProblemCollector, path: PathTuple, target:
     Reports a problem if the service can never have a task with that number.
     """
     scenario = collector.scenario
-    match = TASK_NAME.fullmatch(target)
+    match = TASK_NAME_PATTERN.fullmatch(target)
     if match is None or match[1] not in scenario.services:
         return target if target in scenario.services else None
     name, service = match[1], scenario.services[match[1]]

@@ -5,16 +5,24 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from netsim.scenario.call_graph import find_port_owner, format_target, iter_calls
+from netsim.scenario.call_graph import find_port_owner, format_target_for_display, iter_calls
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.services import EndpointSpec
-from netsim.scenario.schema.work import LOCALHOST, TASKS_PREFIX
+from netsim.scenario.schema.work import LOCALHOST, TASKS_DNS_PREFIX
 from netsim.scenario.validation.collector import ProblemCollector
 
 #: Service keys that cannot be updated under load, as the data plane reads them only at the start.
-STATIC_SERVICE_KEYS = ("autoscale", "calls", "endpoint_mode", "ipvs", "mode", "ports", "routes")
-_SUPPORTED_CONSTRAINTS = (
+NON_UPDATABLE_SERVICE_KEYS = (
+    "autoscale",
+    "calls",
+    "endpoint_mode",
+    "ipvs",
+    "mode",
+    "ports",
+    "routes",
+)
+_SUPPORTED_CONSTRAINT_PREFIXES = (
     "node.role",
     "node.hostname",
     "node.labels.",
@@ -37,27 +45,33 @@ class UnsupportedFeature(NamedTuple):
     help: str
 
 
-def check_supported(collector: ProblemCollector) -> None:
+def report_unsupported_features(collector: ProblemCollector) -> None:
     """Report every feature of the scenario that cannot be simulated."""
     scenario = collector.scenario
     features: list[UnsupportedFeature] = []
     if scenario.load:
-        features += [*_iter_static_key_updates(scenario), *_iter_disconnecting_updates(scenario)]
+        features += [
+            *_iter_unsupported_service_updates(scenario),
+            *_iter_updates_breaking_connectivity(scenario),
+        ]
         features += (
             iter_features_needing_static_tasks(scenario) if scenario.has_task_changes else ()
         )
-    features += [*_iter_workload_features(scenario), *_iter_endpoint_features(scenario)]
+    features += [
+        *_iter_unsupported_workload_features(scenario),
+        *_iter_unsupported_endpoint_features(scenario),
+    ]
     for path, description, help in features:
         collector.report(path, "UNSUPPORTED", f"cannot simulate {description}", help)
 
 
-def _get_port_modes(spec: EndpointSpec | None, port: str) -> set[str]:
+def _get_port_publish_modes(spec: EndpointSpec | None, port: str) -> set[str]:
     """Return the modes in which an endpoint publishes a port, or any port if `port` is empty."""
     ports = spec.ports if spec is not None else ()
     return {entry.mode for entry in ports if port in ("", str(entry.published))}
 
 
-def _iter_endpoint_features(scenario: Scenario) -> Iterator[UnsupportedFeature]:
+def _iter_unsupported_endpoint_features(scenario: Scenario) -> Iterator[UnsupportedFeature]:
     for name, spec in scenario.endpoints.items():
         for index, port in enumerate(spec.ports):
             if port.protocol == "sctp":
@@ -69,7 +83,7 @@ def _iter_endpoint_features(scenario: Scenario) -> Iterator[UnsupportedFeature]:
             yield UnsupportedFeature(path, "a standalone container that exits", "use a service")
     for name, service in scenario.services.items():
         for index, constraint in enumerate(service.placement.constraints):
-            if not constraint.startswith(_SUPPORTED_CONSTRAINTS):
+            if not constraint.startswith(_SUPPORTED_CONSTRAINT_PREFIXES):
                 yield UnsupportedFeature(
                     ("services", name, "placement", "constraints", index),
                     f'the constraint "{constraint}"',
@@ -77,12 +91,12 @@ def _iter_endpoint_features(scenario: Scenario) -> Iterator[UnsupportedFeature]:
                 )
 
 
-def _iter_workload_features(scenario: Scenario) -> Iterator[UnsupportedFeature]:
+def _iter_unsupported_workload_features(scenario: Scenario) -> Iterator[UnsupportedFeature]:
     endpoints, nodes = scenario.endpoints, scenario.node_names()
     for name, workload in scenario.load.items():
         path = ("load", name, "to")
         target, _, port = workload.to.partition(":")
-        modes = _get_port_modes(endpoints.get(target), port)
+        modes = _get_port_publish_modes(endpoints.get(target), port)
         uses_vrrp = workload.from_ == "outside" and scenario.outside.load_balancer.vrrp
         if uses_vrrp and not (target in scenario.services and "ingress" in modes):
             text = "traffic through a VRRP address to a port outside the routing mesh"
@@ -97,10 +111,10 @@ def _iter_workload_features(scenario: Scenario) -> Iterator[UnsupportedFeature]:
             yield UnsupportedFeature(path, "traffic to a node itself", help)
 
 
-def _iter_static_key_updates(scenario: Scenario) -> Iterator[UnsupportedFeature]:
+def _iter_unsupported_service_updates(scenario: Scenario) -> Iterator[UnsupportedFeature]:
     for index, operation in enumerate(scenario.operations):
         for name, update in (operation.update or {}).items():
-            for key in filter(update.__contains__, STATIC_SERVICE_KEYS):
+            for key in filter(update.__contains__, NON_UPDATABLE_SERVICE_KEYS):
                 yield UnsupportedFeature(
                     ("operations", index, "update", name, key),
                     f'an update of "{key}" under load',
@@ -108,7 +122,7 @@ def _iter_static_key_updates(scenario: Scenario) -> Iterator[UnsupportedFeature]
                 )
 
 
-def _iter_traffic(scenario: Scenario) -> Iterator[tuple[PathTuple, str, str]]:
+def _iter_source_target_pairs(scenario: Scenario) -> Iterator[tuple[PathTuple, str, str]]:
     """Yield (key path, source, target name) for every call and workload in a scenario."""
     clients = [
         ((*scenario.get_endpoint_path(name), *path), name, call.to)
@@ -117,16 +131,16 @@ def _iter_traffic(scenario: Scenario) -> Iterator[tuple[PathTuple, str, str]]:
     ]
     clients += [(("load", name), spec.from_, spec.to) for name, spec in scenario.load.items()]
     for path, source, target in clients:
-        yield (*path, "to"), source, target.partition(":")[0].removeprefix(TASKS_PREFIX)
+        yield (*path, "to"), source, target.partition(":")[0].removeprefix(TASKS_DNS_PREFIX)
 
 
-def _iter_disconnecting_updates(scenario: Scenario) -> Iterator[UnsupportedFeature]:
+def _iter_updates_breaking_connectivity(scenario: Scenario) -> Iterator[UnsupportedFeature]:
     """Yield the updates after which a service shares no network with a caller or a callee."""
     networks = {name: set(service.networks) for name, service in scenario.services.items()}
     networks |= {name: set(scenario.container_networks(name)) for name in scenario.containers}
     connected_pairs = dict.fromkeys(
         (source, target)
-        for _, source, target in _iter_traffic(scenario)
+        for _, source, target in _iter_source_target_pairs(scenario)
         if networks.get(source, set()) & networks.get(target, set())
     )
     for index, operation in sorted(enumerate(scenario.operations), key=lambda item: item[1].at):
@@ -147,20 +161,24 @@ def iter_features_needing_static_tasks(scenario: Scenario) -> Iterator[Unsupport
     endpoints = scenario.endpoints
     on_host = {name for name, spec in scenario.services.items() if spec.networks == ("host",)}
     # Such a service is reached at its node's address. A replacement task may be on another node.
-    for path, source, target in () if scenario.has_only_connect_events else _iter_traffic(scenario):
+    for path, source, target in (
+        () if scenario.has_only_connect_events else _iter_source_target_pairs(scenario)
+    ):
         if target in on_host and source in endpoints and "host" not in endpoints[source].networks:
             text = f"traffic from a container to {target} on the host network {when}"
             yield UnsupportedFeature(path, text, f"attach {target} to an overlay network")
     for name, workload in scenario.load.items():
-        path, address = ("load", name, "to"), format_target(workload.to)
+        path, address = ("load", name, "to"), format_target_for_display(workload.to)
         target, _, port = address.partition(":")
         owner = find_port_owner(scenario, address)
-        is_host_port = "host" in _get_port_modes(scenario.services.get(owner or target), port)
+        is_host_port = "host" in _get_port_publish_modes(
+            scenario.services.get(owner or target), port
+        )
         is_local_host_port = (
             target == LOCALHOST
             and port
             and any(
-                "host" in service.networks and "host" in _get_port_modes(service, port)
+                "host" in service.networks and "host" in _get_port_publish_modes(service, port)
                 for service in scenario.services.values()
             )
         )

@@ -6,9 +6,13 @@ from dataclasses import replace
 
 from netsim.scenario.problems import PathTuple, Problem
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.thresholds import BASELINE_PREFIX, ThresholdError, parse_threshold
+from netsim.scenario.thresholds import (
+    BASELINE_THRESHOLD_PREFIX,
+    ThresholdSyntaxError,
+    parse_threshold,
+)
 from netsim.scenario.validation.calls import check_calls, check_queues
-from netsim.scenario.validation.collector import DriverChecks, ProblemCollector
+from netsim.scenario.validation.collector import DriverCheckerFactory, ProblemCollector
 from netsim.scenario.validation.endpoints import check_endpoints, check_published_ports
 from netsim.scenario.validation.engine_versions import check_engine_versions
 from netsim.scenario.validation.events import check_events
@@ -16,12 +20,12 @@ from netsim.scenario.validation.ingress import check_load_balancer
 from netsim.scenario.validation.load import check_workloads
 from netsim.scenario.validation.networks import check_networks
 from netsim.scenario.validation.nodes import check_infrastructure
-from netsim.scenario.validation.unsupported import check_supported
+from netsim.scenario.validation.unsupported import report_unsupported_features
 from netsim.scenario.yaml_tree import YamlNode
 
 
 def validate_scenario(
-    scenario: Scenario, tree: YamlNode, driver_checks: DriverChecks
+    scenario: Scenario, tree: YamlNode, driver_checks: DriverCheckerFactory
 ) -> list[Problem]:
     """Return all problems of a scenario whose values are each valid on their own.
 
@@ -44,7 +48,7 @@ def validate_scenario(
         check_workloads,
         check_events,
         _check_thresholds,
-        check_supported,
+        report_unsupported_features,
     ):
         check(collector)
     return collector.problems
@@ -68,11 +72,15 @@ def _check_thresholds(collector: ProblemCollector) -> None:
     for index, text in enumerate(scenario.thresholds):
         try:
             parse_threshold(text, scenario.load, scenario.node_names())
-        except ThresholdError as error:
-            collector.problems.append(_locate_in_threshold(collector.tree, index, error))
+        except ThresholdSyntaxError as error:
+            collector.problems.append(
+                _convert_threshold_error_to_problem(collector.tree, index, error)
+            )
 
 
-def _locate_in_threshold(tree: YamlNode, index: int, error: ThresholdError) -> Problem:
+def _convert_threshold_error_to_problem(
+    tree: YamlNode, index: int, error: ThresholdSyntaxError
+) -> Problem:
     """Convert a threshold's syntax error to a `Problem` with a position in the scenario file.
 
     The position is the column of the error, unless the threshold spans several lines.
@@ -80,7 +88,7 @@ def _locate_in_threshold(tree: YamlNode, index: int, error: ThresholdError) -> P
     path: PathTuple = ("thresholds", index)
     offset = error.column - 1
     if tree.find((*path, "baseline")) is not None:  # YAML reads "baseline: +5%" as a mapping.
-        path, offset = (*path, "baseline"), offset - len(BASELINE_PREFIX)
+        path, offset = (*path, "baseline"), offset - len(BASELINE_THRESHOLD_PREFIX)
     problem = tree.create_problem(path, error.code, str(error), error.help)
     node = tree.find(path)
     if node is None or node.quote_width is None or offset < 0:

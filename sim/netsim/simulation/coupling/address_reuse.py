@@ -23,7 +23,7 @@ import numpy as np
 
 from netsim.core.arrays import Ints
 from netsim.network.model.entities import Model, Task
-from netsim.scenario.call_graph import iter_calls, resolve_endpoint
+from netsim.scenario.call_graph import iter_calls, resolve_target_to_endpoint
 from netsim.simulation.dataplane.commands import (
     NEVER_PS,
     AddressHolder,
@@ -103,7 +103,9 @@ class _AddressLeaseHistory:
         specs = {id(task.spec): task.spec for task in model.tasks.values()}.values()
         targets = [load.to for load in model.scenario.load.values() if load.dns.cache]
         targets += [call.to for spec in specs for _, call in iter_calls(spec) if call.dns.cache]
-        self._cached_endpoints = {resolve_endpoint(model.scenario, target) for target in targets}
+        self._cached_endpoints = {
+            resolve_target_to_endpoint(model.scenario, target) for target in targets
+        }
 
     def find_reused_addresses(self) -> Iterator[tuple[str, list[AddressLease]]]:
         """Yield the network and the successive leases of each swarm address that was reused."""

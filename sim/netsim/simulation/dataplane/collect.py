@@ -10,7 +10,7 @@ from netsim.network.linux.shaping import MILLION, refill_burst_credit
 from netsim.results.records.histogram import BUCKET_COUNT
 from netsim.results.records.resource_table import RESOURCE_COUNTERS, ResourceTable
 from netsim.results.records.run_record import QueueRecord, RunRecord, WorkloadRecord
-from netsim.scenario.call_graph import list_workload_routes
+from netsim.scenario.call_graph import list_workload_url_routes
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.handlers.meters import finalize_counters
 from netsim.simulation.dataplane.memory import DataPlaneMemory
@@ -151,7 +151,8 @@ def _collect_workload_records(memory: DataPlaneMemory) -> dict[str, WorkloadReco
     scenario = memory.topology.scenario
     for name in sorted(scenario.load):
         records[name].routes = {
-            route: records.pop(f"{name} {route}") for route in list_workload_routes(scenario, name)
+            route: records.pop(f"{name} {route}")
+            for route in list_workload_url_routes(scenario, name)
         }
     return records
 

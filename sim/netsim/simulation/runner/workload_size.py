@@ -23,7 +23,7 @@ from netsim.network.model.fabric import resolve_fault_target
 from netsim.network.path.reachability import UnreachableError, resolve_target
 from netsim.network.path.routes import request_path
 from netsim.network.path.trace import trace
-from netsim.scenario.call_graph import RequestFanOut, resolve_endpoint
+from netsim.scenario.call_graph import RequestFanOut, resolve_target_to_endpoint
 from netsim.scenario.schema.load import ArrivalRate, WorkloadSpec
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.work import ConnectionPolicy
@@ -73,7 +73,9 @@ def estimate_workload_size(model: Model) -> WorkloadSize:
         for calls in _list_endpoint_pair_traffic(scenario, load, requests):
             events += calls.requests * _count_events_per_request(model, calls)
             _add_counts(counts, connections := _count_connections(model, calls))
-            clients[resolve_endpoint(scenario, calls.target, calls.source)] += connections["client"]
+            clients[resolve_target_to_endpoint(scenario, calls.target, calls.source)] += (
+                connections["client"]
+            )
         _add_counts(counts, {"request": requests, "event": events})
     # Each node that calls a service has its own backend list, which buffers every task change.
     backend_lists = {name: min(len(model.nodes), count) for name, count in clients.items()}
@@ -136,7 +138,10 @@ def _count_connections(model: Model, calls: _EndpointPairTraffic) -> WorkloadSiz
         else len(model.nodes)
     )
     backends = (
-        len(model.services.get(resolve_endpoint(scenario, calls.target, calls.source), ())) or 1
+        len(
+            model.services.get(resolve_target_to_endpoint(scenario, calls.target, calls.source), ())
+        )
+        or 1
     )
     is_short_lived = calls.connection.kind == "new" and not calls.is_datagram
     opened = (
@@ -221,7 +226,9 @@ def _estimate_request_rate(model: Model, load: WorkloadSpec) -> float:
     for stage in traced["reply"]:
         if stage["resource"] not in (None, "-"):
             ns_by_resource[stage["resource"]] += stage["ns"]
-    backends = len(model.services.get(resolve_endpoint(scenario, load.to, load.from_), ())) or 1
+    backends = (
+        len(model.services.get(resolve_target_to_endpoint(scenario, load.to, load.from_), ())) or 1
+    )
     max_rate = backends * NS_PER_S / max([1e-3, *ns_by_resource.values()])
     return float(min((load.users or 0) / max(cycle_s, 1e-9), max_rate))
 

@@ -19,9 +19,13 @@ from netsim.core.units import format_exact_duration
 from netsim.network.limits.connections import check_client_ports, check_conntrack, check_snat_ports
 from netsim.network.model.entities import Task
 from netsim.results.records.latency_components import COMPONENT_INDEX
-from netsim.scenario.call_graph import count_calls_per_request, iter_calls, resolve_endpoint
+from netsim.scenario.call_graph import (
+    count_calls_per_request,
+    iter_calls,
+    resolve_target_to_endpoint,
+)
 from netsim.scenario.problems import PathTuple
-from netsim.scenario.replace import iter_values_along
+from netsim.scenario.replace import iter_values_along_key_path
 from netsim.scenario.schema.work import ConnectionPolicy
 
 MAX_POOL_SIZE = 1_000_000
@@ -58,7 +62,7 @@ def find_service_pools(trial: TrialMeasurements) -> Iterator[BottleneckCandidate
                 continue
             task_rps = max(trial.get_task_rps(task.name) for task in tasks)
             call_rps = task_rps * count_calls_per_request(service, call)
-            callee = resolve_endpoint(trial.scenario, call.to)
+            callee = resolve_target_to_endpoint(trial.scenario, call.to)
             response_s = max(
                 (_measure_response_s(trial, task) for task in trial.model.tasks_of(callee)),
                 default=0.0,
@@ -119,7 +123,7 @@ def find_port_and_conntrack_limits(trial: TrialMeasurements) -> Iterator[Bottlen
         for limit in rule(trial.model):
             if not limit.max:
                 continue
-            *_, caller = iter_values_along(trial.scenario, limit.key_path)
+            *_, caller = iter_values_along_key_path(trial.scenario, limit.key_path)
             size = max(caller.connection.pool, PROPOSED_POOL_SIZE)
             pool = dataclasses.replace(caller.connection, kind="pool", pool=size, requests=None)
             path: PathTuple = (*limit.key_path, "connection")

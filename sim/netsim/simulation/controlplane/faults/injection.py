@@ -9,7 +9,7 @@ import simpy
 
 from netsim.network.model.fabric import nodes_by_rack
 from netsim.scenario.schema.fault_spec import FaultSpec
-from netsim.scenario.validation.targets import RANDOM_TARGET
+from netsim.scenario.validation.targets import RANDOM_TARGET_PATTERN
 from netsim.simulation.controlplane.context import SwarmComponent
 from netsim.simulation.controlplane.environment import ProcessSteps
 from netsim.simulation.controlplane.failover_timeline import FailoverRecord
@@ -188,7 +188,7 @@ class FaultInjector(SwarmComponent):
 
         The times between failures and the repair times are exponentially distributed.
         """
-        name = RANDOM_TARGET.sub(r"\1", fault.target)
+        name = RANDOM_TARGET_PATTERN.sub(r"\1", fault.target)
         if name in self.store.services:
             yield from self._stop_at_end(fault, self._kill_tasks_at_random(fault, name))
             return

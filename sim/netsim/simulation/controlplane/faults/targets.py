@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from netsim.network.model.fabric import resolve_fault_target
-from netsim.scenario.validation.targets import RANDOM_TARGET
+from netsim.scenario.validation.targets import RANDOM_TARGET_PATTERN
 from netsim.simulation.controlplane.managers.store import StoredTask
 from netsim.simulation.controlplane.swarm import SwarmCluster
 
@@ -22,7 +22,7 @@ def resolve_node(swarm: SwarmCluster, target: str) -> int | None:
         return swarm.raft.leader
     if target in swarm.underlay.index:
         return swarm.underlay.index[target]
-    if match := RANDOM_TARGET.fullmatch(target):
+    if match := RANDOM_TARGET_PATTERN.fullmatch(target):
         group = [n.index for n in swarm.model.nodes.values() if match[1] in (n.group, n.role)]
         if group:
             live = [node for node in group if swarm.underlay.is_live(node)]
@@ -33,7 +33,7 @@ def resolve_node(swarm: SwarmCluster, target: str) -> int | None:
 
 def resolve_task(swarm: SwarmCluster, target: str) -> StoredTask | None:
     """Return the running task named `web.3`, or a random one for `web` or `random(web)`."""
-    name, services = RANDOM_TARGET.sub(r"\1", target), swarm.store.services
+    name, services = RANDOM_TARGET_PATTERN.sub(r"\1", target), swarm.store.services
     if name in services:
         running = sorted(services[name].running_tasks, key=lambda task: task.id)
         return swarm.rng.choice(target, "target", running) if running else None

@@ -22,12 +22,12 @@ from netsim.network.path.reachability import uses_node_address
 from netsim.results.records.latency_components import COMPONENT_INDEX
 from netsim.scenario.call_graph import (
     RouteHandler,
-    has_backend_policy,
+    has_custom_backend_selection,
     list_broker_queues,
     list_route_handlers,
-    resolve_endpoint,
+    resolve_target_to_endpoint,
 )
-from netsim.scenario.schema.work import DISCOVER_ONCE, Distribution
+from netsim.scenario.schema.work import DISCOVERY_ONLY_AT_STARTUP, Distribution
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.commands import AddressHolder
 from netsim.simulation.dataplane.keys import hash_name
@@ -306,7 +306,9 @@ class TableBuilder:
                 "consumer_server_id": self.server_ids[client.settings.target],
                 "free_consumer_workers": client.max_connections,
             }
-        endpoint = resolve_endpoint(self.topology.scenario, client.settings.target, client.node)
+        endpoint = resolve_target_to_endpoint(
+            self.topology.scenario, client.settings.target, client.node
+        )
         service = self.topology.scenario.services.get(endpoint)
         if service is not None and client.settings.publish_queue is not None:
             index = list_broker_queues(self.topology.scenario, endpoint).index(
@@ -394,7 +396,7 @@ class TableBuilder:
 
     def _add_backend_policy(self, settings: RequestSettings) -> int:
         """Add a client's backend policy and return its ID, or `NO_ROW` for the default."""
-        if not has_backend_policy(settings):
+        if not has_custom_backend_selection(settings):
             return NO_ROW
         retries, passive = settings.retries, settings.passive_check
         return self.backend_policies.add(
@@ -455,7 +457,7 @@ class TableBuilder:
             drawn = make_stream_key(topology.seed, topology.replication, client.source, "discovery")
             first = (
                 0
-                if settings.discovery_interval_ps == DISCOVER_ONCE
+                if settings.discovery_interval_ps == DISCOVERY_ONLY_AT_STARTUP
                 else drawn % settings.discovery_interval_ps
             )
             dns, names = (

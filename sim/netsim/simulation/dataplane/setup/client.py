@@ -30,7 +30,7 @@ class RequestSettings:
     is_udp: bool = False
     route: str | None = None  # The target's route. None: drawn by the routes' shares.
     discovery_interval_ps: int | None = (
-        None  # How often the task list is polled, or `DISCOVER_ONCE`.
+        None  # How often the task list is polled, or `DISCOVERY_ONLY_AT_STARTUP`.
     )
     publish_queue: str | None = None  # The queue that receives a message.
     passive_check: PassiveCheck | None = None

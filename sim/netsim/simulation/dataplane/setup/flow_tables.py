@@ -20,7 +20,7 @@ from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model
 from netsim.network.path.reachability import Reachability, strip_tasks_prefix
 from netsim.network.path.stage import PacketPath
 from netsim.scenario.schema.services import ServiceSpec
-from netsim.scenario.schema.work import DISCOVER_ONCE
+from netsim.scenario.schema.work import DISCOVERY_ONLY_AT_STARTUP
 from netsim.simulation.dataplane.commands import NEVER_PS, CommandKind, DataPlaneCommand
 from netsim.simulation.dataplane.keys import hash_name
 
@@ -208,7 +208,7 @@ class FlowTableRegistry:
         """Return the ID of the task list that a caller polls from the Swarm API.
 
         It polls at `first_ps` plus multiples of `every_ps`, or only at its start for
-        `DISCOVER_ONCE`.
+        `DISCOVERY_ONLY_AT_STARTUP`.
         """
         self._poll_schedules[source, target, reach.requested_network] = every_ps, first_ps
         return self._get_address_list_id(source, target, reach)
@@ -341,7 +341,7 @@ class FlowTableRegistry:
             is_initial = (
                 due_ps <= -self.model.scenario.warmup_ps
             )  # The initial state needs no poll.
-            if every == DISCOVER_ONCE and not is_replay:
+            if every == DISCOVERY_ONLY_AT_STARTUP and not is_replay:
                 seen_at_ps = np.full_like(due_ps, NEVER_PS)
             else:
                 seen_at_ps = first - (first - due_ps) // (every or 1) * (every or 1)

@@ -8,7 +8,7 @@ from functools import cache, partial
 from netsim.network.linux.tcp import load_tcp_constants
 from netsim.network.model.entities import Model
 from netsim.network.path.reachability import resolve_target
-from netsim.scenario.call_graph import iter_calls, list_workload_routes
+from netsim.scenario.call_graph import iter_calls, list_workload_url_routes
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.work import CallSpec, ConnectionPolicy, RetrySpec
 from netsim.simulation.dataplane.random_streams import make_stream_key
@@ -50,7 +50,9 @@ class Topology:
         self.model = model = replace(model, tasks=dict(model.tasks))
         names = sorted(scenario.load)
         names += [
-            f"{name} {route}" for name in names for route in list_workload_routes(scenario, name)
+            f"{name} {route}"
+            for name in names
+            for route in list_workload_url_routes(scenario, name)
         ]
         self.request_stats = RequestAggregator(names, scenario.duration, keep=keep_requests)
         self.slice_ps = self.request_stats.slice_ps

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from netsim.core.jit.records import NO_ROW
 from netsim.network.linux.udp import compute_truesize_bytes
 from netsim.network.model.entities import OUTSIDE_ENDPOINT
-from netsim.scenario.call_graph import list_workload_routes
+from netsim.scenario.call_graph import list_workload_url_routes
 from netsim.simulation.dataplane.arrival_process import PiecewiseLinearRate
 from netsim.simulation.dataplane.keys import hash_name
 from netsim.simulation.dataplane.random_streams import INTERARRIVAL_DISTRIBUTIONS
@@ -41,7 +41,7 @@ class WorkloadSources:
         rows = builder.workloads
         # Further rows hold the totals of each application route.
         for number, name in enumerate(self.names):
-            if routes := list_workload_routes(self.topology.scenario, name):
+            if routes := list_workload_url_routes(self.topology.scenario, name):
                 rows.set(number, first_app_route_totals_id=len(rows.rows))
                 for _ in routes:
                     rows.add(
