@@ -51,7 +51,7 @@ class OneCore:
         _, name, pieces = self.works[number]
         if pieces:
             thread = self.threads[name]
-            self.cores.start_work(
+            self.cores.start_cpu_work(
                 self.plane.memory.run,
                 thread,
                 round(pieces.pop(0) * MS),
@@ -65,7 +65,7 @@ class OneCore:
     def work(self, name: str, at_ms: float, *pieces_ms: float) -> None:
         """So much work one after the other, from then on."""
         if name not in self.threads:
-            self.threads[name] = self.cores.new_thread(
+            self.threads[name] = self.cores.create_thread(
                 self.plane.memory.run, hash_name(name), 0, -1, -1
             )
         self.waiting.append(len(self.works))
@@ -83,7 +83,7 @@ class OneCore:
         """What a thread has still to do."""
         memory, number = self.plane.memory, self.threads[name]
         core, left = memory.run.cores[0], memory.run.threads[number].remaining_ps
-        return (left - (core.running_thread_id == number) * self.fair.ran(memory.run, core)) / MS
+        return (left - (core.running_thread_id == number) * self.fair.compute_turn_elapsed_ps(memory.run, core)) / MS
 
 
 def test_works_shorter_than_a_slice_are_served_in_their_order() -> None:
@@ -157,7 +157,7 @@ def test_receive_work_goes_first_and_the_thread_ends_later_by_it() -> None:
     core = OneCore()
     core.work("a", 0, 2.0)
     core.run(0.4)
-    assert core.cores.softirq(core.plane.memory.run, 0, 0, MS // 2) == core.plane.now_ps
+    assert core.cores.add_softirq_work(core.plane.memory.run, 0, 0, MS // 2) == core.plane.now_ps
     assert core.run(10) == [("a", 2.5)]
 
 

@@ -167,7 +167,7 @@ def test_syns_to_a_dead_node_come_again_after_1_3_and_7_seconds(tmp_path: Path) 
 
 
 def drops(running: DataPlane, station: str) -> int:
-    return counted(running, station, "dropped")
+    return counted(running, station, "total_drop_count")
 
 
 def counted(running: DataPlane, station: str, what: str) -> int:

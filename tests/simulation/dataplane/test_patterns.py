@@ -17,7 +17,7 @@ from netsim.simulation.dataplane.setup.topology import Topology
 from netsim.simulation.dataplane.tables import RouteIds
 
 ROOT = Path(__file__).parents[3]
-FIELDS = tables.HopRow.PLACES["payload"]  # what follows is remembered of the last unit
+FIELDS = tables.HopRow.PLACES["cached_payload_bytes"]  # what follows is remembered of the last unit
 MIXED = """
 netsim: 1
 name: mixed
@@ -52,8 +52,8 @@ def expected(memory: DataPlaneMemory, ways: ConnectionRoutes) -> list[tuple[int,
     for name in RouteIds.PLACES:
         route = getattr(ways, name)
         found += [
-            (len(route.hop_count), *routes.build_route_fields(route)),
-            *(routes.build_hop_fields(visit) for visit in route.hop_count),
+            (len(route.hops), *routes.build_route_fields(route)),
+            *(routes.build_hop_fields(visit) for visit in route.hops),
         ]
     return found
 

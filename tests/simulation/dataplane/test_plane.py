@@ -116,7 +116,7 @@ def test_changes_are_taken_up_in_the_order_of_their_times(
         taken.append((plane.now_ps, change.subject))
 
     monkeypatch.setattr(
-        plane_module, "HANDLERS", {CommandKind.CPU_STEAL: note, CommandKind.BACKEND_WEIGHT: note}
+        plane_module, "COMMAND_HANDLERS", {CommandKind.CPU_STEAL: note, CommandKind.BACKEND_WEIGHT: note}
     )
     running = plane(tmp_path)
     running.apply(

@@ -49,7 +49,7 @@ def test_rows_that_are_fetched_ahead_change_nothing(
     name: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """As in large swarms, where nothing else looks at rows of events that have not come yet."""
-    monkeypatch.setattr(optional, "CACHED_NODES", 0)
+    monkeypatch.setattr(optional, "MAX_NODES_WITHOUT_PREFETCH", 0)
     assert RUNS[name].summary() == RESULTS[name]
 
 

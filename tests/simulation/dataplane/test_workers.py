@@ -97,7 +97,7 @@ def test_the_last_one_that_was_free_is_taken_first_then_a_new_one() -> None:
 
     def releasing(written: Callable[..., None]) -> Callable[..., None]:
         def release_worker(run: Any, server: int, worker: int) -> None:
-            waiting = run.servers[server].queued.head >= 0
+            waiting = run.servers[server].waiting_attempts.head >= 0
             written(run, server, worker)
             if not waiting:
                 free.append(worker)
