@@ -13,18 +13,18 @@ from netsim.simulation.dataplane.setup.server import SimulatedServer
 
 def add_task(plane: DataPlane, task: Task) -> None:
     """Add a task that does not listen yet, but sends the load that comes from its service."""
-    world, builder = plane.topology, plane.memory.builder
-    world.model.tasks[task.name] = task
-    server = world.servers[task.name] = SimulatedServer(world.resources, task)
+    topology, builder = plane.topology, plane.memory.builder
+    topology.model.tasks[task.name] = task
+    server = topology.servers[task.name] = SimulatedServer(topology.resources, task)
     server.listens_at_start = False
-    world._add_call_clients(server)
-    world.add_delivery_clients(server)
+    topology._add_call_clients(server)
+    topology.add_delivery_clients(server)
     builder._add_resources([server.worker_pool])
     builder.server_ids[server.name] = len(builder.servers.rows)
     builder._add_servers([server])
     sources = builder.workload_sources
     for workload, clients in sources.clients.items():
-        load = world.scenario.load[workload]
+        load = topology.scenario.load[workload]
         if load.from_ == task.service:
             pool = clients[0].max_connections if clients else load.connection.pool
             sources._replace_slot_client(

@@ -1,6 +1,7 @@
-"""Runs of a data plane in which things happen, and what is recorded of them (tests/data/dataplane).
+"""Loads, runs and summarizes the regression cases in `tests/data/dataplane`.
 
-``python tests/simulation/dataplane/recorded_runs.py`` records all results again, by the compiled data plane: where a change of the model is meant.
+After an intended change to the model, record all results again with `python -m
+tests.simulation.dataplane.recorded_runs`.
 """
 
 from __future__ import annotations
@@ -39,274 +40,300 @@ from tests.helpers import REPO_ROOT, SECOND_PS, load_scenario_text
 from tests.simulation.dataplane.late_tasks import add_task
 from tests.simulation.dataplane.random_scenarios import Step
 
-DATA = REPO_ROOT / "tests/data/dataplane"
-RESULTS = DATA / "results.json"
-RANDOM = DATA / "random.json.gz"
-SWARMS = DATA / "swarms.json.gz"
-#: Scenarios that show that they cannot be placed.
-REFUSED = ("address-exhaustion", "mtu-blackhole")
-#: What a container needs before it is started again.
-PAUSE_PS = 100 * 10**9
-#: Profiles are read again when a swarm makes tasks.
-FOLDER = tempfile.TemporaryDirectory()
+DATA_DIR = REPO_ROOT / "tests/data/dataplane"
+RESULTS_PATH = DATA_DIR / "results.json"
+RANDOM_CASES_PATH = DATA_DIR / "random.json.gz"
+SWARM_CASES_PATH = DATA_DIR / "swarms.json.gz"
+#: Example scenarios that demonstrate a failed deployment.
+UNDEPLOYABLE_SCENARIOS = ("address-exhaustion", "mtu-blackhole")
+#: The time that must pass between a container's exit and its restart.
+MIN_RESTART_DELAY_PS = 100 * 10**9
+#: Lives as long as the process, because profiles are read again when a swarm creates tasks.
+SCENARIO_DIR = tempfile.TemporaryDirectory()
 
-#: What makes a data plane.
-Kind = Callable[[Topology], DataPlane]
-Summary = dict[str, Any]
+PlaneFactory = Callable[[Topology], DataPlane]
+RunSummary = dict[str, Any]
 
 
 @dataclass(frozen=True)
-class Case:
-    """A scenario's text, and steps: each has ``at`` and one of
+class ScriptedCase:
+    """A scenario without a control plane, and the steps that are applied to its data plane.
 
-    - the name of a `What` with its subject, and other fields of `Change` (``times``: one for each node, the last one for all others);
-    - ``begin``: one more task is made like this one, its name has an x behind it;
-    - ``control``: what control traffic takes of each node's card (bit/s).
+    Each step has a time, `at`, and one of these keys:
+
+    - The name of a `CommandKind`, whose value is the subject. Other keys are fields of
+      `DataPlaneCommand`. `times` lists each node's effective time, and its last entry applies
+      to all remaining nodes. `due` is the command's `at_ps` as a duration.
+    - `begin`: start a copy of this task, with "x" appended to its name.
+    - `control`: the control traffic on each node's NIC, in bit/s.
     """
 
     text: str
     steps: Sequence[Step] = ()
     settings: Mapping[str, object] = field(default_factory=dict)
 
-    def world(self) -> Topology:
-        """What a data plane is made of. Raises ``ModelError`` where the scenario asks for more than there is."""
-        scenario = load_scenario_text(self.text, Path(FOLDER.name), self.settings)
+    def build_topology(self) -> Topology:
+        """Build the topology. Raises `ModelError` if the tasks cannot be deployed."""
+        scenario = load_scenario_text(self.text, Path(SCENARIO_DIR.name), self.settings)
         scenario.ignore_limits()
         return Topology(scenario, build_model(scenario), scenario.seed, 1, keep_requests=True)
 
-    def summary(self, kind: Kind = DataPlane) -> Summary:
-        """Of a run on this data plane."""
-        return summary(*self.run(kind))
+    def run_and_summarize(self, create_plane: PlaneFactory = DataPlane) -> RunSummary:
+        """Run the case and return the summary that is compared with the recording."""
+        return summarize_run(*self.run(create_plane))
 
-    def run(self, kind: Kind = DataPlane) -> tuple[RunRecord, list[object]]:
-        """A run's record, and what the data plane told on the way. Steps whose subject is not there are left out."""
-        plane = kind(self.world())
-        told: list[object] = []
+    def run(self, create_plane: PlaneFactory = DataPlane) -> tuple[RunRecord, list[object]]:
+        """Run the case and return its record and the link samples taken before each step."""
+        plane = create_plane(self.build_topology())
+        samples: list[object] = []
         links = sorted(plane.topology.resources.links)
-        for at, step in sorted(map(timed, self.steps), key=lambda pair: pair[0]):
-            plane.advance(at)
-            told.append(plane.sample_links(plane.get_link_ids(links), 300).tolist())
-            told.append(happens(plane, step))
+        for at_ps, step in sorted(map(parse_step_time, self.steps), key=lambda pair: pair[0]):
+            plane.advance(at_ps)
+            samples.append(plane.sample_links(plane.get_link_ids(links), 300).tolist())
+            apply_step(plane, step)
+            samples.append(None)  # The recorded digests have this placeholder for each step.
         record = run_to_completion(plane)
-        return record, [*told, []]  # The recorded digests end with an empty list.
+        return record, [*samples, []]  # The recorded digests end with an empty list.
 
 
-def timed(step: Step) -> tuple[int, Step]:
+def parse_step_time(step: Step) -> tuple[int, Step]:
+    """Return a step's time in picoseconds, which is negative in the warm-up, and the step."""
     at = str(step["at"])
     return -parse_duration(at[1:]) if at.startswith("-") else parse_duration(at), step
 
 
-def happens(plane: DataPlane, step: Step) -> object:
-    """One step of a plan; what the data plane tells of it."""
+def apply_step(plane: DataPlane, step: Step) -> None:
+    """Apply a step, unless its subject does not exist or the command is invalid now."""
     model = plane.topology.model
     if "begin" in step:
         old, new = model.tasks.get(step["begin"]), f"{step['begin']}x"
         if old is not None and new not in model.tasks:
-            last = list(model.nodes.values())[-1]
-            add_task(plane, replace(old, name=new, node=last, addresses=dict(old.addresses)))
+            last_node = list(model.nodes.values())[-1]
+            add_task(plane, replace(old, name=new, node=last_node, addresses=dict(old.addresses)))
     elif "control" in step:
         for name, node in model.nodes.items():
-            rate = round(step["control"].get(name, 0)) * len(node.tx_resources)
+            rate_bps = round(step["control"].get(name, 0)) * len(node.tx_resources)
             plane.apply(
                 [
                     DataPlaneCommand(
                         CommandKind.BACKGROUND_TRAFFIC,
                         name,
                         plane.now_ps,
-                        rate,
+                        rate_bps,
                         link=LinkState(direction="sends"),
                     )
                 ]
             )
     else:
-        change = as_change(step, model)
-        if possible(change, plane):
-            plane.apply([change])
-    return None
+        command = build_command(step, model)
+        if can_apply(command, plane):
+            plane.apply([command])
 
 
-def as_change(step: Step, model: Model) -> DataPlaneCommand:
-    words = {
+def build_command(step: Step, model: Model) -> DataPlaneCommand:
+    fields = {
         key: value
         for key, value in step.items()
         if key not in ("at", "times") and key not in CommandKind.__members__
     }
-    [what] = CommandKind.__members__.keys() & step.keys()
+    [kind] = CommandKind.__members__.keys() & step.keys()
     if "times" in step:
-        times = [NEVER_PS if word == "never" else parse_duration(word) for word in step["times"]]
+        times = [NEVER_PS if text == "never" else parse_duration(text) for text in step["times"]]
         times += times[-1:] * (len(model.nodes) - len(times))
-        words["times_ps"] = np.array(times, np.int64)
+        fields["times_ps"] = np.array(times, np.int64)
     if "due" in step:
-        words["at_ps"] = parse_duration(words.pop("due"))
+        fields["at_ps"] = parse_duration(fields.pop("due"))
     if "link" in step:
-        words["link"] = LinkState(**step["link"])
-    known = model.nodes.keys() | model.tasks.keys()
-    words["groups"] = tuple(
-        tuple(n for n in group if n in known) for group in step.get("groups", ())
+        fields["link"] = LinkState(**step["link"])
+    known_names = model.nodes.keys() | model.tasks.keys()
+    fields["groups"] = tuple(
+        tuple(name for name in group if name in known_names) for group in step.get("groups", ())
     )
-    return DataPlaneCommand(CommandKind[what], step[what], **words)
+    return DataPlaneCommand(CommandKind[kind], step[kind], **fields)
 
 
-def possible(change: DataPlaneCommand, plane: DataPlane) -> bool:
-    """Whether there is somebody to whom this can happen now."""
-    world, subject = plane.topology, change.subject
-    known = (world.model.nodes, world.model.services, world.model.tasks, world.resources.links)
+def can_apply(command: DataPlaneCommand, plane: DataPlane) -> bool:
+    """Return whether the command's subject exists and is in a state that allows the command."""
+    topology, subject = plane.topology, command.subject
+    known = (
+        topology.model.nodes,
+        topology.model.services,
+        topology.model.tasks,
+        topology.resources.links,
+    )
     if subject and not any(subject in names for names in known):
         return False
-    if change.kind == CommandKind.TASK_RESTARTED:
+    if command.kind == CommandKind.TASK_RESTARTED:
         return (
-            subject in world.servers
-            and plane.now_ps - world.servers[subject].exited_at_ps >= PAUSE_PS
+            subject in topology.servers
+            and plane.now_ps - topology.servers[subject].exited_at_ps >= MIN_RESTART_DELAY_PS
         )
-    if change.kind == CommandKind.BOND_ACTIVE_CABLES:
-        cables = world.model.nodes[subject].link_count
-        return cables > 1 and change.value >> cables == 0
+    if command.kind == CommandKind.BOND_ACTIVE_CABLES:
+        cables = topology.model.nodes[subject].link_count
+        return cables > 1 and command.value >> cables == 0
     return (
-        change.kind != CommandKind.ADDRESS_REUSED
-        or change.value != AddressHolder.TASK
-        or () not in change.groups
+        command.kind != CommandKind.ADDRESS_REUSED
+        or command.value != AddressHolder.TASK
+        or () not in command.groups
     )
 
 
-def summary(record: RunRecord, told: object = None) -> Summary:
-    """What is kept of a run: counts to read, and digests of all else."""
-    stations = [(name, *astuple(record.resources[name])[1:]) for name in sorted(record.resources)]
+def summarize_run(record: RunRecord, samples: object = None) -> RunSummary:
+    """Reduce a run to a few readable counts and digests of everything else."""
+    resources = [(name, *astuple(record.resources[name])[1:]) for name in sorted(record.resources)]
     return {
-        "visits": record.events,
+        "events": record.events,
         "workloads": {
-            name: of_workload(record.workloads[name]) for name in sorted(record.workloads)
+            name: summarize_workload(record.workloads[name]) for name in sorted(record.workloads)
         },
-        "stations": digest(stations, sorted(record.conntrack_peak.items()), record.simulated_ps),
-        "told": digest(told),
+        "resources_digest": compute_digest(
+            resources, sorted(record.conntrack_peak.items()), record.simulated_ps
+        ),
+        "samples_digest": compute_digest(samples),
     }
 
 
-def of_workload(found: WorkloadRecord) -> Summary:
-    log = found.log
-    fates = {
-        fate: int(np.sum(log.outcome == number))
-        for number, fate in enumerate([*REQUEST_OUTCOMES, "open"])
+def summarize_workload(workload: WorkloadRecord) -> RunSummary:
+    log = workload.log
+    counts = {
+        outcome: int(np.sum(log.outcome == number))
+        for number, outcome in enumerate([*REQUEST_OUTCOMES, "open"])
     }
-    fates["open"] = int(np.sum(log.outcome < 0))
-    done = log.outcome == 0
+    counts["open"] = int(np.sum(log.outcome < 0))
+    is_completed = log.outcome == 0
     return {
-        "fates": {fate: count for fate, count in fates.items() if count},
-        "latency_ps": sum((log.finish_ps - log.start_ps)[done].tolist()),
-        "digest": digest(
+        "outcomes": {outcome: count for outcome, count in counts.items() if count},
+        "latency_ps": sum((log.finish_ps - log.start_ps)[is_completed].tolist()),
+        "digest": compute_digest(
             log.start_ps,
             log.finish_ps,
             log.outcome,
             log.attempts,
             log.response_bytes,
             [sorted((name, ps) for name, ps in split.items() if ps) for split in log.split],
-            known_fates(found),
-            found.ended_counts,
-            found.latency_totals,
-            found.histogram,
-            found.components_ps,
-            found.outage_counts,
-            found.completed_in_period,
-            found.goodput_bytes_in_period,
-            found.jitter_sum_ps,
-            found.jitter_count,
+            trim_outcome_counts(workload),
+            workload.ended_counts,
+            workload.latency_totals,
+            workload.histogram,
+            workload.components_ps,
+            workload.outage_counts,
+            workload.completed_in_period,
+            workload.goodput_bytes_in_period,
+            workload.jitter_sum_ps,
+            workload.jitter_count,
         ),
     }
 
 
-def known_fates(found: WorkloadRecord) -> Any:
-    """Without causes that came after these records were made, where nothing failed by them."""
-    later = [
-        REQUEST_OUTCOMES.index(fate)
-        for fate in ("rejected",)
-        if not found.outcome_counts[:, REQUEST_OUTCOMES.index(fate)].any()
+def trim_outcome_counts(workload: WorkloadRecord) -> Any:
+    """Drop the "rejected" column if it is empty, because the recorded digests do not include it."""
+    unused_columns = [
+        REQUEST_OUTCOMES.index(outcome)
+        for outcome in ("rejected",)
+        if not workload.outcome_counts[:, REQUEST_OUTCOMES.index(outcome)].any()
     ]
-    return np.delete(found.outcome_counts, later, axis=1)
+    return np.delete(workload.outcome_counts, unused_columns, axis=1)
 
 
-def digest(*values: object) -> str:
-    """Of numbers, however they are held."""
+def compute_digest(*values: object) -> str:
+    """Return a short hash of the values that does not depend on their NumPy types."""
 
-    def held(value: Any) -> Any:
+    def to_list(value: Any) -> Any:
         return value.tolist() if isinstance(value, (np.ndarray, np.generic)) else sorted(value)
 
-    return hashlib.sha256(json.dumps(values, default=held, sort_keys=True).encode()).hexdigest()[
+    return hashlib.sha256(json.dumps(values, default=to_list, sort_keys=True).encode()).hexdigest()[
         :16
     ]
 
 
-def written() -> Iterator[tuple[str, Case]]:
-    """Cases that show one thing each: a scenario, ``steps``, and ``variants`` by other settings."""
-    for path in sorted((DATA / "cases").glob("*.yaml")):
-        text, _, more = path.read_text(encoding="utf-8").partition("\n---\n")
-        plan = yaml.safe_load(more) or {}
+def iter_handwritten_cases() -> Iterator[tuple[str, ScriptedCase]]:
+    """Yield the cases in `cases/`. A second YAML document can list `steps` and `variants`."""
+    for path in sorted((DATA_DIR / "cases").glob("*.yaml")):
+        text, _, plan_yaml = path.read_text(encoding="utf-8").partition("\n---\n")
+        plan = yaml.safe_load(plan_yaml) or {}
         for number, settings in enumerate(plan.get("variants", [{}]), 1):
             yield (
                 f"{path.stem}{number if number > 1 else ''}",
-                Case(text, plan.get("steps", ()), settings),
+                ScriptedCase(text, plan.get("steps", ()), settings),
             )
 
 
-def by_chance() -> Iterator[tuple[str, Case]]:
-    """What `random_scenarios` once made."""
-    for seed, text, steps in json.loads(gzip.decompress(RANDOM.read_bytes())):
-        yield f"random-{seed}", Case(text, steps)
+def iter_random_cases() -> Iterator[tuple[str, ScriptedCase]]:
+    """Yield the stored cases that `random_scenarios` generated."""
+    for seed, text, steps in json.loads(gzip.decompress(RANDOM_CASES_PATH.read_bytes())):
+        yield f"random-{seed}", ScriptedCase(text, steps)
 
 
 @dataclass(frozen=True)
-class Swarm:
-    """A scenario in which its own faults and operations happen, with what the swarm does about them."""
+class SwarmCase:
+    """A scenario that runs with the control plane, which reacts to its faults and operations."""
 
-    read: Callable[[], tuple[Scenario, Model]]
+    load_inputs: Callable[[], tuple[Scenario, Model]]
 
-    def summary(self, kind: type[DataPlane] = DataPlane) -> Summary:
-        return summary(with_swarm(kind, *self.read(), 3, 1, keep_requests=True))
-
-
-def swarms() -> Iterator[tuple[str, Swarm]]:
-    """Small ones, one kind of trouble each."""
-    for name, text in json.loads(gzip.decompress(SWARMS.read_bytes())).items():
-        yield f"swarm-{name}", Swarm(partial(read, text))
+    def run_and_summarize(self, create_plane: type[DataPlane] = DataPlane) -> RunSummary:
+        """Run the case and return the summary that is compared with the recording."""
+        return summarize_run(
+            with_swarm(create_plane, *self.load_inputs(), 3, 1, keep_requests=True)
+        )
 
 
-def read(text: str) -> tuple[Scenario, Model]:
-    scenario = load_scenario_text(text, Path(FOLDER.name))
+def iter_swarm_cases() -> Iterator[tuple[str, SwarmCase]]:
+    """Yield small swarms with one kind of fault or operation each."""
+    for name, text in json.loads(gzip.decompress(SWARM_CASES_PATH.read_bytes())).items():
+        yield f"swarm-{name}", SwarmCase(partial(build_scenario_and_model, text))
+
+
+def build_scenario_and_model(text: str) -> tuple[Scenario, Model]:
+    scenario = load_scenario_text(text, Path(SCENARIO_DIR.name))
     return scenario, build_model(scenario)
 
 
-def shipped() -> Iterator[tuple[str, Swarm]]:
-    """The shipped scenarios with load."""
+def iter_shipped_cases() -> Iterator[tuple[str, SwarmCase]]:
+    """Yield the example scenarios that have a workload."""
     for path in sorted((REPO_ROOT / "scenarios").glob("*.yaml")):
-        if path.stem not in REFUSED and "\nload:" in path.read_text(encoding="utf-8"):
-            yield f"shipped-{path.stem}", Swarm(partial(shortened, path))
+        if path.stem not in UNDEPLOYABLE_SCENARIOS and "\nload:" in path.read_text(
+            encoding="utf-8"
+        ):
+            yield f"shipped-{path.stem}", SwarmCase(partial(load_shortened_scenario, path))
 
 
-def shortened(path: Path) -> tuple[Scenario, Model]:
-    """Where something happens, all of it under little load; else the beginning."""
+def load_shortened_scenario(path: Path) -> tuple[Scenario, Model]:
+    """Load a cheap version of a scenario: at 5% load if its tasks change, else only its start."""
     scenario = load(path)
     if scenario.has_task_changes:
         scenario = scale_load(scenario, 0.05)
     else:
-        length = scenario.duration // 20 if path.stem == "idle-900s" else SECOND_PS // 10
-        scenario = scenario.model_copy(update={"duration": length, "warmup": length // 5})
+        duration_ps = scenario.duration // 20 if path.stem == "idle-900s" else SECOND_PS // 10
+        scenario = scenario.model_copy(update={"duration": duration_ps, "warmup": duration_ps // 5})
     return scenario, build_model(scenario)
 
 
-def everything() -> dict[str, Case | Swarm]:
-    return dict([*written(), *shipped(), *swarms(), *by_chance()])
-
-
-def results() -> dict[str, Summary]:
-    found: dict[str, Summary] = json.loads(RESULTS.read_text(encoding="utf-8"))
-    return found
-
-
-def write(found: Mapping[str, Summary]) -> None:
-    """A line for each run."""
-    lines = (
-        f"{json.dumps(name)}: {json.dumps(found[name], separators=(',', ':'))}" for name in found
+def load_all_cases() -> dict[str, ScriptedCase | SwarmCase]:
+    return dict(
+        [
+            *iter_handwritten_cases(),
+            *iter_shipped_cases(),
+            *iter_swarm_cases(),
+            *iter_random_cases(),
+        ]
     )
-    RESULTS.write_text("{\n" + ",\n".join(lines) + "\n}\n", encoding="utf-8")
+
+
+def load_recorded_results() -> dict[str, RunSummary]:
+    summaries: dict[str, RunSummary] = json.loads(RESULTS_PATH.read_text(encoding="utf-8"))
+    return summaries
+
+
+def write_recorded_results(summaries: Mapping[str, RunSummary]) -> None:
+    """Write the results file with one line for each case."""
+    lines = (
+        f"{json.dumps(name)}: {json.dumps(summaries[name], separators=(',', ':'))}"
+        for name in summaries
+    )
+    RESULTS_PATH.write_text("{\n" + ",\n".join(lines) + "\n}\n", encoding="utf-8")
 
 
 if __name__ == "__main__":
-    write({name: case.summary() for name, case in everything().items()})
+    write_recorded_results(
+        {name: case.run_and_summarize() for name, case in load_all_cases().items()}
+    )

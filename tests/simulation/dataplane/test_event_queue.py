@@ -1,4 +1,4 @@
-"""The data plane's queue of events: the order of a sorted list, whatever the times and however many share one."""
+"""Tests that the event queue returns events in sorted order for any distribution of times."""
 
 from __future__ import annotations
 
@@ -20,65 +20,67 @@ from netsim.simulation.dataplane.memory import DataPlaneMemory
 from netsim.simulation.dataplane.tables import view_run_state
 from netsim.testing.star_benchmark import StarBenchmark
 
-QUEUE, TAKE, TUNE = range(3)
-STEPS = 6000
-Ints = npt.NDArray[np.int64]
+PUSH, POP, TUNE = range(3)
+STEP_COUNT = 6000
+IntArray = npt.NDArray[np.int64]
 
 
-def _play(memory: Any, what: Any, times: Any, orders: Any, found: Any) -> None:
-    """Do all steps; ``found``: time, order and number of the event that each step took."""
+def _replay_steps(memory: Any, actions: Any, times_ps: Any, orders: Any, popped: Any) -> None:
+    """Apply the steps to the queue and store each popped event's time, order and ID in `popped`."""
     run = view_run_state(memory)
-    for i in range(len(what)):
-        if what[i] == QUEUE:
-            enqueue_event(run, times[i], orders[i], 0, i, 0, 0)
-        elif what[i] == TUNE:
+    for i in range(len(actions)):
+        if actions[i] == PUSH:
+            enqueue_event(run, times_ps[i], orders[i], 0, i, 0, 0)
+        elif actions[i] == TUNE:
             tune_bucket_width(run)
         else:
             event = pop_event(run, peek_next_event(run))
             run.now_ps = event.time_ps
-            found[i, 0], found[i, 1], found[i, 2] = (
+            popped[i, 0], popped[i, 1], popped[i, 2] = (
                 event.time_ps,
                 event.sort_order,
                 event.subject_row_id,
             )
 
 
-play = entry_point(_play)
+replay_steps = entry_point(_replay_steps)
 
 
-def steps(
-    rng: np.random.Generator, gaps: list[int], alike: int
-) -> tuple[Ints, Ints, Ints, list[tuple[int, int, int]]]:
-    """Queueing and taking in turn, at times that lie some gap after the present one; orders are among ``alike``. And what is
-    taken, by a sorted list."""
-    what, times, orders = (np.zeros(STEPS, np.int64) for _ in range(3))
-    orders[:] = rng.integers(-alike, alike, STEPS)
-    drawn = zip(
-        (rng.random(STEPS) < 0.001).tolist(),
-        rng.random(STEPS).tolist(),
-        (rng.choice(gaps, STEPS) * rng.integers(1, 4, STEPS)).tolist(),
+def generate_steps(
+    rng: np.random.Generator, gaps_ps: list[int], max_order: int
+) -> tuple[IntArray, IntArray, IntArray, list[tuple[int, int, int]]]:
+    """Generate random pushes and pops, and the events that a sorted list would pop.
+
+    Each event is due one to three times a gap from now, with a sort order within +/- `max_order`.
+    """
+    actions, times_ps, orders = (np.zeros(STEP_COUNT, np.int64) for _ in range(3))
+    orders[:] = rng.integers(-max_order, max_order, STEP_COUNT)
+    draws = zip(
+        (rng.random(STEP_COUNT) < 0.001).tolist(),
+        rng.random(STEP_COUNT).tolist(),
+        (rng.choice(gaps_ps, STEP_COUNT) * rng.integers(1, 4, STEP_COUNT)).tolist(),
         orders.tolist(),
         strict=True,
     )
     waiting: list[tuple[int, int, int]] = []
-    taken: list[tuple[int, int, int]] = []
-    now, grows = 0, True
-    for i, (tunes, luck, gap, order) in enumerate(drawn):
-        grows = len(waiting) < (900 if grows else 50)
-        if tunes:
-            what[i] = TUNE
-        elif waiting and luck < (0.4 if grows else 0.6):
-            what[i] = TAKE
-            taken.append(waiting.pop(0))
-            now = taken[-1][0]
+    expected: list[tuple[int, int, int]] = []
+    now_ps, is_growing = 0, True
+    for i, (should_tune, uniform, gap_ps, order) in enumerate(draws):
+        is_growing = len(waiting) < (900 if is_growing else 50)
+        if should_tune:
+            actions[i] = TUNE
+        elif waiting and uniform < (0.4 if is_growing else 0.6):
+            actions[i] = POP
+            expected.append(waiting.pop(0))
+            now_ps = expected[-1][0]
         else:
-            times[i] = now + gap
-            bisect.insort(waiting, (now + gap, order, i))
-    return what, times, orders, taken
+            times_ps[i] = now_ps + gap_ps
+            bisect.insort(waiting, (now_ps + gap_ps, order, i))
+    return actions, times_ps, orders, expected
 
 
 @pytest.mark.parametrize(
-    "gaps",
+    "gaps_ps",
     [
         [0, 1_000],
         [0, 0, 0, 10**6],
@@ -88,22 +90,26 @@ def steps(
         list(range(1, 10**6, 997)),
     ],
     ids=[
-        "one picosecond",
-        "many at once",
-        "hundreds at once",
-        "far",
-        "near and at once",
-        "seldom at once",
+        "nanosecond-gaps",
+        "mostly-simultaneous",
+        "hundreds-of-ties",
+        "far-future",
+        "tiny-gaps-and-ties",
+        "rare-ties",
     ],
 )
-@pytest.mark.parametrize("alike", [1 << 62, 3])
+@pytest.mark.parametrize("max_order", [1 << 62, 3])
 @pytest.mark.parametrize("seed", range(4))
-def test_events_come_in_the_order_of_a_sorted_list(gaps: list[int], alike: int, seed: int) -> None:
-    what, times, orders, expected = steps(np.random.default_rng(seed), gaps, alike)
+def test_events_pop_in_order_of_time_and_sort_order(
+    gaps_ps: list[int], max_order: int, seed: int
+) -> None:
+    actions, times_ps, orders, expected = generate_steps(
+        np.random.default_rng(seed), gaps_ps, max_order
+    )
     memory = DataPlaneMemory(StarBenchmark(2, 1000).world)
     memory.run.now_ps = 0
-    found = np.zeros((STEPS, 3), np.int64)
-    play(memory.cells, what, times, orders, found)
-    got = [tuple(row) for row in found[what == TAKE].tolist()]
-    assert [row[:2] for row in got] == [row[:2] for row in expected]
-    assert len({row[2] for row in got}) == len(got)
+    popped = np.zeros((STEP_COUNT, 3), np.int64)
+    replay_steps(memory.cells, actions, times_ps, orders, popped)
+    actual = [tuple(row) for row in popped[actions == POP].tolist()]
+    assert [row[:2] for row in actual] == [row[:2] for row in expected]
+    assert len({row[2] for row in actual}) == len(actual)

@@ -1,4 +1,4 @@
-"""Queues of messages against queueing theory, and what becomes of messages that find no room, or lose their broker or consumer."""
+"""Tests message queues against queueing theory, and under overflow and task failures."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from netsim.simulation.dataplane.engine import DataPlane
 from netsim.simulation.dataplane.engine import simulate as plain_run
 from tests.helpers import load_scenario_text, simulate_with_log
 
-TEXT = """
+SCENARIO = """
 netsim: 1
 duration: 400s
 warmup: 20s
@@ -27,120 +27,125 @@ networks: {net: {driver: overlay}}
 services:
   web: {networks: [net], ports: ["80:80"], calls: [{publish: orders}]}
   broker: {networks: [net]}
-  packer: {replicas: 2, networks: [net], consume: orders, work: {io_wait: {exponential: {mean: 20ms}}, workers: 2}}
+  packer: {replicas: 2, networks: [net], consume: orders,
+    work: {io_wait: {exponential: {mean: 20ms}}, workers: 2}}
 queues: {orders: {at: broker}}
 load: {users: {from: outside, to: "web:80", rate: {poisson: 160/s}, connection: {pool: 50}}}
 """
 
 
-def waiting(rate: float, service_s: float, servers: int) -> float:
-    """How many wait in M/M/c in the mean (Erlang C)."""
-    load = rate * service_s
+def compute_mmc_queue_length(rate_per_s: float, service_s: float, servers: int) -> float:
+    """Return the mean number of waiting customers in an M/M/c queue (Erlang C)."""
+    load = rate_per_s * service_s
     terms = [load**k / math.factorial(k) for k in range(servers)]
     last = load**servers / math.factorial(servers) / (1 - load / servers)
     return last / (sum(terms) + last) * load / (servers - load)
 
 
-def with_faults(text: str, folder: Path) -> RunRecord:
+def run_with_control_plane(text: str, folder: Path) -> RunRecord:
     scenario = load_scenario_text(text, folder)
     return simulate_with_control_plane(DataPlane, scenario, build_model(scenario), 1, 0)
 
 
-def run_brief(scenario: Scenario, replication: int) -> RunRecord:
-    """Without single requests."""
+def run_without_log(scenario: Scenario, replication: int) -> RunRecord:
     return plain_run(scenario, build_model(scenario), 1, replication)
 
 
-def conserved(record: RunRecord) -> bool:
-    station = record.resources["orders"]
-    return station.arrived == station.served + station.dropped + record.queues["orders"].depth_end
+def is_message_count_conserved(record: RunRecord) -> bool:
+    resource = record.resources["orders"]
+    return (
+        resource.arrived == resource.served + resource.dropped + record.queues["orders"].depth_end
+    )
 
 
-def test_a_queue_is_that_of_theory(tmp_path: Path) -> None:
-    """Fifteen thousand busy periods leave a spread of 2 % (one standard deviation)."""
-    record = run_brief(load_scenario_text(TEXT, tmp_path), 0)
-    found = record.queues["orders"]
-    wanted = waiting(160, 0.02, 4)
-    assert found.depth_mean == pytest.approx(wanted, rel=0.08)
-    station = record.resources["orders"]
-    assert station.wait_sum_ps / station.waits / 1e12 == pytest.approx(wanted / 160, rel=0.08)
-    assert found.done == pytest.approx(found.published, abs=50)
-    assert found.oldest_ps < 2e12
-    assert conserved(record)
+def test_queue_depth_and_wait_match_erlang_c(tmp_path: Path) -> None:
+    """With 15,000 busy periods, the standard deviation is 2%."""
+    record = run_without_log(load_scenario_text(SCENARIO, tmp_path), 0)
+    queue = record.queues["orders"]
+    expected_depth = compute_mmc_queue_length(160, 0.02, 4)
+    assert queue.depth_mean == pytest.approx(expected_depth, rel=0.08)
+    resource = record.resources["orders"]
+    assert resource.wait_sum_ps / resource.waits / 1e12 == pytest.approx(
+        expected_depth / 160, rel=0.08
+    )
+    assert queue.done == pytest.approx(queue.published, abs=50)
+    assert queue.oldest_ps < 2e12
+    assert is_message_count_conserved(record)
 
 
 @pytest.mark.slow
-def test_the_depth_of_a_queue_within_two_percent(tmp_path: Path) -> None:
-    """Thirty times as long: what chance leaves is 0.4 % (one standard deviation)."""
-    scenario = load_scenario_text(TEXT.replace("400s", "3000s"), tmp_path)
-    found = [run_brief(scenario, k).queues["orders"].depth_mean for k in range(4)]
-    assert sum(found) / len(found) == pytest.approx(waiting(160, 0.02, 4), rel=0.02)
+def test_long_run_queue_depth_is_within_two_percent_of_erlang_c(tmp_path: Path) -> None:
+    """Simulating 30 times as long reduces the standard deviation to 0.4%."""
+    scenario = load_scenario_text(SCENARIO.replace("400s", "3000s"), tmp_path)
+    depths = [run_without_log(scenario, k).queues["orders"].depth_mean for k in range(4)]
+    assert sum(depths) / len(depths) == pytest.approx(
+        compute_mmc_queue_length(160, 0.02, 4), rel=0.02
+    )
 
 
-def test_several_brokers_have_a_part_each(tmp_path: Path) -> None:
-    """Nothing is lost or done twice, and the same work is done as with one."""
-    text = FULL.replace("broker: {", "broker: {replicas: 3, ").replace("300/s", "150/s")
+def test_replicated_broker_processes_each_message_once(tmp_path: Path) -> None:
+    text = OVERLOADED.replace("broker: {", "broker: {replicas: 3, ").replace("300/s", "150/s")
     record = simulate_with_log(load_scenario_text(text, tmp_path))
-    found = record.queues["orders"]
-    assert conserved(record)
-    assert found.published == pytest.approx(150 * 20, abs=2)
-    assert found.done == pytest.approx(found.published, abs=20)
+    queue = record.queues["orders"]
+    assert is_message_count_conserved(record)
+    assert queue.published == pytest.approx(150 * 20, abs=2)
+    assert queue.done == pytest.approx(queue.published, abs=20)
 
 
-FULL = (
-    TEXT.replace("400s", "20s")
+OVERLOADED = (
+    SCENARIO.replace("400s", "20s")
     .replace("poisson: 160/s", "constant: 300/s")
     .replace("warmup: 20s", "warmup: 5s")
 )
 
 
-@pytest.mark.parametrize("full", ["reject", "block", "drop"])
-def test_a_full_queue(full: str, tmp_path: Path) -> None:
-    """300 messages a second for four workers that do 200."""
-    text = FULL.replace("{at: broker}", f"{{at: broker, size: 100, overflow: {full}}}")
+@pytest.mark.parametrize("overflow", ["reject", "block", "drop"])
+def test_full_queue_applies_overflow_policy(overflow: str, tmp_path: Path) -> None:
+    """The publisher sends 300 messages per second, and the four workers process 200."""
+    text = OVERLOADED.replace("{at: broker}", f"{{at: broker, size: 100, overflow: {overflow}}}")
     record = simulate_with_log(load_scenario_text(text, tmp_path))
-    found, users = record.queues["orders"], record.workloads["users"]
-    assert found.depth_max == 100
-    assert found.depth_mean == pytest.approx(100, abs=3)
-    assert found.done == pytest.approx(200 * 20, rel=0.06)
-    lost = {"reject": found.rejected, "drop": found.dropped, "block": 0}[full]
-    assert found.published + found.rejected == pytest.approx(
-        300 * 20 if full != "block" else 200 * 20, rel=0.06
+    queue, users = record.queues["orders"], record.workloads["users"]
+    assert queue.depth_max == 100
+    assert queue.depth_mean == pytest.approx(100, abs=3)
+    assert queue.done == pytest.approx(200 * 20, rel=0.06)
+    lost = {"reject": queue.rejected, "drop": queue.dropped, "block": 0}[overflow]
+    assert queue.published + queue.rejected == pytest.approx(
+        300 * 20 if overflow != "block" else 200 * 20, rel=0.06
     )
-    assert lost == (0 if full == "block" else pytest.approx(100 * 20, rel=0.12))
+    assert lost == (0 if overflow == "block" else pytest.approx(100 * 20, rel=0.12))
     failed = users.outcome_counts.sum(axis=0)[1:-1].sum()
-    assert failed == (found.rejected if full == "reject" else 0)
-    assert conserved(record)
+    assert failed == (queue.rejected if overflow == "reject" else 0)
+    assert is_message_count_conserved(record)
 
 
-def test_a_dead_broker_loses_what_waits(tmp_path: Path) -> None:
-    text = FULL + "faults: [{at: 10s, kill_task: broker.1}]\n"
-    found = with_faults(text, tmp_path).queues["orders"]
-    assert found.lost == pytest.approx(
-        10 * 100 + 5 * 100, rel=0.1
-    )  # since the warm-up began 100/s too many
-    assert found.published > 300 * 12  # the next task goes on
+def test_broker_failure_loses_queued_messages(tmp_path: Path) -> None:
+    text = OVERLOADED + "faults: [{at: 10s, kill_task: broker.1}]\n"
+    queue = run_with_control_plane(text, tmp_path).queues["orders"]
+    # The backlog has grown by 100 messages per second since the start of the warm-up.
+    assert queue.lost == pytest.approx(10 * 100 + 5 * 100, rel=0.1)
+    assert queue.published > 300 * 12  # The replacement task accepts messages again.
 
 
-def test_a_dead_consumer_loses_nothing(tmp_path: Path) -> None:
-    text = FULL.replace("300/s", "150/s") + "faults: [{at: 10s, kill_task: packer.1}]\n"
-    found = with_faults(text, tmp_path).queues["orders"]
-    assert found.published == pytest.approx(150 * 20, abs=2)
-    assert found.done + found.depth_end == pytest.approx(150 * 20, abs=10)
-    assert found.lost == found.failed == found.dropped == 0
-    assert found.depth_max > 100  # two workers do 100 a second
+def test_consumer_failure_loses_no_messages(tmp_path: Path) -> None:
+    text = OVERLOADED.replace("300/s", "150/s") + "faults: [{at: 10s, kill_task: packer.1}]\n"
+    queue = run_with_control_plane(text, tmp_path).queues["orders"]
+    assert queue.published == pytest.approx(150 * 20, abs=2)
+    assert queue.done + queue.depth_end == pytest.approx(150 * 20, abs=10)
+    assert queue.lost == queue.failed == queue.dropped == 0
+    assert queue.depth_max > 100  # The two remaining workers process only 100 per second.
 
 
 @pytest.mark.parametrize(
-    ("old", "new", "told"),
+    ("old", "new", "path"),
     [
-        ("publish: orders", "publish: order", "did you mean orders"),
-        ("consume: orders", "consume: order", "did you mean orders"),
-        ("at: broker", "at: brocker", "did you mean broker"),
-        ("consume: orders, ", "", "a queue that somebody works off"),
-        ("publish: orders", "publish: orders, to: broker", "to or publish"),
+        ("publish: orders", "publish: order", "services.web.calls[0].publish"),
+        ("consume: orders", "consume: order", "services.packer.consume"),
+        ("at: broker", "at: missing", "queues.orders.at"),
+        ("consume: orders,", "", "queues.orders"),
+        ("publish: orders", "publish: orders, to: broker", "services.web.calls[0].publish"),
     ],
 )
-def test_what_is_wrong(old: str, new: str, told: str) -> None:
-    with pytest.raises(ScenarioError, match=told):
-        loads(TEXT.replace("profile: zero.yaml", "profile: stock").replace(old, new))
+def test_invalid_queue_setting_is_reported_at_its_path(old: str, new: str, path: str) -> None:
+    with pytest.raises(ScenarioError) as error:
+        loads(SCENARIO.replace("profile: zero.yaml", "profile: stock").replace(old, new))
+    assert path in [problem.path for problem in error.value.problems]

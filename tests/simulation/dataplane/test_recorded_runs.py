@@ -1,9 +1,11 @@
-"""The data plane does to the picosecond what it did when its runs were recorded, and as plain Python the very same.
+"""Tests that the compiled and the interpreted data plane reproduce the recorded runs exactly.
 
-The results in tests/data/dataplane first came from another program of the same rules, which was written apart from this one, class by
-class, and ran event by event on SimPy's clock: on written, shipped and random scenarios, and on swarms in trouble. This one gave 188
-of the 258 again to the last digit; the others are since recorded from it, as the model changed on purpose: who makes a call holds its
-core, work under way goes on at a new speed, and a swarm's gossip is that of its release.
+The results in `tests/data/dataplane` first came from an independent SimPy implementation of the
+same rules. This implementation reproduced 188 of the 258 exactly. The others were recorded again
+after intended model changes: a caller keeps its core, work in progress adapts to a new speed, and
+gossip depends on the Docker release.
+
+By default, every ninth case runs. Set NETSIM_EVERY=1 to run all cases and 300 new random ones.
 """
 
 from __future__ import annotations
@@ -13,53 +15,54 @@ import os
 import pytest
 
 from netsim.simulation.dataplane.engine import create_interpreted_plane
-from netsim.simulation.dataplane.handlers import lazy_units as optional
-from tests.simulation.dataplane.random_scenarios import random_case
-from tests.simulation.dataplane.recorded_runs import Case, everything, results
+from netsim.simulation.dataplane.handlers import lazy_units
+from tests.simulation.dataplane.random_scenarios import generate_case
+from tests.simulation.dataplane.recorded_runs import (
+    ScriptedCase,
+    load_all_cases,
+    load_recorded_results,
+)
 
-EVERY = int(os.environ.get("NETSIM_EVERY", "9"))
-RUNS, RESULTS = everything(), results()
-#: Short ones that have nearly all there is: bulk, datagrams, TLS, DNS, persistence, fourteen schedulers, 25 kinds of changes.
-PLAIN = [
+CASE_STRIDE = int(os.environ.get("NETSIM_EVERY", "9"))
+CASES, RESULTS = load_all_cases(), load_recorded_results()
+#: Short cases that together cover bulk transfers, UDP, TLS, DNS, persistence, 14 IPVS schedulers
+#: and 25 kinds of command.
+INTERPRETED_CASES = [
     "host-ports",
     "random-31",
     "random-33",
     "random-37",
     "random-39",
     "random-62",
-    "random-74",
+    pytest.param("random-74", marks=pytest.mark.slow),
     "random-113",
     "random-133",
     "swarm-own-port-kept",
 ]
 
 
-def test_every_run_has_a_result_and_every_result_a_run() -> None:
-    assert list(RUNS) == list(RESULTS)
+def test_cases_and_recorded_results_have_same_names() -> None:
+    assert CASES.keys() == RESULTS.keys()
 
 
-@pytest.mark.parametrize("name", list(RESULTS)[::EVERY])
-def test_is_as_recorded(name: str) -> None:
-    """Every ninth of them; NETSIM_EVERY=1 takes all."""
-    assert RUNS[name].summary() == RESULTS[name]
+@pytest.mark.parametrize("name", list(RESULTS)[::CASE_STRIDE])
+def test_compiled_engine_matches_recording(name: str) -> None:
+    assert CASES[name].run_and_summarize() == RESULTS[name]
 
 
-@pytest.mark.parametrize("name", list(RESULTS)[4 % EVERY :: EVERY])
-def test_rows_that_are_fetched_ahead_change_nothing(
-    name: str, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """As in large swarms, where nothing else looks at rows of events that have not come yet."""
-    monkeypatch.setattr(optional, "MAX_NODES_WITHOUT_PREFETCH", 0)
-    assert RUNS[name].summary() == RESULTS[name]
+@pytest.mark.parametrize("name", list(RESULTS)[4 % CASE_STRIDE :: CASE_STRIDE])
+def test_prefetching_does_not_change_results(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Prefetching is normally enabled only for large swarms."""
+    monkeypatch.setattr(lazy_units, "MAX_NODES_WITHOUT_PREFETCH", 0)
+    assert CASES[name].run_and_summarize() == RESULTS[name]
 
 
-@pytest.mark.parametrize("name", RESULTS if EVERY == 1 else PLAIN)
-def test_plain_python_does_the_same(name: str) -> None:
-    """NETSIM_EVERY=1 takes all, the shipped scenarios among them, and 300 of those below."""
-    assert RUNS[name].summary(create_interpreted_plane) == RESULTS[name]
+@pytest.mark.parametrize("name", RESULTS if CASE_STRIDE == 1 else INTERPRETED_CASES)
+def test_interpreted_engine_matches_recording(name: str) -> None:
+    assert CASES[name].run_and_summarize(create_interpreted_plane) == RESULTS[name]
 
 
-@pytest.mark.parametrize("seed", range(2000, 2300) if EVERY == 1 else (2000, 2009))
-def test_plain_python_does_the_same_on_scenarios_that_nobody_has_seen(seed: int) -> None:
-    case = Case(*random_case(seed))
-    assert case.summary(create_interpreted_plane) == case.summary()
+@pytest.mark.parametrize("seed", range(2000, 2300) if CASE_STRIDE == 1 else (2000, 2009))
+def test_interpreted_engine_matches_compiled_engine_on_new_random_case(seed: int) -> None:
+    case = ScriptedCase(*generate_case(seed))
+    assert case.run_and_summarize(create_interpreted_plane) == case.run_and_summarize()

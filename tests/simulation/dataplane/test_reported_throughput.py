@@ -1,4 +1,4 @@
-"""What people reported about throughput and limits, written as scenarios (``tests/data/dataplane/reports.yaml``): each comes out as it did for them."""
+"""Reproduces the throughput and limit problems in `tests/data/dataplane/reports.yaml`."""
 
 from __future__ import annotations
 
@@ -27,50 +27,54 @@ CASES = [
 ]
 
 
-def written(name: str, variant: str, folder: Path) -> Scenario:
-    """The scenario; a variant of the profile ``kernel.yaml`` is a version or settings."""
+def load_report_scenario(name: str, variant: str, folder: Path) -> Scenario:
+    """Load a report's scenario. The variant can also be a kernel version or kernel settings."""
     kernel = variant if ":" in variant else f"version: {variant}"
     (folder / "kernel.yaml").write_text(f"name: kernel\nbase: stock\nkernel: {{{kernel}}}\n")
     text = REPORTS[name]["scenario"].replace("VARIANT", variant)
-    each = re.compile(r"^( *)EACH 1\.\.(\d+) (.*\n)", re.MULTILINE)
-    text = each.sub(
-        lambda m: "".join(m[1] + m[3].replace("{k}", str(k + 1)) for k in range(int(m[2]))), text
+    repeated_line = re.compile(r"^( *)EACH 1\.\.(\d+) (.*\n)", re.MULTILINE)
+    text = repeated_line.sub(
+        lambda match: "".join(
+            match[1] + match[3].replace("{k}", str(k + 1)) for k in range(int(match[2]))
+        ),
+        text,
     )
     return load_scenario_text(f"netsim: 1\n{text}", folder)
 
 
-def failed(record: RunRecord, load: str) -> dict[str, float]:
-    """Shares of the requests by cause."""
-    fates = record.workloads[load].outcome_counts.sum(axis=0)
+def compute_failure_fractions(record: RunRecord, workload: str) -> dict[str, float]:
+    """Return the fraction of a workload's requests that failed, by cause."""
+    counts = record.workloads[workload].outcome_counts.sum(axis=0)
     return {
-        cause: n / fates.sum()
-        for cause, n in zip(REQUEST_OUTCOMES, fates[: len(REQUEST_OUTCOMES)], strict=True)
-        if n and cause != "completed"
+        cause: count / counts.sum()
+        for cause, count in zip(REQUEST_OUTCOMES, counts[: len(REQUEST_OUTCOMES)], strict=True)
+        if count and cause != "completed"
     }
 
 
 @pytest.mark.parametrize(("name", "variant"), CASES)
-def test_it_comes_out_as_reported(name: str, variant: str, tmp_path: Path) -> None:
-    right = REPORTS[name]["variants"][variant]
-    scenario = written(name, variant, tmp_path)
-    found = {
-        f"{one.id} {one.where}": one for one in check_limits(build_model(scenario, audit=True))
+def test_simulation_matches_user_report(name: str, variant: str, tmp_path: Path) -> None:
+    expected = REPORTS[name]["variants"][variant]
+    scenario = load_report_scenario(name, variant, tmp_path)
+    checks = {
+        f"{check.id} {check.where}": check
+        for check in check_limits(build_model(scenario, audit=True))
     }
-    for limit, wanted in right.get("limits", {}).items():
-        assert [found[limit].used, found[limit].max, found[limit].status] == wanted
-    if right.keys() <= {"limits"}:
+    for limit, expected_check in expected.get("limits", {}).items():
+        assert [checks[limit].used, checks[limit].max, checks[limit].status] == expected_check
+    if expected.keys() <= {"limits"}:
         return
     scenario.ignore_limits()
     record = simulate_with_control_plane(DataPlane, scenario, build_model(scenario), 1, 0)
-    for load, causes in right.get("failed", {}).items():
-        assert failed(record, load) == pytest.approx(causes, abs=0.06)
-    for load, per_s in right.get("per_s", {}).items():
-        seconds = scenario.duration / 1e12
-        assert record.workloads[load].completed_in_period / seconds == pytest.approx(
+    for workload, causes in expected.get("failed", {}).items():
+        assert compute_failure_fractions(record, workload) == pytest.approx(causes, abs=0.06)
+    for workload, per_s in expected.get("per_s", {}).items():
+        duration_s = scenario.duration / 1e12
+        assert record.workloads[workload].completed_in_period / duration_s == pytest.approx(
             per_s, rel=0.01
         )
-    for names, (low, high) in right.get("ratio", {}).items():
-        over, under = (
-            record.workloads[load].goodput_bytes_in_period for load in names.split(" / ")
+    for names, (low, high) in expected.get("ratio", {}).items():
+        numerator, denominator = (
+            record.workloads[workload].goodput_bytes_in_period for workload in names.split(" / ")
         )
-        assert low <= over / under <= high
+        assert low <= numerator / denominator <= high

@@ -1,4 +1,4 @@
-"""Requests from end to end: accounting, determinism, TCP's skeleton, errors by cause."""
+"""Tests requests end to end: accounting, determinism, TCP round trips and failure causes."""
 
 from __future__ import annotations
 
@@ -12,10 +12,11 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from netsim.results.records.run_record import REQUEST_OUTCOMES, RunRecord
+from netsim.results.records.run_record import RunRecord
 from tests.helpers import SECOND_PS, load_scenario_text, simulate_with_log
+from tests.simulation.dataplane.planes import count_outcomes
 
-HEAD = """
+CLUSTER = """
 netsim: 1
 duration: {duration}
 warmup: 1s
@@ -25,11 +26,11 @@ networks: {{net: {{driver: overlay, attachable: true}}}}
 """
 
 
-def head(duration: str = "3s", nodes: int = 2, profile: str = "stock") -> str:
-    return HEAD.format(duration=duration, nodes=nodes, profile=profile)
+def format_cluster(duration: str = "3s", nodes: int = 2, profile: str = "stock") -> str:
+    return CLUSTER.format(duration=duration, nodes=nodes, profile=profile)
 
 
-WEB = """
+WEB_AND_DB = """
 services:
   web:
     replicas: 2
@@ -39,214 +40,222 @@ services:
     calls: [{to: db, count: 2, request_size: 200B, response_size: 2KiB}]
   db: {networks: [net], work: {cpu: {lognormal: {mean: 1ms, cv: 1}}, workers: 8}}
 load:
-  users: {from: outside, to: "web:80", rate: 200/s, request_size: 600B, response_size: 12KiB, connection: {pool: 20}, timeout: 2s}
+  users: {from: outside, to: "web:80", rate: 200/s, request_size: 600B, response_size: 12KiB,
+    connection: {pool: 20}, timeout: 2s}
 """
 
 
-def same(a: RunRecord, b: RunRecord, workload: str = "users") -> bool:
-    x, y = a.workloads[workload].log, b.workloads[workload].log
-    return np.array_equal(x.finish_ps, y.finish_ps) and x.split == y.split and a.events == b.events
+def are_runs_identical(first: RunRecord, second: RunRecord, workload: str = "users") -> bool:
+    first_log, second_log = first.workloads[workload].log, second.workloads[workload].log
+    return (
+        np.array_equal(first_log.finish_ps, second_log.finish_ps)
+        and first_log.split == second_log.split
+        and first.events == second.events
+    )
 
 
-def test_every_picosecond_has_a_name(tmp_path: Path) -> None:
-    record = simulate_with_log(load_scenario_text(head() + WEB, tmp_path)).workloads["users"].log
-    assert len(record.start_ps) > 400
-    for start, finish, fate, split in zip(
-        record.start_ps, record.finish_ps, record.outcome, record.split, strict=True
+def test_latency_breakdown_sums_to_latency(tmp_path: Path) -> None:
+    log = (
+        simulate_with_log(load_scenario_text(format_cluster() + WEB_AND_DB, tmp_path))
+        .workloads["users"]
+        .log
+    )
+    assert len(log.start_ps) > 400
+    for start_ps, finish_ps, outcome, split in zip(
+        log.start_ps, log.finish_ps, log.outcome, log.split, strict=True
     ):
-        assert fate == 0
-        assert sum(split.values()) == finish - start
+        assert outcome == 0
+        assert sum(split.values()) == finish_ps - start_ps
         assert all(ps > 0 for ps in split.values())
         assert {"app.work", "tcp.send", "core.wake"} <= set(split)
 
 
-def test_conservation_at_every_station(tmp_path: Path) -> None:
-    record = simulate_with_log(load_scenario_text(head() + WEB, tmp_path))
-    for station in record.resources.values():
-        assert station.arrived == station.served + station.dropped + station.in_progress, (
-            station.name
+def test_counters_balance_at_every_resource(tmp_path: Path) -> None:
+    record = simulate_with_log(load_scenario_text(format_cluster() + WEB_AND_DB, tmp_path))
+    for resource in record.resources.values():
+        assert resource.arrived == resource.served + resource.dropped + resource.in_progress, (
+            resource.name
         )
-        assert 0 <= station.busy_ps <= station.servers * record.duration_ps
-        assert sum(station.busy_by_slice_ps) == station.busy_ps
+        assert 0 <= resource.busy_ps <= resource.servers * record.duration_ps
+        assert sum(resource.busy_by_slice_ps) == resource.busy_ps
 
 
-def test_same_seed_same_run_and_replications_differ(tmp_path: Path) -> None:
-    scenario = load_scenario_text(head() + WEB, tmp_path)
+def test_run_is_determined_by_seed_and_run_number(tmp_path: Path) -> None:
+    scenario = load_scenario_text(format_cluster() + WEB_AND_DB, tmp_path)
     first = simulate_with_log(scenario)
-    assert same(first, simulate_with_log(scenario))
-    assert not same(first, simulate_with_log(scenario, replication=1))
-    assert not same(first, simulate_with_log(scenario, seed=2))
+    assert are_runs_identical(first, simulate_with_log(scenario))
+    assert not are_runs_identical(first, simulate_with_log(scenario, replication=1))
+    assert not are_runs_identical(first, simulate_with_log(scenario, seed=2))
 
 
-def test_an_unrelated_service_changes_nobody_elses_draws(tmp_path: Path) -> None:
-    other = "  other: {networks: [net], work: {cpu: 1ms}}\nload:\n  more: {from: other, to: other, rate: 5/s}\n"
+def test_unrelated_service_does_not_change_random_draws(tmp_path: Path) -> None:
+    other = "  other: {networks: [net], work: {cpu: 1ms}}\n"
+    other += "load:\n  more: {from: other, to: other, rate: 5/s}\n"
     alone = (
-        simulate_with_log(load_scenario_text(head(nodes=1) + WEB, tmp_path)).workloads["users"].log
+        simulate_with_log(load_scenario_text(format_cluster(nodes=1) + WEB_AND_DB, tmp_path))
+        .workloads["users"]
+        .log
     )
-    text = (head(nodes=1) + WEB).replace("load:\n", other)
+    text = (format_cluster(nodes=1) + WEB_AND_DB).replace("load:\n", other)
     both = simulate_with_log(load_scenario_text(text, tmp_path)).workloads["users"].log
     assert np.array_equal(alone.start_ps, both.start_ps)
     work = [split["app.work"] for split in alone.split]
     assert work == [split["app.work"] for split in both.split]
 
 
-def test_handshake_costs_a_round_trip_to_outside(tmp_path: Path) -> None:
-    text = head(nodes=1, profile="zero.yaml") + WEB.replace("200/s", "{constant: 20/s}").replace(
-        "{pool: 20}", "{0}"
+def test_tcp_and_tls_handshakes_add_one_round_trip_each(tmp_path: Path) -> None:
+    text = format_cluster(nodes=1, profile="zero.yaml") + WEB_AND_DB.replace(
+        "200/s", "{constant: 20/s}"
     )
-    new = (
-        simulate_with_log(load_scenario_text(text.replace("{0}", "new"), tmp_path))
-        .workloads["users"]
-        .log
-    )
-    tls = (
-        simulate_with_log(
-            load_scenario_text(
-                text.replace("{0}", "{pool: 1000, requests: 1, tls: true}"), tmp_path
-            )
+    rtt_ps = 10 * 10**9
+
+    def count_round_trips(connection: str) -> float:
+        scenario = load_scenario_text(text.replace("{pool: 20}", connection), tmp_path)
+        split = simulate_with_log(scenario).workloads["users"].log.split[10]
+        network_ps = sum(
+            ps for name, ps in split.items() if not name.startswith(("app.", "queue:"))
         )
-        .workloads["users"]
-        .log
-    )
-    kept = (
-        simulate_with_log(load_scenario_text(text.replace("{0}", "{pool: 1}"), tmp_path))
-        .workloads["users"]
-        .log
-    )
-    rtt = 10 * 10**9
+        return network_ps / rtt_ps
 
-    def network(record: object, at: int) -> float:
-        split = record.split[at]  # type: ignore[attr-defined]
-        return (
-            sum(ps for name, ps in split.items() if not name.startswith(("app.", "queue:"))) / rtt
-        )
-
-    assert network(kept, 10) == pytest.approx(1, abs=0.01)
-    assert network(new, 10) == pytest.approx(2, abs=0.01)
-    assert network(tls, 10) == pytest.approx(3, abs=0.01)
+    assert count_round_trips("{pool: 1}") == pytest.approx(1, abs=0.01)
+    assert count_round_trips("new") == pytest.approx(2, abs=0.01)
+    assert count_round_trips("{pool: 1000, requests: 1, tls: true}") == pytest.approx(3, abs=0.01)
 
 
-def test_large_replies_take_a_round_trip_per_doubling(tmp_path: Path) -> None:
-    # 10, 20, 40, 80 segments: 1398 B each by VXLAN's MSS on the mesh
-    found = []
+def test_slow_start_adds_round_trip_for_each_doubling_of_response(tmp_path: Path) -> None:
+    # The window grows from 10 to 20, 40 and 80 segments of 1,398 bytes (the MSS over VXLAN).
+    round_trips = []
     for kib in (12, 30, 80, 180):
-        text = head(nodes=1, profile="zero.yaml") + WEB.replace("200/s", "{constant: 10/s}")
+        text = format_cluster(nodes=1, profile="zero.yaml") + WEB_AND_DB.replace(
+            "200/s", "{constant: 10/s}"
+        )
         text = text.replace("{pool: 20}", "new").replace("12KiB", f"{kib}KiB")
-        record = simulate_with_log(load_scenario_text(text, tmp_path)).workloads["users"].log
-        split = record.split[5]
-        found.append(
+        log = simulate_with_log(load_scenario_text(text, tmp_path)).workloads["users"].log
+        split = log.split[5]
+        round_trips.append(
             round(
                 sum(
                     ps
-                    for n, ps in split.items()
-                    if not n.startswith("app.") and n not in ("queue:cpu", "queue:workers")
+                    for name, ps in split.items()
+                    if not name.startswith("app.") and name not in ("queue:cpu", "queue:workers")
                 )
                 / 10**10
             )
         )
-    assert found == [2, 3, 4, 5]
+    assert round_trips == [2, 3, 4, 5]
 
 
-def fates(record: RunRecord, workload: str = "users") -> dict[str, int]:
-    values, counts = np.unique(record.workloads[workload].log.outcome, return_counts=True)
-    return {
-        REQUEST_OUTCOMES[v] if v >= 0 else "open": int(c)
-        for v, c in zip(values, counts, strict=True)
-    }
+def count_user_outcomes(record: RunRecord) -> dict[str, int]:
+    return dict(count_outcomes(record.workloads["users"].log))
 
 
-def test_timeouts_are_counted_and_retried(tmp_path: Path) -> None:
+def test_retries_reduce_timeouts(tmp_path: Path) -> None:
     slow = (
-        WEB.replace("mean: 2ms", "mean: 100ms")
+        WEB_AND_DB.replace("mean: 2ms", "mean: 100ms")
         .replace("timeout: 2s", "timeout: 50ms")
         .replace("200/s", "20/s")
     )
-    failed = fates(simulate_with_log(load_scenario_text(head() + slow, tmp_path)))
-    assert failed["timeout"] > 10
-    assert failed["completed"] > 1
-    again = slow.replace(
+    outcomes = count_user_outcomes(
+        simulate_with_log(load_scenario_text(format_cluster() + slow, tmp_path))
+    )
+    assert outcomes["timeout"] > 10
+    assert outcomes["completed"] > 1
+    with_retries = slow.replace(
         "timeout: 50ms", "timeout: 50ms, retries: {max: 3, backoff: 10ms, jitter: 0.5}"
     )
     assert (
-        fates(simulate_with_log(load_scenario_text(head() + again, tmp_path)))["timeout"]
-        < failed["timeout"]
+        count_user_outcomes(
+            simulate_with_log(load_scenario_text(format_cluster() + with_retries, tmp_path))
+        )["timeout"]
+        < outcomes["timeout"]
     )
 
 
-def test_no_backend(tmp_path: Path) -> None:
+def test_service_without_replicas_fails_with_no_backend(tmp_path: Path) -> None:
     record = simulate_with_log(
-        load_scenario_text(head() + WEB.replace("replicas: 2", "replicas: 0"), tmp_path)
+        load_scenario_text(
+            format_cluster() + WEB_AND_DB.replace("replicas: 2", "replicas: 0"), tmp_path
+        )
     )
-    assert set(fates(record)) == {"no_backend"}
+    assert set(count_user_outcomes(record)) == {"no_backend"}
 
 
-def held_by_the_kernel(backlog: int) -> int:
-    """How many connections this machine opens for a program that accepts none."""
-    with socket.create_server(("127.0.0.1", 0), backlog=backlog) as server, ExitStack() as open_:
-        clients = [open_.enter_context(socket.socket()) for _ in range(12)]
+def measure_kernel_listen_capacity(backlog: int) -> int:
+    """Return how many connections this machine's kernel opens for a server that accepts none."""
+    with socket.create_server(("127.0.0.1", 0), backlog=backlog) as server, ExitStack() as stack:
+        clients = [stack.enter_context(socket.socket()) for _ in range(12)]
         for client in clients:
-            client.setblocking(False)
+            client.settimeout(0)
             client.connect_ex(server.getsockname())
         time.sleep(0.3)
         return len(select.select([], clients, [], 0)[1])
 
 
-@pytest.mark.skipif(sys.platform != "linux", reason="other kernels count otherwise")
+@pytest.mark.skipif(
+    sys.platform != "linux", reason="other kernels size the listen queue differently"
+)
 @pytest.mark.parametrize("backlog", [1, 3])
-def test_a_listen_queue_holds_as_many_as_the_kernels(backlog: int, tmp_path: Path) -> None:
-    """Twelve come at once; those that found no place hear nothing before they give up."""
+def test_listen_queue_capacity_matches_real_kernel(backlog: int, tmp_path: Path) -> None:
+    """Twelve clients connect at once. Those that do not fit time out before the SYN is answered."""
     text = f"""
 netsim: 1
 duration: 800ms
 warmup: 0s
 nodes: {{m: {{role: manager, cores: 8}}}}
-services: {{web: {{ports: ["80:80"], work: {{workers: 1, backlog: {backlog}, cpu: 0s, io_wait: 60s}}}}}}
-load: {{users: {{from: outside, to: "web:80", users: 12, think_time: 1ms, connection: new, timeout: 900ms}}}}
+services: {{web: {{ports: ["80:80"],
+  work: {{workers: 1, backlog: {backlog}, cpu: 0s, io_wait: 60s}}}}}}
+load: {{users: {{from: outside, to: "web:80", users: 12, think_time: 1ms, connection: new,
+  timeout: 900ms}}}}
 """
-    found = fates(simulate_with_log(load_scenario_text(text, tmp_path)))
-    held = held_by_the_kernel(backlog)
-    assert found == {"timeout": held, "backlog_full": 12 - held}
+    outcomes = count_user_outcomes(simulate_with_log(load_scenario_text(text, tmp_path)))
+    capacity = measure_kernel_listen_capacity(backlog)
+    assert outcomes == {"timeout": capacity, "backlog_full": 12 - capacity}
 
 
-def test_a_full_listen_queue_drops_the_syn(tmp_path: Path) -> None:
-    text = head("8s") + WEB.replace("workers: 4", "workers: 1, backlog: 2").replace(
-        "mean: 2ms", "mean: 40ms"
-    )
+def test_full_listen_queue_drops_syn(tmp_path: Path) -> None:
+    text = format_cluster("8s") + WEB_AND_DB.replace(
+        "workers: 4", "workers: 1, backlog: 2"
+    ).replace("mean: 2ms", "mean: 40ms")
     text = (
         text.replace("{pool: 20}", "new")
         .replace("rate: 200/s", "rate: 60/s")
         .replace("timeout: 2s", "timeout: 6s")
     )
     record = simulate_with_log(load_scenario_text(text, tmp_path))
-    assert fates(record).get("backlog_full", 0) > 0
-    waits = [
+    assert count_user_outcomes(record).get("backlog_full", 0) > 0
+    waits_ps = [
         split["syn.retry"] for split in record.workloads["users"].log.split if "syn.retry" in split
     ]
-    assert waits
-    assert all(min(abs(w - k * SECOND_PS) for k in (1, 3, 7)) < SECOND_PS // 20 for w in waits)
+    assert waits_ps
+    assert all(
+        min(abs(wait_ps - k * SECOND_PS) for k in (1, 3, 7)) < SECOND_PS // 20
+        for wait_ps in waits_ps
+    )
 
 
-def test_blocking_holds_a_worker_during_calls(tmp_path: Path) -> None:
-    base = WEB.replace("workers: 4", "workers: 4, blocking: {0}").replace("mean: 1ms", "mean: 10ms")
-    busy = {}
-    for word in ("true", "false"):
+def test_blocking_service_holds_worker_during_calls(tmp_path: Path) -> None:
+    base = WEB_AND_DB.replace("workers: 4", "workers: 4, blocking: {0}").replace(
+        "mean: 1ms", "mean: 10ms"
+    )
+    busy_ps = {}
+    for blocking in ("true", "false"):
         record = simulate_with_log(
             load_scenario_text(
-                head() + base.replace("{0}", word).replace("200/s", "40/s"), tmp_path
+                format_cluster() + base.replace("{0}", blocking).replace("200/s", "40/s"), tmp_path
             )
         )
-        busy[word] = record.resources["web.1/workers"].busy_ps
-    assert busy["false"] < busy["true"] / 2
+        busy_ps[blocking] = record.resources["web.1/workers"].busy_ps
+    assert busy_ps["false"] < busy_ps["true"] / 2
 
 
-def test_parallel_calls_take_as_long_as_the_slowest(tmp_path: Path) -> None:
+def test_parallel_calls_overlap(tmp_path: Path) -> None:
     base = (
-        (head(profile="zero.yaml") + WEB)
+        (format_cluster(profile="zero.yaml") + WEB_AND_DB)
         .replace("lognormal: {mean: 1ms, cv: 1}", "constant: 20ms")
         .replace("200/s", "{constant: 5/s}")
     )
-    one = simulate_with_log(load_scenario_text(base, tmp_path)).workloads["users"].log
-    two = (
+    sequential = simulate_with_log(load_scenario_text(base, tmp_path)).workloads["users"].log
+    parallel = (
         simulate_with_log(
             load_scenario_text(
                 base.replace("to: db, count: 2", "to: db, count: 2, parallel: true"), tmp_path
@@ -255,5 +264,7 @@ def test_parallel_calls_take_as_long_as_the_slowest(tmp_path: Path) -> None:
         .workloads["users"]
         .log
     )
-    gain = np.median(one.finish_ps - one.start_ps) - np.median(two.finish_ps - two.start_ps)
-    assert gain == pytest.approx(20 * 10**9, rel=0.05)
+    gain_ps = np.median(sequential.finish_ps - sequential.start_ps) - np.median(
+        parallel.finish_ps - parallel.start_ps
+    )
+    assert gain_ps == pytest.approx(20 * 10**9, rel=0.05)

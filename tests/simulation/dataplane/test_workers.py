@@ -1,4 +1,4 @@
-"""Workers of a task: a limit where somebody wrote one, and who of them is taken next."""
+"""Tests a task's worker limit, the order in which workers are reused, and overload."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from netsim.simulation.dataplane.handlers.opcodes import Opcode
 from netsim.simulation.dataplane.memory import DataPlaneMemory
 from netsim.simulation.dataplane.setup.topology import Topology
 
-#: A proxy on two managers, before services whose workers are written.
+#: A proxy on two managers, in front of services with explicit worker limits.
 SHOP = """
 netsim: 1
 duration: 6s
@@ -51,7 +51,8 @@ services:
   db: {networks: [backend], work: {cpu: 1ms, workers: 8}}
   redis: {networks: [backend], work: {cpu: 0.05ms, workers: 8}}
 load:
-  shoppers: {from: outside, to: "traefik:443", rate: {poisson: 800/s}, connection: {pool: 200, tls: true}, timeout: 3s}
+  shoppers: {from: outside, to: "traefik:443", rate: {poisson: 800/s},
+    connection: {pool: 200, tls: true}, timeout: 3s}
 """
 
 ONE_POOL = """netsim: 1
@@ -60,106 +61,112 @@ warmup: 0s
 nodes: {m: {role: manager, cores: 2}}
 outside: {rtt: 1ms}
 networks: {net: {}}
-services: {web: {networks: [net], ports: ["80:80"], work: {cpu: 0s, io_wait: {exponential: {mean: 10ms}}, workers: 3}}}
+services: {web: {networks: [net], ports: ["80:80"],
+  work: {cpu: 0s, io_wait: {exponential: {mean: 10ms}}, workers: 3}}}
 load: {users: {from: outside, to: "web:80", rate: {poisson: 200/s}, connection: {pool: 50}}}
 """
 
 
-def test_a_limit_that_nobody_wrote_does_not_limit() -> None:
-    """800/s that wait 22 ms for what is behind two proxies are 9 at each in the mean."""
-    found = netsim.run(loads(SHOP)).to_dict()["workloads"]["shoppers"]
-    assert found["errors"] == {}
-    assert 0.050 < found["latency_s"]["p99"]["value"] < 0.065
+def test_default_worker_count_does_not_cause_queueing() -> None:
+    """At 800 req/s and 22 ms in the backends, each of two proxies holds 9 requests on average."""
+    workload = netsim.run(loads(SHOP)).to_dict()["workloads"]["shoppers"]
+    assert workload["errors"] == {}
+    assert 0.050 < workload["latency_s"]["p99"]["value"] < 0.065
 
 
-def test_a_limit_that_somebody_wrote_does() -> None:
+def test_explicit_worker_limit_causes_queueing() -> None:
     scenario = loads(SHOP.replace("{cpu: 0.3ms}", "{cpu: 0.3ms, workers: 8}"))
-    found = netsim.run(scenario).to_dict()["workloads"]["shoppers"]
-    assert (
-        found["latency_s"]["p50"]["value"] > 0.4
-    )  # 8 in 22 ms are 360/s at each: a row grows before them
+    workload = netsim.run(scenario).to_dict()["workloads"]["shoppers"]
+    # Eight workers that are each held for 22 ms limit a proxy to 360 req/s, so a queue builds up.
+    assert workload["latency_s"]["p50"]["value"] > 0.4
 
 
-def test_the_last_one_that_was_free_is_taken_first_then_a_new_one() -> None:
-    """So few threads are used, whose cores' caches are warm."""
-    free: list[int] = []
+def test_most_recently_released_worker_is_reused_first() -> None:
+    """Reusing workers in LIFO order keeps the number of threads low and their caches warm."""
+    idle: list[int] = []
     taken: list[int] = []
 
-    def taking(written: Callable[..., int]) -> Callable[..., int]:
-        def free_worker(run: Any, server: int) -> int:
-            worker = written(run, server)
-            expected = free.pop() if free else len(set(taken)) if len(set(taken)) < 3 else -1
+    def wrap_take(original: Callable[..., int]) -> Callable[..., int]:
+        def take_idle_worker(run: Any, server: int) -> int:
+            worker = original(run, server)
+            expected = idle.pop() if idle else len(set(taken)) if len(set(taken)) < 3 else -1
             assert worker == expected
-            taken.append(worker) if worker >= 0 else None
+            if worker >= 0:
+                taken.append(worker)
             return worker
 
-        return free_worker
+        return take_idle_worker
 
-    def releasing(written: Callable[..., None]) -> Callable[..., None]:
+    def wrap_release(original: Callable[..., None]) -> Callable[..., None]:
         def release_worker(run: Any, server: int, worker: int) -> None:
-            waiting = run.servers[server].waiting_attempts.head >= 0
-            written(run, server, worker)
-            if not waiting:
-                free.append(worker)
+            has_waiting_attempt = run.servers[server].waiting_attempts.head >= 0
+            original(run, server, worker)
+            if not has_waiting_attempt:
+                idle.append(worker)
 
         return release_worker
 
     scenario = loads(ONE_POOL)
-    plain = Interpreter({service.take_idle_worker: taking, service.release_worker: releasing})
-    run_to_completion(DataPlane(Topology(scenario, build_model(scenario), 1, 0), interpreter=plain))
+    interpreter = Interpreter(
+        {service.take_idle_worker: wrap_take, service.release_worker: wrap_release}
+    )
+    run_to_completion(
+        DataPlane(Topology(scenario, build_model(scenario), 1, 0), interpreter=interpreter)
+    )
     assert set(taken) == {0, 1, 2}
     assert len(taken) > 30
 
 
 @pytest.mark.parametrize("workers", [1, 100_000])
-def test_workers_that_nobody_needs_take_no_memory(workers: int) -> None:
-    def cells(many: int) -> int:
-        scenario = loads(SHOP.replace("workers: 8", f"workers: {many}"))
+def test_unused_workers_take_no_memory(workers: int) -> None:
+    def count_memory_cells(worker_count: int) -> int:
+        scenario = loads(SHOP.replace("workers: 8", f"workers: {worker_count}"))
         return len(DataPlaneMemory(Topology(scenario, build_model(scenario), 1, 0)).cells)
 
-    assert cells(workers) == cells(8)
+    assert count_memory_cells(workers) == count_memory_cells(8)
 
 
-#: A proxy and what it calls, both too slow: clients give up in the middle of their handshakes, whose answers still come, when a call
-#: has their place already.
-HASTE = """netsim: 1
+#: Clients time out during their TLS handshakes. The replies arrive after the proxy's own calls have
+#: reused the rows of those attempts.
+OVERLOADED_TLS_PROXY = """netsim: 1
 duration: 1500ms
 warmup: 0s
 nodes: {m: {role: manager, cores: 1}}
 outside: {rtt: 4ms}
 networks: {net: {}}
 services:
-  proxy: {networks: [net], ports: ["443:443"], work: {cpu: 2ms, workers: 30}, calls: [{to: web, timeout: 40ms, retries: 1}]}
+  proxy: {networks: [net], ports: ["443:443"], work: {cpu: 2ms, workers: 30},
+    calls: [{to: web, timeout: 40ms, retries: 1}]}
   web: {networks: [net], work: {cpu: 4ms, workers: 8}}
 load:
-  users: {from: outside, to: "proxy:443", rate: {poisson: 150/s}, connection: {pool: 100, tls: true, requests: 1}, timeout: 12ms}
+  users: {from: outside, to: "proxy:443", rate: {poisson: 150/s},
+    connection: {pool: 100, tls: true, requests: 1}, timeout: 12ms}
 """
 
 
-def test_a_late_answer_to_the_world_outside_costs_nobody_here_time() -> None:
-    """Of all that speak TLS here, only tasks compute: what comes for a request that is over is not its successor's."""
-    begun = Counter[int]()
+def test_late_tls_reply_to_external_client_uses_no_cpu_time() -> None:
+    """Only external clients start TLS here, so no task may do client-side TLS work."""
+    started_by_opcode = Counter[int]()
 
-    def watched(start_work: Callable[..., Any]) -> Callable[..., Any]:
-        def start(run: Any, thread_id: int, cost: int, kind: int, *rest: int) -> Any:
-            begun[kind] += 1
-            return start_work(run, thread_id, cost, kind, *rest)
+    def wrap_start(start_work: Callable[..., Any]) -> Callable[..., Any]:
+        def start(run: Any, thread_id: int, cost_ps: int, opcode: int, *rest: int) -> Any:
+            started_by_opcode[opcode] += 1
+            return start_work(run, thread_id, cost_ps, opcode, *rest)
 
         return start
 
-    scenario = loads(HASTE)
-    plain = Interpreter({cpu.start_cpu_work: watched})
+    scenario = loads(OVERLOADED_TLS_PROXY)
+    interpreter = Interpreter({cpu.start_cpu_work: wrap_start})
     record = run_to_completion(
-        DataPlane(Topology(scenario, build_model(scenario), 1, 1), interpreter=plain)
+        DataPlane(Topology(scenario, build_model(scenario), 1, 1), interpreter=interpreter)
     )
     assert record.workloads["users"].outcome_counts.sum() > 200
-    assert begun[Opcode.SERVER_TLS_DONE] > 100
-    assert begun[Opcode.CLIENT_TLS_DONE] == 0
+    assert started_by_opcode[Opcode.SERVER_TLS_DONE] > 100
+    assert started_by_opcode[Opcode.CLIENT_TLS_DONE] == 0
 
 
-def test_a_limit_holds_back_thousands_of_threads_at_once() -> None:
-    """20,000 requests of 1 ms a second on 2 cores: all that wait wake as a period begins, and sleep together when its time is used up. Each has
-    an event then, for which there was no room once."""
+def test_cpu_limit_throttles_thousands_of_threads_at_once() -> None:
+    """All waiting threads wake when a CFS period starts, and the event pool must hold them all."""
     text = """
 netsim: 1
 duration: 1s
@@ -168,5 +175,5 @@ nodes: {m: {role: manager, cores: 4}}
 services: {web: {ports: ["80:80"], work: {cpu: 1ms}, resources: {limits: {cpus: 2}}}}
 load: {users: {from: outside, to: "web:80", rate: 20000/s}}
 """
-    found = netsim.run(loads(text), runs=1, advice="none").to_dict()["workloads"]["users"]
-    assert found["throughput_per_s"]["value"] == pytest.approx(2000, rel=0.1)
+    workload = netsim.run(loads(text), runs=1, advice="none").to_dict()["workloads"]["users"]
+    assert workload["throughput_per_s"]["value"] == pytest.approx(2000, rel=0.1)

@@ -1,6 +1,6 @@
-# Datagrams to a port of the mesh, some of which are on their way before the first one has an entry, to a
-# virtual address and to the outside; receive buffers, a card's ring and a slow port overflow, and who
-# receives calls another service.
+# Datagrams go to a routing mesh port (some before the first has created a conntrack entry), to a
+# VIP and to an external host. Receive buffers, a NIC ring and a slow port overflow. The receiver
+# calls another service.
 netsim: 1
 duration: 200ms
 warmup: 20ms

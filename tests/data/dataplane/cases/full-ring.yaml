@@ -1,5 +1,5 @@
-# Requests of forty users come at once to a card with room for sixteen packets: it is full to the last place,
-# and beyond.
+# Forty users send requests at once to a NIC whose ring holds 16 packets, so the ring fills
+# completely and overflows.
 netsim: 1
 duration: 200ms
 warmup: 0s

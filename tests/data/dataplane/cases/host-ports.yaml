@@ -1,5 +1,5 @@
-# Ports in mode host: the entry's list loses one and gets it back, a task ends and its node answers for it, a
-# node dies.
+# Host-mode ports. The external load balancer removes a port and adds it again, a task exits and its
+# node refuses connections, and a node dies.
 netsim: 1
 duration: 1s
 warmup: 100ms

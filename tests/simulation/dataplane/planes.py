@@ -1,0 +1,41 @@
+"""Helpers that set up a data plane for a test and read its results."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Sequence
+from pathlib import Path
+
+from netsim.network.build import build_model
+from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog
+from netsim.simulation.dataplane.commands import DataPlaneCommand
+from netsim.simulation.dataplane.engine import DataPlane
+from netsim.simulation.dataplane.setup.topology import Topology
+from tests.helpers import load_scenario_text
+
+
+def build_plane(
+    text: str, folder: Path, commands: Sequence[DataPlaneCommand] = (), *, replication: int = 0
+) -> DataPlane:
+    """Create a data plane that logs every request, and apply commands to it.
+
+    Args:
+        text: The scenario's YAML.
+        folder: A directory for the scenario file and the test profiles.
+        commands: Commands to apply before the clock starts.
+        replication: The number of the run, which selects the random streams of seed 1.
+    """
+    scenario = load_scenario_text(text, folder)
+    plane = DataPlane(Topology(scenario, build_model(scenario), 1, replication, keep_requests=True))
+    plane.apply(commands)
+    return plane
+
+
+def list_outcomes(log: RequestLog) -> list[str]:
+    """Return the name of each request's outcome, or "open" if the request has not finished."""
+    return ["open" if outcome < 0 else REQUEST_OUTCOMES[outcome] for outcome in log.outcome]
+
+
+def count_outcomes(log: RequestLog) -> Counter[str]:
+    """Return the number of requests with each outcome."""
+    return Counter(list_outcomes(log))

@@ -1,0 +1,92 @@
+"""Tests the packets and CPU time that it takes to open and close a connection."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from netsim.network.linux.host_profile import load_profile
+from netsim.results.records.run_record import RunRecord
+from tests.helpers import load_scenario_text, simulate_with_log
+
+SCENARIO = """netsim: 1
+duration: 1s
+warmup: 0s
+runs: 1
+nodes: {{n: {{role: manager, count: 2, cores: 4, profile: {profile}}}}}
+networks: {{ov: {{driver: overlay, attachable: true, encrypted: {encrypted}}}}}
+containers:
+  a: {{node: n-1, networks: [{network}]}}
+  b: {{node: n-2, networks: [{network}], work: {{cpu: 0s}}}}
+load: {{x: {{from: a, to: b, rate: {{constant: 50/s}}, request_size: 100B, response_size: 100B,
+  connection: {connection}, dns: {{cache: true}}}}}}
+"""
+REQUEST_COUNT = 50
+
+
+def run_scenario(
+    folder: Path,
+    connection: str,
+    profile: str = "stock",
+    network: str = "host",
+    encrypted: str = "false",
+) -> RunRecord:
+    text = SCENARIO.format(
+        connection=connection, profile=profile, network=network, encrypted=encrypted
+    )
+    return simulate_with_log(load_scenario_text(text, folder))
+
+
+def count_packets(record: RunRecord) -> tuple[int, int]:
+    """Return the number of skbs sent to the server and to the client."""
+    return record.resources["n-1/eth0.tx"].served, record.resources["n-2/eth0.tx"].served
+
+
+def sum_cpu_time_s(record: RunRecord, node: str) -> float:
+    return (
+        sum(
+            resource.busy_ps
+            for name, resource in record.resources.items()
+            if name.startswith(f"{node}/cpu")
+        )
+        / 1e12
+    )
+
+
+def test_new_connection_adds_handshake_and_fin_packets(tmp_path: Path) -> None:
+    """The client sends SYN, request and FIN, and the server sends SYN-ACK, response and FIN."""
+    to_server, to_client = count_packets(run_scenario(tmp_path, "new"))
+    assert to_server == pytest.approx(3 * REQUEST_COUNT, abs=3)
+    assert to_client == pytest.approx(3 * REQUEST_COUNT, abs=3)
+    to_server, to_client = count_packets(run_scenario(tmp_path, "{pool: 1}"))
+    assert to_server == pytest.approx(REQUEST_COUNT + 1, abs=1)
+    assert to_client == pytest.approx(REQUEST_COUNT + 1, abs=1)
+
+
+def test_new_connection_costs_cpu_time_at_both_ends(tmp_path: Path) -> None:
+    """The extra CPU time covers one socket and five packets that are sent or received."""
+    socket_s = load_profile("stock").cost("tcp.socket").fixed_ps / 1e12
+    new, pooled = run_scenario(tmp_path, "new"), run_scenario(tmp_path, "{pool: 1}")
+    for node in ("n-1", "n-2"):
+        extra_s = (sum_cpu_time_s(new, node) - sum_cpu_time_s(pooled, node)) / REQUEST_COUNT
+        assert socket_s + 5e-6 < extra_s < socket_s + 25e-6
+
+
+def test_zero_cost_profile_sends_no_fin_packets(tmp_path: Path) -> None:
+    to_server, to_client = count_packets(run_scenario(tmp_path, "new", "zero.yaml"))
+    assert to_server == pytest.approx(2 * REQUEST_COUNT, abs=2)
+    assert to_client == pytest.approx(2 * REQUEST_COUNT, abs=2)
+
+
+@pytest.mark.parametrize(("encrypted", "queue_count"), [("true", 1), ("false", 4)])
+def test_encrypted_traffic_between_two_nodes_uses_one_rx_queue(
+    encrypted: str, queue_count: int, tmp_path: Path
+) -> None:
+    record = run_scenario(tmp_path, "new", network="ov", encrypted=encrypted)
+    used_queues = [
+        name
+        for name, resource in record.resources.items()
+        if name.startswith("n-2/eth0.rx") and resource.served
+    ]
+    assert len(used_queues) == queue_count

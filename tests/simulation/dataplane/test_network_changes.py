@@ -1,0 +1,184 @@
+"""Tests connections while their source or target joins and leaves networks.
+
+The expected behavior was observed on Docker 20.10.24 with `docker network connect` and
+`disconnect`. Established connections stay on their network, and new ones follow DNS or the default
+route. A published port moves with its container's default route, which resets its open connections.
+"""
+
+from __future__ import annotations
+
+from functools import cache
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+import numpy as np
+
+from netsim.network.build import build_model
+from netsim.network.path.network_choices import candidate_networks
+from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog, RunRecord
+from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
+from netsim.simulation.dataplane.engine import DataPlane
+from tests.helpers import SECOND_PS, load_scenario_text
+
+CHANGING_NETWORKS = """netsim: 1
+duration: 3s
+warmup: 200ms
+nodes: {m: {role: manager, count: 2, cores: 4}}
+outside: {rtt: 1ms}
+networks: {mm: {driver: bridge}, kk: {driver: bridge}, ov: {attachable: true},
+  ow: {attachable: true}}
+containers:
+  far: {node: m-2, networks: [ov, ow], work: {cpu: 50us}}
+  near: {node: m-1, networks: [mm, kk], work: {cpu: 50us}}
+  box: {node: m-1, networks: [mm, ow], ports: ['8080:80'], work: {cpu: 50us}}
+load:
+  port_kept: {from: outside, to: 'box:8080', rate: {constant: 50/s}, connection: {pool: 5},
+    timeout: 200ms}
+  port_new: {from: outside, to: 'box:8080', rate: {constant: 50/s}, connection: new, timeout: 200ms}
+  out_kept: {from: box, to: outside, rate: {constant: 50/s}, connection: {pool: 4}, timeout: 200ms}
+  out_new: {from: box, to: outside, rate: {constant: 50/s}, connection: new, timeout: 200ms}
+  far_kept: {from: box, to: far, rate: {constant: 50/s}, connection: {pool: 4}, timeout: 200ms}
+  far_new: {from: box, to: far, rate: {constant: 50/s}, connection: new, timeout: 200ms}
+  near_new: {from: box, to: near, rate: {constant: 50/s}, connection: new, timeout: 200ms}
+operations:
+  - {at: 500ms, connect: {box: kk}}
+  - {at: 1s, connect: {box: ov}}
+  - {at: 1500ms, disconnect: {box: kk}}
+  - {at: 2s, disconnect: {box: mm}}
+  - {at: 2500ms, disconnect: {box: ow}}
+"""
+CONNECT_KK_S, CONNECT_OV_S, LEAVE_KK_S, LEAVE_MM_S, LEAVE_OW_S = 0.5, 1.0, 1.5, 2.0, 2.5
+
+
+@cache
+def run_scenario(text: str = CHANGING_NETWORKS) -> RunRecord:
+    with TemporaryDirectory() as folder:
+        scenario = load_scenario_text(text, Path(folder))
+        return simulate_with_control_plane(
+            DataPlane, scenario, build_model(scenario), 3, 0, keep_requests=True
+        )
+
+
+def get_log(workload: str) -> RequestLog:
+    return run_scenario().workloads[workload].log
+
+
+def group_failures_by_time(workload: str) -> dict[float, set[str]]:
+    """Return the failure outcomes, keyed by start time rounded down to half a second."""
+    log = get_log(workload)
+    is_failed = log.outcome != 0
+    intervals_s = np.floor(log.start_ps[is_failed] / SECOND_PS * 2) / 2
+    return {
+        float(interval_s): {
+            REQUEST_OUTCOMES[outcome]
+            for outcome in log.outcome[is_failed][intervals_s == interval_s]
+        }
+        for interval_s in np.unique(intervals_s)
+    }
+
+
+def test_published_port_follows_default_route_and_resets_open_connections() -> None:
+    """The port moves to kk (which sorts before mm), back to mm, and then to docker_gwbridge."""
+    assert group_failures_by_time("port_kept") == {
+        start_s: {"reset"} for start_s in (CONNECT_KK_S, LEAVE_KK_S, LEAVE_MM_S)
+    }
+    assert sum(get_log("port_kept").outcome != 0) == 3 * 5  # Five pooled connections, three times.
+    assert group_failures_by_time("port_new") == {}
+
+
+def test_outbound_connections_survive_new_default_route_but_not_disconnect() -> None:
+    assert group_failures_by_time("out_kept") == {LEAVE_MM_S: {"timeout"}}
+    assert sum(get_log("out_kept").outcome != 0) == 4
+    assert group_failures_by_time("out_new") == {}
+
+
+def test_new_connections_use_new_network_while_open_ones_stay() -> None:
+    """New connections use ov, which sorts first. Open ones hang when the container leaves ow."""
+    assert group_failures_by_time("far_kept") == {LEAVE_OW_S: {"timeout"}}
+    assert sum(get_log("far_kept").outcome != 0) == 4
+    assert group_failures_by_time("far_new") == {}
+
+
+def test_lookup_fails_after_last_shared_network_is_disconnected() -> None:
+    assert group_failures_by_time("near_new") == {LEAVE_MM_S: {"dns"}, LEAVE_OW_S: {"dns"}}
+
+
+def test_candidate_networks_include_every_network_a_pair_uses() -> None:
+    with TemporaryDirectory() as folder:
+        model = build_model(load_scenario_text(CHANGING_NETWORKS, Path(folder)))
+    assert candidate_networks(model, "box", "far") == ("ov", "ow")
+    assert candidate_networks(model, "box", "near") == ("kk", "mm")
+    assert candidate_networks(model, "box", "outside") == ("mm", "kk", "docker_gwbridge")
+    assert candidate_networks(model, "outside", "box:8080") == ("mm", "kk", "docker_gwbridge")
+
+
+def test_network_with_lower_gateway_priority_does_not_take_default_route() -> None:
+    """With `--gw-priority -1` (Docker 28), kk no longer precedes mm, so the port stays."""
+    text = CHANGING_NETWORKS.replace(
+        " connect: {box: kk}", " connect: {box: {kk: {gw_priority: -1}}}"
+    )
+    log = run_scenario(text).workloads["port_kept"].log
+    failed_starts_s = log.start_ps[log.outcome != 0] / SECOND_PS
+    # Only the five pooled connections fail, when mm is disconnected.
+    assert len(failed_starts_s) == 5
+    assert (failed_starts_s >= LEAVE_MM_S).all()
+    with TemporaryDirectory() as folder:
+        model = build_model(load_scenario_text(text, Path(folder)))
+    assert candidate_networks(model, "outside", "box:8080") == ("mm", "docker_gwbridge")
+
+
+LAST_NETWORK_REMOVED = (
+    CHANGING_NETWORKS[: CHANGING_NETWORKS.index("load:")]
+    + """load:
+  port_kept: {from: outside, to: 'alone:8081', rate: {constant: 50/s}, connection: {pool: 5},
+    timeout: 200ms}
+  port_new: {from: outside, to: 'alone:8081', rate: {constant: 50/s}, connection: new,
+    timeout: 200ms}
+operations: [{at: 1s, disconnect: {alone: mm}}, {at: 2s, connect: {alone: kk}}]
+"""
+)
+LAST_NETWORK_REMOVED = LAST_NETWORK_REMOVED.replace(
+    "  box:", "  alone: {node: m-1, networks: [mm], ports: ['8081:80']}\n  box:"
+)
+
+
+def test_published_port_refuses_connections_while_container_has_no_network() -> None:
+    workloads = run_scenario(LAST_NETWORK_REMOVED).workloads
+    new, pooled = workloads["port_new"].log, workloads["port_kept"].log
+    start_s = new.start_ps / SECOND_PS
+    assert {
+        REQUEST_OUTCOMES[outcome] for outcome in new.outcome[(start_s > 1) & (start_s < 2)]
+    } == {"refused"}
+    assert not new.outcome[(start_s < 0.99) | (start_s > 2)].any()
+    outcomes = [REQUEST_OUTCOMES[outcome] for outcome in pooled.outcome]
+    # At 50 req/s, request 50 is the first after the disconnect. Five connections are open then.
+    assert outcomes[:50] == ["completed"] * 50
+    assert outcomes[50:55] == ["reset"] * 5
+    assert outcomes[55:100] == ["refused"] * 45
+
+
+SERVICE_NETWORK_UPDATE = """netsim: 1
+duration: 14s
+warmup: 200ms
+nodes: {m: {role: manager, count: 3, cores: 4}}
+outside: {rtt: 1ms, load_balancer: {nodes: [m-1], healthcheck: none}}
+networks: {shop: {}, more: {}}
+services:
+  web: {replicas: 3, networks: [shop, more], ports: ['8080:80'], work: {cpu: 50us},
+    calls: [{to: db, connection: new, timeout: 300ms}]}
+  db: {replicas: 3, networks: [shop], work: {cpu: 50us}, image: {shutdown_time: 1s}}
+load: {users: {from: outside, to: 'web:8080', rate: {constant: 50/s}, connection: new,
+  timeout: 900ms}}
+operations: [{at: 1s, update: {db: {networks: [more],
+  update_config: {order: start-first, parallelism: 3}}}}]
+"""
+
+
+def test_service_changes_network_under_load_without_failures() -> None:
+    """Each network has its own backend list, and a node switches once the new list has a task."""
+    record = run_scenario(SERVICE_NETWORK_UPDATE)
+    outcomes = record.workloads["users"].log.outcome
+    assert not outcomes.any()
+    assert ("update completed", "db") in {(row["what"], row["who"]) for row in record.timeline}
+    served_by_old_tasks = [record.resources[f"db.{k}/workers"].served for k in (1, 2, 3)]
+    assert 0 < sum(served_by_old_tasks) < 0.7 * len(outcomes)  # New tasks served the rest.

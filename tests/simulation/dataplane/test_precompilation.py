@@ -1,0 +1,200 @@
+"""Tests what is compiled together, where the code is cached, and concurrent compilation."""
+
+from __future__ import annotations
+
+import os
+import re
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from netsim.analysis.loading import loads
+from netsim.core import process_pool as workers
+from netsim.core.cache_dir import find_cache_problem, get_cache_dir
+from netsim.core.jit import code_cache, compiled
+from netsim.core.jit import llvm as machine
+from netsim.network.linux.conntrack import table
+from netsim.network.linux.ipvs import cache, dispatch, wrr
+from netsim.simulation.dataplane.handlers import bulk, loop, udp
+from netsim.simulation.dataplane.handlers import cpu as cores
+from netsim.simulation.dataplane.handlers import lazy_units as units
+from netsim.simulation.dataplane.handlers import link_faults as faults
+from netsim.simulation.dataplane.handlers import primitives as memory
+from netsim.simulation.runner.precompile import _create_compile_job, precompile_engine
+from netsim.testing.minimal_scenario import MINIMAL_SCENARIO
+
+
+def start_netsim(cache_dir: Path, *args: str) -> subprocess.Popen[str]:
+    return subprocess.Popen(
+        [sys.executable, "-m", "netsim", *args],
+        env={**os.environ, "NETSIM_CACHE_DIR": str(cache_dir)},
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+        text=True,
+    )
+
+
+def is_compiled_in(function: Any, job: compiled.CompileJob) -> bool:
+    """Return whether the job's LLVM IR contains the function."""
+    name = re.escape(f"{function.__module__}.{function.__name__}(")
+    return re.search(rf'^define internal .* @"{name}', job.generate_ir(), re.MULTILINE) is not None
+
+
+def test_entry_point_is_compiled_with_its_callees_only() -> None:
+    kill_job, lblc_job = (
+        _create_compile_job(cores.kill_threads),
+        dispatch.get_compiled_scheduler_functions("lblc")["schedule"].job,
+    )
+    assert is_compiled_in(cores.remove_killed_thread, kill_job)
+    assert is_compiled_in(memory.record_drop, kill_job)
+    assert not is_compiled_in(loop.dispatch, kill_job)
+    # It is called as a module attribute.
+    assert is_compiled_in(cache.get_or_create_cache_entry, lblc_job)
+
+
+EXTERNAL_WORKLOAD = 'from: outside, to: "s:80", users: 1, think_time: 1ms'
+
+
+@pytest.mark.parametrize(
+    ("unit", "function", "before", "after"),
+    [
+        (units.run_bulk_op, bulk.receive_bulk_skb, "users: 1, think_time: 1ms", "bulk: 1MB"),
+        (
+            units.run_udp_op,
+            udp.receive_datagram,
+            EXTERNAL_WORKLOAD,
+            "from: s, to: outside, rate: 1/s, datagram: 9B",
+        ),
+        (
+            units.run_faulty_link,
+            faults.transmit_with_faults,
+            "load:",
+            "faults: [{at: 1ms, crash: m-1}]\nload:",
+        ),
+        (
+            dispatch.get_compiled_scheduler_functions("wrr")["schedule"],
+            wrr.schedule,
+            "work:",
+            "ipvs: {scheduler: wrr}, work:",
+        ),
+    ],
+)
+def test_optional_unit_is_compiled_only_for_scenarios_that_need_it(
+    unit: compiled.LazyUnit, function: Any, before: str, after: str
+) -> None:
+    assert is_compiled_in(function, unit.job)
+    assert not any(
+        is_compiled_in(function, _create_compile_job(entry))
+        for entry in (loop.advance, table._start_virtual_service)
+    )
+    assert units.list_needed_lazy_units(loads(MINIMAL_SCENARIO)) == []
+    assert unit in units.list_needed_lazy_units(loads(MINIMAL_SCENARIO.replace(before, after)))
+    assert unit in units.ALL_LAZY_UNITS
+
+
+def test_cache_is_disabled_if_directory_cannot_be_created(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    (tmp_path / "file").write_text("")
+    monkeypatch.setenv("NETSIM_CACHE_DIR", str(tmp_path / "file"))
+    assert get_cache_dir("code") is None
+    monkeypatch.setenv("NETSIM_CACHE_DIR", str(tmp_path))
+    assert get_cache_dir("code") == str(tmp_path / "netsim" / "code")
+
+
+@pytest.mark.parametrize("folder", [".", "netsim", "netsim/code"])
+def test_cache_is_disabled_if_other_users_can_write_to_it(
+    folder: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("NETSIM_CACHE_DIR", str(tmp_path))
+    cache_dir = get_cache_dir("code")
+    assert cache_dir is not None
+    (tmp_path / folder).chmod(0o777)
+    assert get_cache_dir("code") is None
+    assert str(tmp_path / folder) in find_cache_problem("code")
+    # With the sticky bit, as on /tmp, other users cannot replace a directory inside this one.
+    (tmp_path / folder).chmod(0o1777)
+    assert (get_cache_dir("code") is None) == (folder != ".")
+
+
+@pytest.mark.slow
+def test_copied_sources_reuse_cached_code(tmp_path: Path) -> None:
+    """The cache key depends on the content of the sources and not on their location."""
+    package = Path(str(compiled.__file__)).parents[2]
+    shutil.copytree(package, tmp_path / "netsim", ignore=shutil.ignore_patterns("__pycache__"))
+    program = (
+        "import netsim; from netsim.simulation.runner.precompile import precompile_engine\n"
+        "precompile_engine(lambda *_: print('compiled'))\n"
+        "print(netsim.__file__)"
+    )
+    precompile_engine()  # where other tests have not done it
+    process = subprocess.run(
+        [sys.executable, "-c", program],
+        capture_output=True,
+        text=True,
+        check=True,
+        env={**os.environ, "PYTHONPATH": str(tmp_path)},
+    )  # Fill the cache if no other test has.
+    assert process.stdout == f"{tmp_path / 'netsim' / '__init__.py'}\n"
+
+
+def test_cache_key_covers_only_imported_modules() -> None:
+    """A change to the flow engine must not recompile the data plane."""
+    import netsim.simulation.analytic.simulate  # noqa: F401
+
+    needed = {loop.__name__}
+    while (
+        new_imports := {name for module in needed for name in code_cache._scan_source(module)[1]}
+        - needed
+    ):
+        needed |= new_imports
+    assert {
+        "netsim.simulation.dataplane.handlers.opcodes",
+        "netsim.simulation.dataplane.tables",
+        "netsim.core.jit.records",
+    } <= needed
+    assert not [name for name in needed if name.startswith("netsim.simulation.analytic")]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("is_writable", [True, False])
+def test_first_runs_with_empty_cache_compile_once_each(
+    tmp_path: Path, *, is_writable: bool
+) -> None:
+    """Two processes share a writable cache. One suffices for the case without a cache."""
+    scenario, folder = tmp_path / "smallest.yaml", tmp_path / "cache"
+    scenario.write_text(MINIMAL_SCENARIO.replace("10ms", "1s"))
+    if not is_writable:
+        folder.write_text("")
+    processes = [
+        start_netsim(folder, "run", str(scenario), "--runs", "1", "--format", "json")
+        for _ in range(1 + is_writable)
+    ]
+    outputs = [process.communicate() for process in processes]
+    assert {process.returncode for process in processes} == {0}, outputs
+    for _, stderr in outputs:
+        assert stderr.count("Compiling the simulation engine") == 1
+        assert stderr.count("Set NETSIM_CACHE_DIR") == (not is_writable)
+    assert re.sub(r'"wall_s".*', "", outputs[0][0]) == re.sub(r'"wall_s".*', "", outputs[-1][0])
+
+
+@pytest.mark.skipif(workers.count_usable_cores() < 2, reason="parallel compilation needs two cores")
+def test_compile_workers_match_serial_output_and_exit_with_parent() -> None:
+    ir_modules = [
+        f"define i64 @entry(i64 %a) {{\n%b = mul i64 %a, {n}\nret i64 %b\n}}\n" for n in range(3, 8)
+    ]
+    code_by_index = dict(machine.compile_in_parallel(ir_modules))
+    assert [code_by_index[index] for index in range(5)] == [
+        machine.compile_ir(text) for text in ir_modules
+    ]
+    with subprocess.Popen(
+        [sys.executable, "-P", str(machine.__file__)], stdin=subprocess.PIPE, stdout=subprocess.PIPE
+    ) as worker:
+        assert worker.stdin is not None
+        worker.stdin.write((1).to_bytes(8, "little"))
+        worker.stdin.close()  # Simulate the death of the parent process.
+        assert worker.wait(60) != 0

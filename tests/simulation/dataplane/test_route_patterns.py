@@ -1,0 +1,141 @@
+"""Tests that routes filled in from a pattern equal routes built stage by stage."""
+
+from __future__ import annotations
+
+import pytest
+
+from netsim.analysis.loading import load, loads
+from netsim.network.build import build_model
+from netsim.network.linux.conntrack.layout import MAX_NAMESPACES, namespace_at
+from netsim.simulation.dataplane import tables
+from netsim.simulation.dataplane.memory import DataPlaneMemory
+from netsim.simulation.dataplane.setup.connection_routes import ConnectionRoutes
+from netsim.simulation.dataplane.setup.flow_tables import SANDBOX_NETNS, TASK_NETNS
+from netsim.simulation.dataplane.setup.topology import Topology
+from netsim.simulation.dataplane.tables import RouteIds
+from tests.helpers import REPO_ROOT
+
+# The remaining fields of a hop cache the cost of the last skb.
+STATIC_HOP_FIELD_COUNT = tables.HopRow.PLACES["cached_payload_bytes"]
+MIXED_NODES = """
+netsim: 1
+name: mixed
+duration: 10ms
+nodes:
+  m: {role: manager, cores: 2}
+  w: {count: 3, cores: 2, nic: {rate: 25Gbit}}
+  v: {count: 2, cores: 1, profile: tuned, nic: {mtu: 9000}}
+networks: {n: {driver: overlay}, e: {driver: overlay, encrypted: true}}
+services:
+  web: {replicas: 6, networks: [n, e], ports: ["80:80", {published: 81, target: 81, mode: host}],
+    calls: [{to: db}]}
+  db: {replicas: 8, networks: [e]}
+load:
+  a: {from: outside, to: "web:80", users: 1, think_time: 1ms}
+  b: {from: outside, to: "web:81", users: 1, think_time: 1ms}
+  d: {from: db, to: outside, users: 1, think_time: 1ms}
+  c: {from: web, to: web, users: 1, think_time: 1ms}
+"""
+
+
+SCENARIO_PATHS = {
+    path.stem: path
+    for path in [
+        *sorted((REPO_ROOT / "scenarios").glob("*.yaml")),
+        REPO_ROOT / "benchmarks" / "chain.yaml",
+    ]
+    if path.stem not in ("address-exhaustion", "mtu-blackhole")
+}
+
+
+def build_expected_rows(
+    memory: DataPlaneMemory, connection_routes: ConnectionRoutes
+) -> list[tuple[int, ...]]:
+    """Return the route and hop rows of routes that were built stage by stage."""
+    route_tables, rows = memory.builder.route_tables, []
+    for name in RouteIds.PLACES:
+        route = getattr(connection_routes, name)
+        rows += [
+            (len(route.hops), *route_tables.build_route_fields(route)),
+            *(route_tables.build_hop_fields(hop) for hop in route.hops),
+        ]
+    return rows
+
+
+def read_route_rows(memory: DataPlaneMemory, route_set_id: int) -> list[tuple[int, ...]]:
+    """Return the route and hop rows of a route set in the data plane's memory."""
+    run, rows = memory.run, []
+    for name in RouteIds.PLACES:
+        route_offset = (
+            run.routes.first
+            + getattr(memory.run.route_sets[route_set_id], name) * tables.RouteRow.WIDTH
+        )
+        hop_count = int(memory.cells[route_offset])
+        rows.append(
+            tuple(memory.cells[route_offset : route_offset + tables.RouteRow.WIDTH].tolist())
+        )
+        for hop in memory.cells[route_offset + tables.RouteRow.WIDTH :][:hop_count].tolist():
+            hop_offset = run.hops.first + hop * tables.HopRow.WIDTH
+            rows.append(
+                tuple(memory.cells[hop_offset : hop_offset + STATIC_HOP_FIELD_COUNT].tolist())
+            )
+    return rows
+
+
+def read_conntrack_path(memory: DataPlaneMemory, route_set_id: int) -> list[tuple[int, int]]:
+    """Return the node of each namespace that tracks a SYN, and whether it has IPVS."""
+    table = memory.topology.flow_tables.table.memory
+    first = memory.run.route_sets[route_set_id].namespace_set_id
+    ids = [
+        namespace_id
+        for namespace_id in table[first : first + MAX_NAMESPACES].tolist()
+        if namespace_id
+    ]
+    return [
+        (namespace_at(table, namespace_id).node_id, namespace_at(table, namespace_id).has_ipvs)
+        for namespace_id in ids
+    ]
+
+
+@pytest.mark.parametrize("scenario_name", [*SCENARIO_PATHS, "mixed"])
+def test_pattern_routes_equal_routes_built_stage_by_stage(scenario_name: str) -> None:
+    scenario = (
+        load(SCENARIO_PATHS[scenario_name])
+        if scenario_name in SCENARIO_PATHS
+        else loads(MIXED_NODES, "mixed")
+    )
+    memory = DataPlaneMemory(Topology(scenario, build_model(scenario), 1, 0))
+    builder, nodes = memory.builder, memory.topology.flow_tables.node_ids
+    namespaces: dict[tuple[str, ...], set[int]] = {}
+    for client_id, (client, network) in enumerate(builder.client_and_network_by_row):
+        reachability = client.get_reachability(network)
+        for entry_index in range(max(1, len(reachability.entry_nodes))):
+            for candidate_index, name in enumerate(reachability.candidates):
+                memory.build_routes(client_id, entry_index, candidate_index)
+                route_set_id = memory.run.route_sets.free - 1
+                entry = reachability.entry_nodes[entry_index] if reachability.entry_nodes else None
+                connection_routes = ConnectionRoutes(
+                    builder.topology.model,
+                    reachability,
+                    client.source,
+                    name,
+                    entry,
+                    is_udp=client.settings.is_udp,
+                )
+                assert read_route_rows(memory, route_set_id) == build_expected_rows(
+                    memory, connection_routes
+                )
+                conntrack_entries = connection_routes.conntrack_path.entries
+                assert read_conntrack_path(memory, route_set_id) == [
+                    (nodes[node], kind == SANDBOX_NETNS) for node, kind in conntrack_entries
+                ]
+                assert memory.run.route_sets[route_set_id].server_id == builder.server_ids.get(
+                    name, -1
+                )
+                for position, (node, kind) in enumerate(conntrack_entries):
+                    owner = {SANDBOX_NETNS: reachability.network, TASK_NETNS: name}.get(kind, "")
+                    first = memory.run.route_sets[route_set_id].namespace_set_id + position
+                    namespace_id = int(memory.topology.flow_tables.table.memory[first])
+                    namespaces.setdefault((node, kind, owner), set()).add(namespace_id)
+    assert all(len(ids) == 1 for ids in namespaces.values())
+    assert len(set.union(set(), *namespaces.values())) == len(namespaces)
