@@ -86,8 +86,10 @@ class StarBenchmark:
         for number in range(len(self.streams)):
             memory.call(send_stream_packet, number, 0)
         memory.advance(2 * self.until_ps, lambda now: False)
-        rows = memory.view_table("streams", tables.PacketStreamRow)
-        sent, arrived, lost = (int(rows[name].sum()) for name in ("sent", "arrived", "lost"))
+        rows = memory.view_table("packet_streams", tables.PacketStreamRow)
+        sent, arrived, lost = (
+            int(rows[name].sum()) for name in ("sent_count", "arrived_count", "lost_count")
+        )
         return StarBenchmarkResult(
             sent, arrived, lost, memory.run.event_count, collect_resource_table(memory)
         )

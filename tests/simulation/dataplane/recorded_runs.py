@@ -1,7 +1,8 @@
 """Loads, runs and summarizes the regression cases in `tests/data/dataplane`.
 
-After an intended change to the model, record all results again with `python -m
-tests.simulation.dataplane.recorded_runs`.
+After an intended change to the model, record all results again:
+
+    python -m tests.simulation.dataplane.recorded_runs
 """
 
 from __future__ import annotations
@@ -26,7 +27,7 @@ from netsim.network.model.entities import Model
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RunRecord, WorkloadRecord
 from netsim.scenario import Scenario
 from netsim.scenario.load_factor import scale_load
-from netsim.simulation.coupling.fixed_point import simulate_with_control_plane as with_swarm
+from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
 from netsim.simulation.dataplane.commands import (
     NEVER_PS,
     AddressHolder,
@@ -273,7 +274,7 @@ class SwarmCase:
     def run_and_summarize(self, create_plane: type[DataPlane] = DataPlane) -> RunSummary:
         """Run the case and return the summary that is compared with the recording."""
         return summarize_run(
-            with_swarm(create_plane, *self.load_inputs(), 3, 1, keep_requests=True)
+            simulate_with_control_plane(create_plane, *self.load_inputs(), 3, 1, keep_requests=True)
         )
 
 

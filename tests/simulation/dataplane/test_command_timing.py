@@ -84,4 +84,4 @@ def test_command_with_unknown_subject_raises_key_error(tmp_path: Path) -> None:
     plane = build_plane(SCENARIO, tmp_path)
     for kind in (CommandKind.TASK_EXITED, CommandKind.NODE_DOWN, CommandKind.BACKEND_ADD):
         with pytest.raises(KeyError):
-            plane.apply([DataPlaneCommand(kind, "nobody", times_ps=np.zeros(2, np.int64))])
+            plane.apply([DataPlaneCommand(kind, "missing", times_ps=np.zeros(2, np.int64))])

@@ -86,7 +86,7 @@ class SingleCoreHarness:
     def get_remaining_ms(self, name: str) -> float:
         """Return the CPU time that the thread's current piece of work still needs."""
         memory, thread_id = self.plane.memory, self.threads[name]
-        core, remaining_ps = memory.run.cpu[0], memory.run.threads[thread_id].remaining_ps
+        core, remaining_ps = memory.run.cores[0], memory.run.threads[thread_id].remaining_ps
         return (
             remaining_ps
             - (core.running_thread_id == thread_id)

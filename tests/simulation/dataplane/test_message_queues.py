@@ -13,8 +13,7 @@ from netsim.results.records.run_record import RunRecord
 from netsim.scenario import Scenario
 from netsim.scenario.problems import ScenarioError
 from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
-from netsim.simulation.dataplane.engine import DataPlane
-from netsim.simulation.dataplane.engine import simulate as plain_run
+from netsim.simulation.dataplane.engine import DataPlane, simulate
 from tests.helpers import load_scenario_text, simulate_with_log
 
 SCENARIO = """
@@ -48,7 +47,7 @@ def run_with_control_plane(text: str, folder: Path) -> RunRecord:
 
 
 def run_without_log(scenario: Scenario, replication: int) -> RunRecord:
-    return plain_run(scenario, build_model(scenario), 1, replication)
+    return simulate(scenario, build_model(scenario), 1, replication)
 
 
 def is_message_count_conserved(record: RunRecord) -> bool:

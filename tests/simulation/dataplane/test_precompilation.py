@@ -13,17 +13,20 @@ from typing import Any
 import pytest
 
 from netsim.analysis.loading import loads
-from netsim.core import process_pool as workers
+from netsim.core import process_pool
 from netsim.core.cache_dir import find_cache_problem, get_cache_dir
-from netsim.core.jit import code_cache, compiled
-from netsim.core.jit import llvm as machine
+from netsim.core.jit import code_cache, compiled, llvm
 from netsim.network.linux.conntrack import table
 from netsim.network.linux.ipvs import cache, dispatch, wrr
-from netsim.simulation.dataplane.handlers import bulk, loop, udp
-from netsim.simulation.dataplane.handlers import cpu as cores
-from netsim.simulation.dataplane.handlers import lazy_units as units
-from netsim.simulation.dataplane.handlers import link_faults as faults
-from netsim.simulation.dataplane.handlers import primitives as memory
+from netsim.simulation.dataplane.handlers import (
+    bulk,
+    cpu,
+    lazy_units,
+    link_faults,
+    loop,
+    primitives,
+    udp,
+)
 from netsim.simulation.runner.precompile import _create_compile_job, precompile_engine
 from netsim.testing.minimal_scenario import MINIMAL_SCENARIO
 
@@ -46,11 +49,11 @@ def is_compiled_in(function: Any, job: compiled.CompileJob) -> bool:
 
 def test_entry_point_is_compiled_with_its_callees_only() -> None:
     kill_job, lblc_job = (
-        _create_compile_job(cores.kill_threads),
+        _create_compile_job(cpu.kill_threads),
         dispatch.get_compiled_scheduler_functions("lblc")["schedule"].job,
     )
-    assert is_compiled_in(cores.remove_killed_thread, kill_job)
-    assert is_compiled_in(memory.record_drop, kill_job)
+    assert is_compiled_in(cpu.remove_killed_thread, kill_job)
+    assert is_compiled_in(primitives.record_drop, kill_job)
     assert not is_compiled_in(loop.dispatch, kill_job)
     # It is called as a module attribute.
     assert is_compiled_in(cache.get_or_create_cache_entry, lblc_job)
@@ -62,16 +65,16 @@ EXTERNAL_WORKLOAD = 'from: outside, to: "s:80", users: 1, think_time: 1ms'
 @pytest.mark.parametrize(
     ("unit", "function", "before", "after"),
     [
-        (units.run_bulk_op, bulk.receive_bulk_skb, "users: 1, think_time: 1ms", "bulk: 1MB"),
+        (lazy_units.run_bulk_op, bulk.receive_bulk_skb, "users: 1, think_time: 1ms", "bulk: 1MB"),
         (
-            units.run_udp_op,
+            lazy_units.run_udp_op,
             udp.receive_datagram,
             EXTERNAL_WORKLOAD,
             "from: s, to: outside, rate: 1/s, datagram: 9B",
         ),
         (
-            units.run_faulty_link,
-            faults.transmit_with_faults,
+            lazy_units.run_faulty_link,
+            link_faults.transmit_with_faults,
             "load:",
             "faults: [{at: 1ms, crash: m-1}]\nload:",
         ),
@@ -91,9 +94,9 @@ def test_optional_unit_is_compiled_only_for_scenarios_that_need_it(
         is_compiled_in(function, _create_compile_job(entry))
         for entry in (loop.advance, table._start_virtual_service)
     )
-    assert units.list_needed_lazy_units(loads(MINIMAL_SCENARIO)) == []
-    assert unit in units.list_needed_lazy_units(loads(MINIMAL_SCENARIO.replace(before, after)))
-    assert unit in units.ALL_LAZY_UNITS
+    assert lazy_units.list_needed_lazy_units(loads(MINIMAL_SCENARIO)) == []
+    assert unit in lazy_units.list_needed_lazy_units(loads(MINIMAL_SCENARIO.replace(before, after)))
+    assert unit in lazy_units.ALL_LAZY_UNITS
 
 
 def test_cache_is_disabled_if_directory_cannot_be_created(
@@ -182,17 +185,19 @@ def test_first_runs_with_empty_cache_compile_once_each(
     assert re.sub(r'"wall_s".*', "", outputs[0][0]) == re.sub(r'"wall_s".*', "", outputs[-1][0])
 
 
-@pytest.mark.skipif(workers.count_usable_cores() < 2, reason="parallel compilation needs two cores")
+@pytest.mark.skipif(
+    process_pool.count_usable_cores() < 2, reason="parallel compilation needs two cores"
+)
 def test_compile_workers_match_serial_output_and_exit_with_parent() -> None:
     ir_modules = [
         f"define i64 @entry(i64 %a) {{\n%b = mul i64 %a, {n}\nret i64 %b\n}}\n" for n in range(3, 8)
     ]
-    code_by_index = dict(machine.compile_in_parallel(ir_modules))
+    code_by_index = dict(llvm.compile_in_parallel(ir_modules))
     assert [code_by_index[index] for index in range(5)] == [
-        machine.compile_ir(text) for text in ir_modules
+        llvm.compile_ir(text) for text in ir_modules
     ]
     with subprocess.Popen(
-        [sys.executable, "-P", str(machine.__file__)], stdin=subprocess.PIPE, stdout=subprocess.PIPE
+        [sys.executable, "-P", str(llvm.__file__)], stdin=subprocess.PIPE, stdout=subprocess.PIPE
     ) as worker:
         assert worker.stdin is not None
         worker.stdin.write((1).to_bytes(8, "little"))

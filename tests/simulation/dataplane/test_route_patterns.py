@@ -54,7 +54,7 @@ def build_expected_rows(
     """Return the route and hop rows of routes that were built stage by stage."""
     route_tables, rows = memory.builder.route_tables, []
     for name in RouteIds.PLACES:
-        route = getattr(connection_routes, name)
+        route = getattr(connection_routes, name.removesuffix("_route_id"))
         rows += [
             (len(route.hops), *route_tables.build_route_fields(route)),
             *(route_tables.build_hop_fields(hop) for hop in route.hops),
@@ -120,7 +120,7 @@ def test_pattern_routes_equal_routes_built_stage_by_stage(scenario_name: str) ->
                     client.source,
                     name,
                     entry,
-                    is_udp=client.settings.is_udp,
+                    udp=client.settings.is_udp,
                 )
                 assert read_route_rows(memory, route_set_id) == build_expected_rows(
                     memory, connection_routes

@@ -13,8 +13,7 @@ from netsim.analysis.loading import loads
 from netsim.core.jit.interpreted import Interpreter
 from netsim.network.build import build_model
 from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
-from netsim.simulation.dataplane.handlers import cpu
-from netsim.simulation.dataplane.handlers import server as service
+from netsim.simulation.dataplane.handlers import cpu, server
 from netsim.simulation.dataplane.handlers.opcodes import Opcode
 from netsim.simulation.dataplane.memory import DataPlaneMemory
 from netsim.simulation.dataplane.setup.topology import Topology
@@ -87,28 +86,28 @@ def test_most_recently_released_worker_is_reused_first() -> None:
     taken: list[int] = []
 
     def wrap_take(original: Callable[..., int]) -> Callable[..., int]:
-        def take_idle_worker(run: Any, server: int) -> int:
-            worker = original(run, server)
+        def take_idle_worker(run: Any, server_id: int) -> int:
+            worker_id = original(run, server_id)
             expected = idle.pop() if idle else len(set(taken)) if len(set(taken)) < 3 else -1
-            assert worker == expected
-            if worker >= 0:
-                taken.append(worker)
-            return worker
+            assert worker_id == expected
+            if worker_id >= 0:
+                taken.append(worker_id)
+            return worker_id
 
         return take_idle_worker
 
     def wrap_release(original: Callable[..., None]) -> Callable[..., None]:
-        def release_worker(run: Any, server: int, worker: int) -> None:
-            has_waiting_attempt = run.servers[server].waiting_attempts.head >= 0
-            original(run, server, worker)
+        def release_worker(run: Any, server_id: int, worker_id: int) -> None:
+            has_waiting_attempt = run.servers[server_id].waiting_attempts.head >= 0
+            original(run, server_id, worker_id)
             if not has_waiting_attempt:
-                idle.append(worker)
+                idle.append(worker_id)
 
         return release_worker
 
     scenario = loads(ONE_POOL)
     interpreter = Interpreter(
-        {service.take_idle_worker: wrap_take, service.release_worker: wrap_release}
+        {server.take_idle_worker: wrap_take, server.release_worker: wrap_release}
     )
     run_to_completion(
         DataPlane(Topology(scenario, build_model(scenario), 1, 0), interpreter=interpreter)
