@@ -39,7 +39,7 @@ class StarBenchmarkResult:
     arrived: int
     lost: int
     hops: int
-    stations: Mapping[str, ResourceRecord]
+    resources: Mapping[str, ResourceRecord]
 
 
 class StarBenchmark:

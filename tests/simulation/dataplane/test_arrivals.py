@@ -49,7 +49,7 @@ def list_arrival_times_ps(
 ) -> list[int]:
     return list(
         iter_arrival_times_ps(
-            make_gap_sampler(ArrivalRate(kind, points, cv), 1, replication, "users"),
+            make_interarrival_sampler(ArrivalRate(kind, points, cv), 1, replication, "users"),
             points,
             start_ps,
             end_ps,

@@ -14,7 +14,7 @@ from tempfile import TemporaryDirectory
 import numpy as np
 
 from netsim.network.build import build_model
-from netsim.network.path.network_choices import candidate_networks
+from netsim.network.path.network_choices import list_networks_reaching_target
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog, RunRecord
 from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
 from netsim.simulation.dataplane.engine import DataPlane
@@ -106,10 +106,14 @@ def test_lookup_fails_after_last_shared_network_is_disconnected() -> None:
 def test_candidate_networks_include_every_network_a_pair_uses() -> None:
     with TemporaryDirectory() as folder:
         model = build_model(load_scenario_text(CHANGING_NETWORKS, Path(folder)))
-    assert candidate_networks(model, "box", "far") == ("ov", "ow")
-    assert candidate_networks(model, "box", "near") == ("kk", "mm")
-    assert candidate_networks(model, "box", "outside") == ("mm", "kk", "docker_gwbridge")
-    assert candidate_networks(model, "outside", "box:8080") == ("mm", "kk", "docker_gwbridge")
+    assert list_networks_reaching_target(model, "box", "far") == ("ov", "ow")
+    assert list_networks_reaching_target(model, "box", "near") == ("kk", "mm")
+    assert list_networks_reaching_target(model, "box", "outside") == ("mm", "kk", "docker_gwbridge")
+    assert list_networks_reaching_target(model, "outside", "box:8080") == (
+        "mm",
+        "kk",
+        "docker_gwbridge",
+    )
 
 
 def test_network_with_lower_gateway_priority_does_not_take_default_route() -> None:
@@ -124,7 +128,7 @@ def test_network_with_lower_gateway_priority_does_not_take_default_route() -> No
     assert (failed_starts_s >= LEAVE_MM_S).all()
     with TemporaryDirectory() as folder:
         model = build_model(load_scenario_text(text, Path(folder)))
-    assert candidate_networks(model, "outside", "box:8080") == ("mm", "docker_gwbridge")
+    assert list_networks_reaching_target(model, "outside", "box:8080") == ("mm", "docker_gwbridge")
 
 
 LAST_NETWORK_REMOVED = (

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from netsim.testing.star_benchmark import StarSetup
+from netsim.testing.star_benchmark import StarBenchmark
 
 TRANSMIT_PS = (1448 + 42) * 8 * 100  # One packet with headers at 10 Gbit/s.
 
@@ -12,7 +12,7 @@ TRANSMIT_PS = (1448 + 42) * 8 * 100  # One packet with headers at 10 Gbit/s.
 @pytest.mark.parametrize("gap_ps", [11_584_000, 1_100_000, 700_000])
 def test_nic_serializes_packets_and_switch_port_does_not_queue(gap_ps: int) -> None:
     """Above the line rate, each packet waits longer at the NIC than the previous one."""
-    result = StarSetup(5, 400_000, gap_ps=gap_ps).run()
+    result = StarBenchmark(5, 400_000, gap_ps=gap_ps).run()
     packets_per_stream = -(-400_000_000 // gap_ps)
     assert result.sent == result.arrived == 5 * packets_per_stream
     assert result.hops == 2 * result.sent

@@ -6,7 +6,7 @@ import pytest
 
 from netsim.analysis.loading import load, loads
 from netsim.network.build import build_model
-from netsim.network.linux.conntrack.layout import MAX_NAMESPACES, namespace_at
+from netsim.network.linux.conntrack.layout import MAX_NAMESPACES_PER_FLOW, namespace_at
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.memory import DataPlaneMemory
 from netsim.simulation.dataplane.setup.connection_routes import ConnectionRoutes
@@ -88,7 +88,7 @@ def read_conntrack_path(memory: DataPlaneMemory, route_set_id: int) -> list[tupl
     first = memory.run.route_sets[route_set_id].namespace_set_id
     ids = [
         namespace_id
-        for namespace_id in table[first : first + MAX_NAMESPACES].tolist()
+        for namespace_id in table[first : first + MAX_NAMESPACES_PER_FLOW].tolist()
         if namespace_id
     ]
     return [
