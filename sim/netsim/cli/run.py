@@ -23,6 +23,7 @@ from netsim.core.formatting import format_count, format_list
 
 if TYPE_CHECKING:
     from netsim.analysis.run import Stopping
+    from netsim.importers.stack.loader import Stack
     from netsim.network.model.entities import Model
     from netsim.results.result import ResultData
     from netsim.scenario.schema.root import Scenario
@@ -141,6 +142,7 @@ def run_scenario(
     scenario = load(str(file), options.parse_overrides(set_values, add_values, load_factor))
     print_warnings(scenario.warnings)
     stopping = _parse_stopping_rule(scenario, precision, max_runs, max_time)
+    stack = None if override_file is None else _read_stack(scenario)
     model = _build_model_within_limits(file, scenario, ignore_limits=ignore_limits)
     create_output_directory(out)
     with show_progress(quiet=quiet) as progress:
@@ -157,8 +159,8 @@ def run_scenario(
         )
     report_path = save_report(result, out)
     write_ci_reports(result, summary_file, sarif_file)
-    if override_file is not None:
-        _write_stack_override(scenario, result, override_file)
+    if stack is not None and override_file is not None:
+        _write_stack_override(stack, result, override_file)
     print_warnings(result.warnings)
     print_result(
         result.to_json,
@@ -215,15 +217,21 @@ def _build_model_within_limits(file: Path, scenario: Scenario, *, ignore_limits:
     return model if is_complete else build_model(scenario)
 
 
-def _write_stack_override(scenario: Scenario, result: ResultData, file: Path) -> None:
-    """Write the recommendations that a stack file can express as a second stack file."""
+def _read_stack(scenario: Scenario) -> Stack:
+    """Read the stack that `--write-override` applies to, or raise if there is none."""
     from netsim.importers.stack.include import read_scenario_stack
-    from netsim.importers.stack.override import build_override_file
-    from netsim.report.messages import render
 
     stack = read_scenario_stack(scenario)
     if stack is None:
         raise UsageError('--write-override requires a stack file, or a scenario with a "stack" key')
+    return stack
+
+
+def _write_stack_override(stack: Stack, result: ResultData, file: Path) -> None:
+    """Write the recommendations that a stack file can express as a second stack file."""
+    from netsim.importers.stack.override import build_override_file
+    from netsim.report.messages import render
+
     override = build_override_file(
         stack,
         [{"set": item.set, "text": render(item.title)} for item in result.summary.recommendations],

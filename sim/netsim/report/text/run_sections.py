@@ -223,7 +223,7 @@ def _list_workloads(result: ResultData, limit: int | None) -> Iterator[SectionCo
             yield f'Failures of "{name}" by error: {", ".join(shares)}.'
         reason = result.null_reasons.get(f"workloads.{name}.latency_s.p99")
         if reason and workload.completed and workload.speed_bps is None:
-            yield f'No p99 for "{name}": {render(reason)}.'
+            yield f'The p99 of "{name}" has {render(reason)}.'
 
 
 def list_service_tables(result: ResultData) -> Iterator[SectionContentBlock]:
