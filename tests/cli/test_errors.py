@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 from syrupy.assertion import SnapshotAssertion
 
-from netsim.core.extras import MODULE_BY_EXTRA
+from netsim.core.extras import MODULE_BY_PIP_EXTRA
 from netsim.simulation.runner import executor
 from tests.cli.helpers import FakeSimulator, invoke, run_bash
 from tests.helpers import REPO_ROOT
@@ -114,14 +114,14 @@ def test_every_optional_feature_has_a_test() -> None:
 
     extras = project["optional-dependencies"].keys() - {"test", "dev", "docs", "live"}
 
-    assert extras == COMMAND_BY_EXTRA.keys() == MODULE_BY_EXTRA.keys()
+    assert extras == COMMAND_BY_EXTRA.keys() == MODULE_BY_PIP_EXTRA.keys()
 
 
 @pytest.mark.parametrize("extra", COMMAND_BY_EXTRA)
 def test_missing_extra_is_named_with_its_install_command(
     extra: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setitem(sys.modules, MODULE_BY_EXTRA[extra], None)
+    monkeypatch.setitem(sys.modules, MODULE_BY_PIP_EXTRA[extra], None)
 
     result = invoke(COMMAND_BY_EXTRA[extra])
 

@@ -107,7 +107,11 @@ def test_fault_and_operation_fragments_are_valid(tmp_path: Path) -> None:
 
 
 def test_result_reference_lists_every_section_status_and_bottleneck() -> None:
-    expected = {*build_json_schema()["properties"], *get_args(LoadStatus), *CAUSAL_ORDER}
+    expected = {
+        *build_json_schema()["properties"],
+        *get_args(LoadStatus),
+        *CAUSAL_ORDER,
+    }
 
     assert expected <= find_inline_code("result.md")
 

@@ -12,8 +12,8 @@ from netsim.network.build import build_model
 from netsim.network.limits.open_files import check_open_files
 from netsim.report.messages import render
 from netsim.results.docker_releases import (
-    describe_docker,
-    list_later_fixes,
+    describe_docker_setup,
+    list_bugs_fixed_in_later_releases,
     list_release_assumptions,
     list_release_differences,
 )
@@ -38,7 +38,7 @@ EMPTY = "netsim: 1\nnodes: {m: {count: 3, role: manager}}\n"
 
 def describe(text: str, release: str) -> DockerSetup:
     """Return the Docker section of a scenario that runs on one release."""
-    return describe_docker(build_model(loads(text, "s", {"swarm.engine": release})))
+    return describe_docker_setup(build_model(loads(text, "s", {"swarm.engine": release})))
 
 
 def list_changed_features(text: str, before: str, after: str) -> list[str]:
@@ -100,7 +100,9 @@ def test_upgrade_without_relevant_differences_says_so() -> None:
 def test_relevant_defect_names_the_release_that_fixes_it(
     text: str, release: str, fixed_in: list[str | None]
 ) -> None:
-    assert [fix.params["fixed_in"] for fix in list_later_fixes(describe(text, release))] == fixed_in
+    assert [
+        fix.params["fixed_in"] for fix in list_bugs_fixed_in_later_releases(describe(text, release))
+    ] == fixed_in
 
 
 def test_assumptions_name_each_release_and_those_that_were_not_measured() -> None:

@@ -16,7 +16,12 @@ import pandas as pd
 import pytest
 
 from netsim import ResultError, load_result
-from netsim.results.io import build_json_schema, format_resources_csv, write_atomic, write_texts
+from netsim.results.io import (
+    build_json_schema,
+    format_resources_csv,
+    write_atomic,
+    write_text_files,
+)
 from tests.results.fake_results import make_result
 
 THRESHOLDS = ("users.latency.p99 < 1s", "users.errors > 50%", "failover.recovery_time < 20s")
@@ -247,11 +252,11 @@ def test_control_characters_in_an_error_message_are_escaped(
 def test_failed_write_keeps_all_old_files_and_leaves_no_temporary_file(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, function: str, effects: list[object]
 ) -> None:
-    write_texts(tmp_path, {"a": "old", "b": "old"})
+    write_text_files(tmp_path, {"a": "old", "b": "old"})
     monkeypatch.setattr(os, function, Mock(side_effect=effects))
 
     with pytest.raises(OSError, match="disk full"):
-        write_texts(tmp_path, {"a": "new", "b": "new"})
+        write_text_files(tmp_path, {"a": "new", "b": "new"})
 
     assert {path.name: path.read_text() for path in tmp_path.iterdir()} == {"a": "old", "b": "old"}
 

@@ -12,7 +12,7 @@ from netsim.core.messages import Message
 from netsim.network.build import build_model
 from netsim.report.messages import render
 from netsim.results.assumptions import list_assumptions
-from netsim.results.metrics.request_path import MAX_PATHS, trace_request_paths
+from netsim.results.metrics.request_path import MAX_TRACED_PATHS, trace_request_paths
 from netsim.results.scenario_summary import describe_setup
 from netsim.scenario.schema.root import Scenario
 from tests.helpers import REPO_ROOT
@@ -111,7 +111,7 @@ def test_paths_cover_the_workload_and_then_its_calls_once_each() -> None:
 
     pairs = [(path.source, path.target) for path in paths]
     assert pairs[:2] == [("outside", "web:8080"), ("web.1", "api")]
-    assert len(pairs) == len(set(pairs)) <= MAX_PATHS
+    assert len(pairs) == len(set(pairs)) <= MAX_TRACED_PATHS
 
 
 def test_stages_of_a_path_add_up_to_its_total() -> None:

@@ -12,7 +12,7 @@ from netsim.results.thresholds.verdict import (
     compare_with_limit,
     estimate_additional_runs,
     evaluate_estimate,
-    select_worst,
+    select_worst_verdict,
 )
 from netsim.scenario.thresholds import parse_threshold
 
@@ -28,7 +28,7 @@ def evaluate_nodes(comparison: str, nodes: list[str]) -> ThresholdResult:
     """Return the combined verdict of `nodes.*.cpu COMPARISON` on some of `CPU_BY_NODE`."""
     threshold = parse_threshold(f"nodes.*.cpu {comparison}", [], nodes)
     verdicts = [evaluate_estimate(threshold, CPU_BY_NODE[node], 5, node) for node in nodes]
-    return select_worst(threshold, verdicts)
+    return select_worst_verdict(threshold, verdicts)
 
 
 @pytest.mark.parametrize(

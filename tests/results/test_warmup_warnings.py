@@ -8,7 +8,10 @@ import pytest
 
 from netsim.analysis.loading import loads
 from netsim.core.messages import message
-from netsim.results.metrics.warmup_warnings import find_warmup_warnings, measure_transient_ps
+from netsim.results.metrics.warmup_warnings import (
+    find_warmup_warnings,
+    measure_latency_settling_time_ps,
+)
 from netsim.results.records.run_record import RunRecord
 from tests.results.fake_results import (
     MS,
@@ -59,8 +62,8 @@ def test_latency_change_after_the_first_fault_is_not_a_transient() -> None:
     latencies_ps = [(20 if start < 4 * S else 60) * MS + start % 7 for start in STARTS_PS]
     run = make_workload_record(STARTS_PS, latencies_ps)
 
-    assert measure_transient_ps([run], until_ps=10 * S) >= 4 * S
-    assert measure_transient_ps([run], until_ps=4 * S) == 0
+    assert measure_latency_settling_time_ps([run], until_ps=10 * S) >= 4 * S
+    assert measure_latency_settling_time_ps([run], until_ps=4 * S) == 0
 
 
 def test_warnings_of_several_runs_that_differ_only_in_a_count_are_reported_once() -> None:

@@ -12,7 +12,7 @@ from typing import Annotated, Any
 
 import typer
 
-from netsim.results.io import write_texts
+from netsim.results.io import write_text_files
 from netsim.scenario.yaml_tree import parse_yaml
 from netsim.simulation.runner.precompile import precompile_engine
 from netsim.testing.minimal_scenario import MINIMAL_SCENARIO
@@ -88,7 +88,7 @@ def search_for_failures(
             typer.echo(f"{outcome.signature}\n{outcome.detail}")
             text = _minimize_input(kind, mutant, file.parent, outcome.signature)
             name = f"{kind.replace(' ', '-')}-{seed}-{number}.yaml"
-            [saved_path] = write_texts(out, {name: text})
+            [saved_path] = write_text_files(out, {name: text})
             typer.echo(f"Mutated from {file} and saved as {saved_path}:")
             typer.echo(text[:MAX_PRINTED_CHARACTERS] + "\n")
     summary = ", ".join(f"{count} {label}" for label, count in sorted(counts.items()))

@@ -19,7 +19,9 @@ from netsim.scenario.schema.root import Scenario
 
 
 class CheckData(AnalysisModel):
-    """The problems, size and limits of a scenario. If it has problems, all else is empty.
+    """The result of `netsim check`: a scenario's problems, object counts and limits.
+
+    If the scenario has problems, the other fields are empty.
 
     Attributes:
         problems: The reasons why the scenario cannot be loaded.

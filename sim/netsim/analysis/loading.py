@@ -18,8 +18,8 @@ from netsim.scenario.schema.root import Scenario
 from netsim.scenario.validation.file_kind import reject_non_scenario_file
 from netsim.scenario.yaml_tree import YamlNode, read_text
 
-_SERVICES_KEY = re.compile(r"^[\"']?services[\"']?\s*:", re.MULTILINE)
-_VERSION_KEY = re.compile(r"^[\"']?netsim[\"']?\s*:", re.MULTILINE)
+_SERVICES_KEY_PATTERN = re.compile(r"^[\"']?services[\"']?\s*:", re.MULTILINE)
+_VERSION_KEY_PATTERN = re.compile(r"^[\"']?netsim[\"']?\s*:", re.MULTILINE)
 
 
 def load(
@@ -50,8 +50,8 @@ def load(
     """
     file = name = os.fspath(path)
     text = read_text(file)
-    if not _VERSION_KEY.search(text):
-        if _SERVICES_KEY.search(text):
+    if not _VERSION_KEY_PATTERN.search(text):
+        if _SERVICES_KEY_PATTERN.search(text):
             # Imported here because plain scenarios should not pay for importing it.
             from netsim.importers.stack.importer import generate_scenario_yaml
 
@@ -83,14 +83,17 @@ def loads(
         ScenarioError: The scenario is invalid.
     """
     return parse_scenario(
-        text, file, overrides, source=source, driver_checks=DriverFacts, include=_include_stack
+        text, file, overrides, source=source, driver_checks=DriverFacts, include=_merge_stack_files
     )
 
 
-def _include_stack(
+def _merge_stack_files(
     tree: YamlNode, text: str, source: str, problems: list[Problem]
 ) -> IncludedStack | None:
-    """Merge stack files into the tree. Return None if there are neither these nor assumptions."""
+    """Merge the Docker stack files that a scenario includes into its parsed YAML tree.
+
+    Return None if the scenario has neither stack files nor assumed inputs.
+    """
     if tree.get_child("stack") is None and "# assumed " not in text and "# guess " not in text:
         return None
     from netsim.importers.stack.include import merge_stack_into_scenario

@@ -7,7 +7,7 @@ import time
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from netsim.analysis.advice.advise import LEVELS, CompletedRun, Level, summarize
+from netsim.analysis.advice.advise import ADVICE_LEVELS, AdviceLevel, CompletedRun, summarize
 from netsim.analysis.loading import load
 from netsim.core.errors import EngineError
 from netsim.core.messages import message
@@ -24,10 +24,10 @@ from netsim.simulation.runner.run import catch_first_ctrl_c, prepare_runs, run_r
 from netsim.simulation.runner.stopping import build_stopping_rule
 
 #: The fraction of the total time that the runs take if advice trials follow them.
-RUN_TIME_FRACTION = 0.5
+PROGRESS_FRACTION_FOR_MAIN_RUNS = 0.5
 #: The number of advice trials is not known in advance, so each one shrinks the remaining part of
 #: the progress bar by this factor.
-_REMAINING_PER_TRIAL = 0.85
+_REMAINING_PROGRESS_FACTOR_PER_TRIAL = 0.85
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -77,14 +77,14 @@ class ProgressCallbacks:
     on_forecast: Callable[[float], None] | None = None
 
 
-def resolve_advice(name: str | None) -> Level:
+def resolve_advice_level(name: str | None) -> AdviceLevel:
     """Return the advice level `name`, which defaults to `$NETSIM_ADVICE` and then to `quick`.
 
     Raises:
         EngineError: There is no such level.
     """
     name = name or os.environ.get("NETSIM_ADVICE") or "quick"
-    for level in LEVELS:
+    for level in ADVICE_LEVELS:
         if name == level:
             return level
     raise EngineError(f'unknown advice level "{name}": use none, quick or full')
@@ -108,7 +108,7 @@ def run(
     """
     stopping, execution = stopping or Stopping(), execution or Execution()
     progress = progress or ProgressCallbacks()
-    level = resolve_advice(advice)
+    level = resolve_advice_level(advice)
     if isinstance(baseline, (str, os.PathLike)):
         baseline = load_result(baseline)
     if isinstance(scenario, (str, os.PathLike)):
@@ -125,7 +125,7 @@ def run(
         model, engine, seed, rule.planned_runs, local_jobs, progress.on_compile
     )
 
-    run_fraction = 1.0 if level == "none" else RUN_TIME_FRACTION
+    run_fraction = 1.0 if level == "none" else PROGRESS_FRACTION_FOR_MAIN_RUNS
     on_progress = progress.on_progress or (lambda fraction: None)
     if progress.on_forecast is not None:
         progress.on_forecast(cost.total_time_s(rule.planned_runs, execution.jobs) / run_fraction)
@@ -138,10 +138,12 @@ def run(
     wall_s = time.perf_counter() - rule.started_at_s
     engine_used = work.engine.removesuffix("-swarm")
     result = build_result(model, records, engine_used, wall_s, baseline=baseline)
-    summary, is_summary_complete = _summarize(
+    summary, is_summary_complete = _build_summary_unless_interrupted(
         CompletedRun(scenario, model, records, work.engine),
         "none" if interrupted else level,
-        lambda trials: on_progress(1 - (1 - run_fraction) * _REMAINING_PER_TRIAL**trials),
+        lambda trials: on_progress(
+            1 - (1 - run_fraction) * _REMAINING_PROGRESS_FACTOR_PER_TRIAL**trials
+        ),
     )
 
     warnings = list(result.warnings)
@@ -176,8 +178,8 @@ def run(
     return result.model_copy(update={"summary": summary, "manifest": manifest})
 
 
-def _summarize(
-    completed: CompletedRun, level: Level, on_trial: Callable[[int], None]
+def _build_summary_unless_interrupted(
+    completed: CompletedRun, level: AdviceLevel, on_trial: Callable[[int], None]
 ) -> tuple[Summary, bool]:
     """Return the summary and whether its trials finished. Ctrl-C discards the trials."""
     with catch_first_ctrl_c() as flag:

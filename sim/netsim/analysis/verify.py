@@ -30,11 +30,11 @@ from netsim.scenario.problems import ScenarioError, format_key_path
 from netsim.scenario.schema.root import Scenario
 
 #: CPU usage below this number of cores is too small for its relative error to matter.
-MIN_JUDGED_CORES = 0.02
+MIN_CPU_CORES_FOR_MISMATCH = 0.02
 #: The number of assumptions that are simulated at both ends of their range to explain a mismatch.
 MAX_ASSUMPTIONS_TRIED = 6
 #: An assumption explains a mismatch if changing it leaves at most this fraction of the error.
-MAX_REMAINING_ERROR = 0.75
+MAX_UNEXPLAINED_ERROR_FRACTION = 0.75
 
 
 class VerifiedMetric(AnalysisModel):
@@ -65,7 +65,10 @@ class VerifiedMetric(AnalysisModel):
         return self.model / self.measured - 1 if self.measured else float(self.model > 0)
 
     def is_mismatch(self, tolerance: float) -> bool:
-        """Return whether the error counts and exceeds the tolerance (a fraction)."""
+        """Return whether the prediction is off by more than `tolerance`, a fraction.
+
+        A metric that is only shown for information is never a mismatch.
+        """
         return self.judged and abs(self.error) > tolerance
 
 
@@ -143,11 +146,12 @@ def verify(
         )
     mismatches = [row for row in rows if row.is_mismatch(tolerance)]
     explanations = {
-        row.metric: _explain_by_cpu_time(scenario, row) or _explain_by_noise(row, tolerance)
+        row.metric: _explain_mismatch_by_cpu_time(scenario, row)
+        or _explain_mismatch_by_noise(row, tolerance)
         for row in mismatches
     }
     if unexplained := [row for row in mismatches if explanations[row.metric] is None]:
-        explanations |= _explain_by_trials(
+        explanations |= _explain_mismatches_by_assumptions(
             scenario, unexplained, lambda trial: _compare_metrics(trial, simulate(trial), recording)
         )
     return VerificationData(
@@ -172,7 +176,7 @@ def _compare_metrics(
             rps_by_service[service] += (workload.throughput_per_s.value or 0.0) * calls
     return [
         *_compare_cpu_usage(scenario, result, rps_by_service, recording),
-        *_compare_requests(scenario, result, recording),
+        *_compare_throughput_and_latency(scenario, result, recording),
     ]
 
 
@@ -203,7 +207,9 @@ def _compare_cpu_usage(
         if rps := rps_by_service.get(name):
             predicted = rps * scenario.services[name].work.cpu.mean / PS_PER_S
             tasks = max(usage.containers, swarm.running_tasks.get(service, 0))
-            yield _compare_cores(name, predicted, usage.cores - tasks * idle_cores.get(service, 0))
+            yield _compare_cpu_cores_used(
+                name, predicted, usage.cores - tasks * idle_cores.get(service, 0)
+            )
     cores_by_host: dict[str, float] = defaultdict(float)
     for container in swarm.containers:
         used = measure_container_usage(container)
@@ -214,11 +220,16 @@ def _compare_cpu_usage(
             host = spec.hostname(group, index)
             node = result.node_metrics.get(f"{group}-{index + 1}")
             if host in cores_by_host and node is not None and node.cpu.value is not None:
-                predicted, interval = node.cpu.value * spec.cores, _get_bounds(node.cpu, spec.cores)
-                yield _compare_cores(f"node {host}", predicted, cores_by_host[host], interval)
+                predicted, interval = (
+                    node.cpu.value * spec.cores,
+                    _get_scaled_confidence_bounds(node.cpu, spec.cores),
+                )
+                yield _compare_cpu_cores_used(
+                    f"node {host}", predicted, cores_by_host[host], interval
+                )
 
 
-def _compare_cores(
+def _compare_cpu_cores_used(
     name: str, predicted: float, measured: float, interval: tuple[float, float] | None = None
 ) -> VerifiedMetric:
     return VerifiedMetric(
@@ -227,11 +238,11 @@ def _compare_cores(
         model=predicted,
         model_95=interval,
         measured=measured,
-        judged=max(predicted, measured) > MIN_JUDGED_CORES,
+        judged=max(predicted, measured) > MIN_CPU_CORES_FOR_MISMATCH,
     )
 
 
-def _compare_requests(
+def _compare_throughput_and_latency(
     scenario: Scenario, result: ResultData, recording: SwarmRecording
 ) -> Iterator[VerifiedMetric]:
     """Compare the throughput of the external workloads and, if there is only one, its latency."""
@@ -245,7 +256,9 @@ def _compare_requests(
             metric="requests",
             unit="/s",
             model=sum(workload.throughput_per_s.value or 0.0 for workload in workloads),
-            model_95=_get_bounds(workloads[0].throughput_per_s) if len(names) == 1 else None,
+            model_95=_get_scaled_confidence_bounds(workloads[0].throughput_per_s)
+            if len(names) == 1
+            else None,
             measured=recorded_rps,
         )
     if len(names) > 1 or traffic.latency_s is None:
@@ -258,7 +271,7 @@ def _compare_requests(
                 metric=f"latency {name}",
                 unit="s",
                 model=max(0.0, latency.value - network_s),
-                model_95=_get_bounds(latency, offset=-network_s),
+                model_95=_get_scaled_confidence_bounds(latency, offset=-network_s),
                 measured=traffic.latency_s[name],
             )
 
@@ -274,7 +287,7 @@ def get_client_network_time_s(scenario: Scenario, workload: str) -> float:
     return round_trips * scenario.outside.rtt / PS_PER_S
 
 
-def _get_bounds(
+def _get_scaled_confidence_bounds(
     estimate: Estimate, scale: float = 1.0, offset: float = 0.0
 ) -> tuple[float, float] | None:
     if estimate.low is None or estimate.high is None:
@@ -282,8 +295,11 @@ def _get_bounds(
     return max(0.0, scale * estimate.low + offset), max(0.0, scale * estimate.high + offset)
 
 
-def _explain_by_cpu_time(scenario: Scenario, row: VerifiedMetric) -> Message | None:
-    """If a service's CPU time per request is assumed, name the value that fits the measurement."""
+def _explain_mismatch_by_cpu_time(scenario: Scenario, row: VerifiedMetric) -> Message | None:
+    """Explain a CPU mismatch by suggesting the CPU time per request that fits the measurement.
+
+    This applies only if the service's CPU time was assumed instead of given.
+    """
     assumed = next(
         (
             g
@@ -303,7 +319,7 @@ def _explain_by_cpu_time(scenario: Scenario, row: VerifiedMetric) -> Message | N
     )
 
 
-def _explain_by_noise(row: VerifiedMetric, tolerance: float) -> Message | None:
+def _explain_mismatch_by_noise(row: VerifiedMetric, tolerance: float) -> Message | None:
     """Attribute a mismatch to sampling noise if its confidence interval reaches the tolerance."""
     if row.model_95 is None:
         return None
@@ -311,14 +327,19 @@ def _explain_by_noise(row: VerifiedMetric, tolerance: float) -> Message | None:
     return None if low > tolerance or high < -tolerance else message("analysis.sampling_noise")
 
 
-def _explain_by_trials(
+def _explain_mismatches_by_assumptions(
     scenario: Scenario,
     mismatches: list[VerifiedMetric],
     compare: Callable[[Scenario], list[VerifiedMetric]],
 ) -> dict[str, Message]:
-    """Simulate assumptions at both ends of their range, and find the best fit for each mismatch."""
+    """Find which assumed input best explains each mismatch between prediction and measurement.
+
+    Each assumed input is simulated at both ends of its plausible range.
+    """
     explanations = {row.metric: message("analysis.unexplained") for row in mismatches}
-    error_to_beat = {row.metric: MAX_REMAINING_ERROR * abs(row.error) for row in mismatches}
+    error_to_beat = {
+        row.metric: MAX_UNEXPLAINED_ERROR_FRACTION * abs(row.error) for row in mismatches
+    }
     uncertain = [assumed for assumed in scenario.assumptions if assumed.low != assumed.high]
     for assumed in uncertain[:MAX_ASSUMPTIONS_TRIED]:
         for value in sorted({assumed.low, assumed.high} - {assumed.value}):

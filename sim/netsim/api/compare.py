@@ -14,7 +14,7 @@ from netsim.analysis.run import Execution, ProgressCallbacks
 from netsim.api.json_document import JsonDocument
 from netsim.report.html.compare_page import render_comparison
 from netsim.report.text.compare import render_comparison_text
-from netsim.results.io import REPORT_FILE, write_texts
+from netsim.results.io import REPORT_FILE, write_text_files
 from netsim.results.result import build_data_frame, flatten_metrics
 from netsim.scenario.overrides import Overrides
 
@@ -36,7 +36,7 @@ class Comparison(ComparisonData, JsonDocument):
     def save(self, directory: str | os.PathLike[str]) -> list[str]:
         """Write `comparison.json` and `report.html` to a directory, and return their paths."""
         texts = {"comparison.json": self.to_json(), REPORT_FILE: render_comparison(self)}
-        return write_texts(directory, texts)
+        return write_text_files(directory, texts)
 
     def _repr_html_(self) -> str:
         return f"<pre>{escape(render_comparison_text(self, is_gate=True))}</pre>"

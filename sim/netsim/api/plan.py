@@ -13,7 +13,7 @@ from netsim.analysis.run import Execution, ProgressCallbacks
 from netsim.api.json_document import JsonDocument
 from netsim.report.html.plan_page import render_plan
 from netsim.report.text.plan import render_plan_text
-from netsim.results.io import REPORT_FILE, write_texts
+from netsim.results.io import REPORT_FILE, write_text_files
 from netsim.scenario.overrides import Overrides
 
 
@@ -22,7 +22,9 @@ class Plan(PlanData, JsonDocument):
 
     def save(self, directory: str | os.PathLike[str]) -> list[str]:
         """Write `plan.json` and `report.html` to a directory, and return their paths."""
-        return write_texts(directory, {"plan.json": self.to_json(), REPORT_FILE: render_plan(self)})
+        return write_text_files(
+            directory, {"plan.json": self.to_json(), REPORT_FILE: render_plan(self)}
+        )
 
     def _repr_html_(self) -> str:
         return f"<pre>{escape(render_plan_text(self))}</pre>"

@@ -16,7 +16,7 @@ from netsim.core.atomic_write import replace_files
 from netsim.core.extras import require_extra
 from netsim.report.html.sweep_page import render_sweep
 from netsim.report.messages import render
-from netsim.results.io import REPORT_FILE, format_csv, write_texts
+from netsim.results.io import REPORT_FILE, format_csv, write_text_files
 from netsim.scenario.overrides import Overrides
 
 if TYPE_CHECKING:
@@ -58,7 +58,7 @@ class Sweep(SweepData, JsonDocument):
             MissingExtraError: `parquet` is true, but pyarrow is not installed.
         """
         texts = {"points.csv": self.to_csv(), "sweep.json": self.to_json()}
-        paths = write_texts(directory, texts | {REPORT_FILE: render_sweep(self)})
+        paths = write_text_files(directory, texts | {REPORT_FILE: render_sweep(self)})
         if parquet:
             require_extra("parquet", "Parquet output")
             paths.insert(0, str(Path(directory) / "points.parquet"))

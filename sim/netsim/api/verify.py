@@ -7,7 +7,7 @@ import os
 from netsim.analysis.verify import VerificationData
 from netsim.api.json_document import JsonDocument
 from netsim.report.html.verify_page import render_verification
-from netsim.results.io import REPORT_FILE, write_texts
+from netsim.results.io import REPORT_FILE, write_text_files
 
 
 class Verification(VerificationData, JsonDocument):
@@ -16,4 +16,4 @@ class Verification(VerificationData, JsonDocument):
     def save(self, directory: str | os.PathLike[str]) -> list[str]:
         """Write `verification.json` and `report.html` to a directory, and return their paths."""
         texts = {"verification.json": self.to_json(), REPORT_FILE: render_verification(self)}
-        return write_texts(directory, texts)
+        return write_text_files(directory, texts)

@@ -51,7 +51,7 @@ def record_swarm(
     """
     from netsim.importers.live.anonymize import anonymize_swarm, anonymize_url_routes
     from netsim.importers.live.recording import SwarmRecording
-    from netsim.results.io import write_texts
+    from netsim.results.io import write_text_files
 
     directory = out or directory
     if directory is None:
@@ -63,7 +63,7 @@ def record_swarm(
         traffic = recording.traffic and anonymize_url_routes(recording.traffic)
         recording = SwarmRecording(anonymize_swarm(recording.swarm), traffic)
     with convert_write_errors_to_usage_errors(directory):
-        write_texts(directory, recording.serialize_files())
+        write_text_files(directory, recording.serialize_files())
     if not quiet:
         nodes = format_count(len(recording.swarm.nodes), "node")
         services = format_count(len(recording.swarm.services), "service")

@@ -32,14 +32,14 @@ def find_cache_problem(name: str) -> str:
     try:
         for path in (parent, root, directory):
             os.makedirs(path, mode=0o700, exist_ok=True)
-            if not _is_private(path, allow_sticky=path == parent):
+            if not _is_private_directory(path, allow_sticky=path == parent):
                 return f"other users can write to {path}, so code in it cannot be trusted"
     except OSError:
         return f"{directory} cannot be created"
     return "" if os.access(directory, os.W_OK) else f"{directory} is not writable"
 
 
-def _is_private(directory: str, *, allow_sticky: bool) -> bool:
+def _is_private_directory(directory: str, *, allow_sticky: bool) -> bool:
     """Return whether only this user and root can replace files in a directory.
 
     With `allow_sticky`, a shared directory with the sticky bit, such as /tmp, also qualifies.

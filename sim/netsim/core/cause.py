@@ -27,7 +27,7 @@ class Cause(BaseModel):
 
     @field_serializer("text")
     def _render_text(self, text: str, info: SerializationInfo) -> str:
-        """Use the renderer that `report` passes as the serialization context, if there is one."""
+        """Fill in the English text during serialization, if the context provides a renderer."""
         return info.context(self.message) if callable(info.context) else text
 
     def __hash__(self) -> int:

@@ -25,8 +25,11 @@ def load_data_table(name: str) -> dict[str, Any]:
     return rows
 
 
-def extract_values(rows: Mapping[str, Mapping[str, Any]]) -> dict[str, Any]:
-    """Return the value of each entry, converting `NAME_s` in seconds to `NAME_ps`."""
+def extract_data_table_values(rows: Mapping[str, Mapping[str, Any]]) -> dict[str, Any]:
+    """Return the `value` of each entry of a data file, by the entry's name.
+
+    An entry named `NAME_s` is converted from seconds to picoseconds and returned as `NAME_ps`.
+    """
     return {
         f"{name[:-1]}ps" if name.endswith("_s") else name: (
             round(row["value"] * PS_PER_S) if name.endswith("_s") else row["value"]

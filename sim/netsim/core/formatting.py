@@ -1,6 +1,6 @@
 """Formatting of numbers, quantities and lists for people to read.
 
-Every function that takes an optional value formats `None` as `MISSING`.
+Every function that takes an optional value formats `None` as `MISSING_VALUE_TEXT`.
 """
 
 from __future__ import annotations
@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Sequence
 
 #: Shown in place of a value that is not known.
-MISSING = "-"
+MISSING_VALUE_TEXT = "-"
 
 _DURATION_UNITS = ((1.0, "s"), (1e-3, "ms"), (1e-6, "µs"), (1e-9, "ns"))
 _BIT_RATE_UNITS = (
@@ -29,45 +29,45 @@ def format_number(value: float | None, digits: int = 3) -> str:
         ('0.123', '12,346')
     """
     if value is None:
-        return MISSING
+        return MISSING_VALUE_TEXT
     if abs(value) >= 10 ** (digits - 1):
         return f"{value:,.0f}"
     return f"{value + 0.0:,.{digits}g}"  # Adding 0.0 turns -0.0 into 0.0.
 
 
-def _format_scaled(value: float | None, units: Sequence[tuple[float, str]]) -> str:
+def _format_in_largest_unit(value: float | None, units: Sequence[tuple[float, str]]) -> str:
     """Format a value in the largest unit that keeps it at or above 1 after rounding."""
     if value is None:
-        return MISSING
+        return MISSING_VALUE_TEXT
     scale, unit = next((row for row in units if abs(value) >= 0.9995 * row[0]), units[-1])
     return f"{format_number(value / scale)} {unit}"
 
 
 def format_duration(seconds: float | None) -> str:
     """Format a duration in seconds, such as `12.3 ms` or `1,090 s`."""
-    return "0 s" if seconds == 0 else _format_scaled(seconds, _DURATION_UNITS)
+    return "0 s" if seconds == 0 else _format_in_largest_unit(seconds, _DURATION_UNITS)
 
 
 def format_bit_rate(bits_per_s: float | None) -> str:
     """Format a rate in bit/s, such as `9.41 Gbit/s`."""
-    return _format_scaled(bits_per_s, _BIT_RATE_UNITS)
+    return _format_in_largest_unit(bits_per_s, _BIT_RATE_UNITS)
 
 
 def format_bytes(size_bytes: float | None) -> str:
     """Format a size in bytes with binary prefixes, such as `1.5 GiB`."""
-    return _format_scaled(size_bytes, _SIZE_UNITS)
+    return _format_in_largest_unit(size_bytes, _SIZE_UNITS)
 
 
 def format_rps(requests_per_s: float | None, digits: int = 3) -> str:
     """Format a request rate, rounded to `digits` significant digits, such as `2,260 req/s`."""
     if requests_per_s is None:
-        return MISSING
+        return MISSING_VALUE_TEXT
     return f"{format_number(float(f'{requests_per_s:.{digits}g}'), digits)} req/s"
 
 
 def format_percent(fraction: float | None, digits: int = 3) -> str:
     """Format a fraction as a percentage: 0.0512 becomes `5.12%`."""
-    return MISSING if fraction is None else f"{format_number(100 * fraction, digits)}%"
+    return MISSING_VALUE_TEXT if fraction is None else f"{format_number(100 * fraction, digits)}%"
 
 
 def format_change(fraction: float | None) -> str:

@@ -16,7 +16,7 @@ Param = TypeAliasType("Param", "bool | int | float | str | None | Message | tupl
 
 
 class Message(BaseModel):
-    """Something to say to the user, identified by a code."""
+    """A user-facing message, stored as a template code and its parameter values."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
@@ -32,7 +32,7 @@ class Message(BaseModel):
 
     @field_serializer("text")
     def _render_text(self, text: str, info: SerializationInfo) -> str:
-        """Use the renderer that `report` passes as the serialization context, if there is one."""
+        """Fill in the English text during serialization, if the context provides a renderer."""
         return info.context(self) if callable(info.context) else text
 
     def __hash__(self) -> int:
@@ -45,7 +45,7 @@ class Message(BaseModel):
 
 
 #: Turns a message into English. Lower packages that write text files receive one from `api`.
-Renderer = Callable[[Message], str]
+MessageRenderer = Callable[[Message], str]
 
 
 def message(code: str, /, **params: Param | Sequence[Param]) -> Message:

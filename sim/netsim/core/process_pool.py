@@ -67,7 +67,10 @@ def _init_worker(initializer: Callable[..., object] | None, args: tuple[Any, ...
 
 
 def _exit_with_parent() -> None:
-    """Exit when the parent does. If it is killed, it cannot shut the pool down itself."""
+    """Terminate this worker process when its parent process exits.
+
+    A parent that is killed has no chance to shut down its workers.
+    """
     parent = multiprocessing.parent_process()
     if parent is not None:
         parent.join()

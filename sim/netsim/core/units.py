@@ -18,7 +18,7 @@ from netsim.core.time_units import PS_PER_S
 MAX_DURATION_PS = 100 * 86_400 * PS_PER_S
 MAX_RATE_BPS = 100 * 10**12
 MAX_SIZE_BYTES = 2**50
-MAX_PER_S = 1e9
+MAX_EVENT_RATE_PER_S = 1e9
 
 DURATION_UNITS: dict[str, int] = {
     "ps": 1,
@@ -71,12 +71,12 @@ _UNIT_SYNONYMS = {
     "/hour": "/h",
 }
 
-_NUMBER = r"[0-9]{1,24}(?:\.[0-9]{1,24})?"
-_MEMORY = re.compile(rf"({_NUMBER})\s*(?:([kmgt])(?:i?b)?|b)", re.IGNORECASE)
-_DURATION_PART = re.compile(rf"({_NUMBER})(ps|ns|us|µs|μs|ms|s|m|h|d)")
-_QUANTITY = re.compile(rf"(-?)({_NUMBER})\s*([^\s0-9.].*)?", re.DOTALL)
-_PER_PERIOD = re.compile(rf"({_NUMBER})\s*/\s*(s|m|h)")
-_PERCENT = re.compile(rf"({_NUMBER})\s*%")
+_NUMBER_PATTERN = r"[0-9]{1,24}(?:\.[0-9]{1,24})?"
+_MEMORY_SIZE_PATTERN = re.compile(rf"({_NUMBER_PATTERN})\s*(?:([kmgt])(?:i?b)?|b)", re.IGNORECASE)
+_DURATION_PART_PATTERN = re.compile(rf"({_NUMBER_PATTERN})(ps|ns|us|µs|μs|ms|s|m|h|d)")
+_QUANTITY_PATTERN = re.compile(rf"(-?)({_NUMBER_PATTERN})\s*([^\s0-9.].*)?", re.DOTALL)
+_EVENT_RATE_PATTERN = re.compile(rf"({_NUMBER_PATTERN})\s*/\s*(s|m|h)")
+_PERCENT_PATTERN = re.compile(rf"({_NUMBER_PATTERN})\s*%")
 
 
 class UnitError(NetsimError, ValueError):
@@ -99,72 +99,82 @@ class UnitError(NetsimError, ValueError):
         self.found = found
 
 
-class _Notation(NamedTuple):
+class _UnitNotation(NamedTuple):
     """How one kind of quantity is written.
 
     Attributes:
-        expected: The description for error messages.
-        units: The size of each unit, by its symbol.
-        usual_unit: The unit to suggest for a number that has none.
+        expected_description: The description for error messages.
+        multiplier_by_unit: The size of each unit, by its symbol.
+        suggested_unit: The unit to suggest for a number that has none.
     """
 
-    expected: str
-    units: dict[str, int]
-    usual_unit: str
+    expected_description: str
+    multiplier_by_unit: dict[str, int]
+    suggested_unit: str
 
     def require_string(self, value: object) -> str:
         """Return the value without surrounding whitespace, if it is a string."""
         if isinstance(value, str):
             return value.strip()
-        if parse_number(value, expected=self.expected) < 0:
-            raise UnitError("NEGATIVE", self.expected)
-        help = f"write {value}{self.usual_unit} if that is what you mean"
-        raise UnitError("UNIT", self.expected, help)
+        if parse_number(value, expected=self.expected_description) < 0:
+            raise UnitError("NEGATIVE", self.expected_description)
+        help = f"write {value}{self.suggested_unit} if that is what you mean"
+        raise UnitError("UNIT", self.expected_description, help)
 
     def parse_to_base_unit(self, text: str) -> int:
         """Convert a number with one unit to an integer number of the smallest unit."""
-        match = _QUANTITY.fullmatch(text)
-        if match is None or match[1] or match[3] not in self.units:
-            raise self.diagnose(text)
-        return self.round_exact(Fraction(match[2]) * self.units[match[3]])
+        match = _QUANTITY_PATTERN.fullmatch(text)
+        if match is None or match[1] or match[3] not in self.multiplier_by_unit:
+            raise self.build_parse_error(text)
+        return self.round_rejecting_underflow(
+            Fraction(match[2]) * self.multiplier_by_unit[match[3]]
+        )
 
-    def round_exact(self, amount: Fraction) -> int:
-        """Round an amount of the smallest unit, but refuse to round it down to zero."""
+    def round_rejecting_underflow(self, amount: Fraction) -> int:
+        """Round an amount in the smallest unit to an integer, rejecting one that would become 0."""
         if amount > 0 and round(amount) == 0:
-            raise UnitError("OUT_OF_RANGE", f"at least 1{next(iter(self.units))}")
+            raise UnitError("OUT_OF_RANGE", f"at least 1{next(iter(self.multiplier_by_unit))}")
         return round(amount)
 
-    def diagnose(self, text: str) -> UnitError:
+    def build_parse_error(self, text: str) -> UnitError:
         """Return the error for an invalid string, with the likely intended spelling as help."""
         if text.lower().lstrip("+-.") in ("nan", "inf", "infinity"):
-            return UnitError("NOT_A_NUMBER", self.expected)
-        match = _QUANTITY.fullmatch(text)
+            return UnitError("NOT_A_NUMBER", self.expected_description)
+        match = _QUANTITY_PATTERN.fullmatch(text)
         if match is None or match[1]:
-            return UnitError("UNIT" if match is None else "NEGATIVE", self.expected)
+            return UnitError("UNIT" if match is None else "NEGATIVE", self.expected_description)
         _, number, unit = match.groups()
         if unit is None:
-            help = f"write {number}{self.usual_unit} if that is what you mean"
+            help = f"write {number}{self.suggested_unit} if that is what you mean"
         elif intended := self._find_intended_unit(unit.lower()):
             help = f"write {number}{intended}"
         else:
-            help = f"valid units: {', '.join(filter(str.isascii, self.units))}"
-        return UnitError("UNIT", self.expected, help)
+            help = f"valid units: {', '.join(filter(str.isascii, self.multiplier_by_unit))}"
+        return UnitError("UNIT", self.expected_description, help)
 
     def _find_intended_unit(self, unit: str) -> str | None:
         """Map a lower-case misspelling such as `gbps`, `k` or `minutes` to a valid unit."""
-        valid = {known.lower(): known for known in reversed(self.units)}
+        valid = {known.lower(): known for known in reversed(self.multiplier_by_unit)}
         synonyms = _UNIT_SYNONYMS.get(unit), _UNIT_SYNONYMS.get(unit.rstrip("s"))
         stem = unit.removesuffix("/s").removesuffix("bps")
         candidates = (unit, *synonyms, f"{unit}ib", f"{stem}bit", stem if "bit" in stem else None)
         return next((valid[name] for name in candidates if name in valid), None)
 
 
-_DURATION = _Notation("a duration with a unit, such as 250us, 5s or 2m", DURATION_UNITS, "s")
-_BIT_RATE = _Notation("a bit rate with a unit, such as 800Mbit or 10Gbit", BIT_RATE_UNITS, "Mbit")
-_SIZE = _Notation("a size with a unit, such as 1500B or 64KiB", SIZE_UNITS, "B")
-_MEMORY_SIZE = _Notation("an amount of memory with a unit, such as 512M or 8GiB", SIZE_UNITS, "M")
-_EVENT_RATE = _Notation("a rate such as 1000/s or 30/m", {"/s": 1, "/m": 60, "/h": 3_600}, "/s")
-_PRICE = _Notation("a price per hour, such as 0.34/h", {"/h": 1}, "/h")
+_DURATION_NOTATION = _UnitNotation(
+    "a duration with a unit, such as 250us, 5s or 2m", DURATION_UNITS, "s"
+)
+_BIT_RATE_NOTATION = _UnitNotation(
+    "a bit rate with a unit, such as 800Mbit or 10Gbit", BIT_RATE_UNITS, "Mbit"
+)
+_SIZE_NOTATION = _UnitNotation("a size with a unit, such as 1500B or 64KiB", SIZE_UNITS, "B")
+_MEMORY_SIZE_NOTATION = _UnitNotation(
+    "an amount of memory with a unit, such as 512M or 8GiB", SIZE_UNITS, "M"
+)
+_EVENT_RATE_NOTATION = _UnitNotation(
+    "a rate such as 1000/s or 30/m", {"/s": 1, "/m": 60, "/h": 3_600}, "/s"
+)
+_PRICE_NOTATION = _UnitNotation("a price per hour, such as 0.34/h", {"/h": 1}, "/h")
 
 
 def parse_duration(value: object, *, positive: bool = False) -> int:
@@ -172,12 +182,12 @@ def parse_duration(value: object, *, positive: bool = False) -> int:
 
     The maximum is 100 days. If `positive` is true, zero is rejected.
     """
-    text = _DURATION.require_string(value)
-    parts = _DURATION_PART.findall(text)
+    text = _DURATION_NOTATION.require_string(value)
+    parts = _DURATION_PART_PATTERN.findall(text)
     if not parts or "".join(number + unit for number, unit in parts) != text:
-        raise _DURATION.diagnose(text)
+        raise _DURATION_NOTATION.build_parse_error(text)
     amounts = (Fraction(number) * DURATION_UNITS[unit] for number, unit in parts)
-    duration_ps = _DURATION.round_exact(sum(amounts, Fraction(0)))
+    duration_ps = _DURATION_NOTATION.round_rejecting_underflow(sum(amounts, Fraction(0)))
     if duration_ps > MAX_DURATION_PS:
         raise UnitError("OUT_OF_RANGE", "a duration of at most 100d")
     if positive and duration_ps == 0:
@@ -187,7 +197,9 @@ def parse_duration(value: object, *, positive: bool = False) -> int:
 
 def parse_bit_rate(value: object) -> int:
     """Convert a positive bandwidth such as `10Gbit` to bit/s. Prefixes are decimal."""
-    rate_bps = _BIT_RATE.parse_to_base_unit(_BIT_RATE.require_string(value).removesuffix("/s"))
+    rate_bps = _BIT_RATE_NOTATION.parse_to_base_unit(
+        _BIT_RATE_NOTATION.require_string(value).removesuffix("/s")
+    )
     if not 0 < rate_bps <= MAX_RATE_BPS:
         raise UnitError("OUT_OF_RANGE", "a bit rate from 1bit to 100Tbit")
     return rate_bps
@@ -198,7 +210,7 @@ def parse_size(value: object, *, positive: bool = False) -> int:
 
     If `positive` is true, zero is rejected.
     """
-    size_bytes = _SIZE.parse_to_base_unit(_SIZE.require_string(value))
+    size_bytes = _SIZE_NOTATION.parse_to_base_unit(_SIZE_NOTATION.require_string(value))
     return _check_size_range(size_bytes, positive=positive)
 
 
@@ -208,10 +220,10 @@ def parse_memory(value: object, *, positive: bool = True) -> int:
     All prefixes are powers of 1024: `512M`, `512MB`, `512m` and `512MiB` are equal. If `positive`
     is true, zero is rejected.
     """
-    text = _MEMORY_SIZE.require_string(value)
-    match = _MEMORY.fullmatch(text)
+    text = _MEMORY_SIZE_NOTATION.require_string(value)
+    match = _MEMORY_SIZE_PATTERN.fullmatch(text)
     if match is None:
-        raise _MEMORY_SIZE.diagnose(text)
+        raise _MEMORY_SIZE_NOTATION.build_parse_error(text)
     power = " kmgt".index((match[2] or " ").lower())
     return _check_size_range(round(Fraction(match[1]) * 1024**power), positive=positive)
 
@@ -224,22 +236,22 @@ def _check_size_range(size_bytes: int, *, positive: bool) -> int:
 
 def parse_per_second(value: object) -> float:
     """Convert a rate such as `1000/s`, `30/m` or `5/h` to events per second."""
-    text = _EVENT_RATE.require_string(value)
-    match = _PER_PERIOD.fullmatch(text)
+    text = _EVENT_RATE_NOTATION.require_string(value)
+    match = _EVENT_RATE_PATTERN.fullmatch(text)
     if match is None:
-        raise _EVENT_RATE.diagnose(text)
+        raise _EVENT_RATE_NOTATION.build_parse_error(text)
     rate_per_s = float(Fraction(match[1]) / SECONDS_PER_PERIOD[match[2]])
-    if rate_per_s > MAX_PER_S:
-        raise UnitError("OUT_OF_RANGE", f"a rate of at most {MAX_PER_S:.0f}/s")
+    if rate_per_s > MAX_EVENT_RATE_PER_S:
+        raise UnitError("OUT_OF_RANGE", f"a rate of at most {MAX_EVENT_RATE_PER_S:.0f}/s")
     return rate_per_s
 
 
 def parse_price(value: object) -> float:
     """Convert an hourly price such as `0.34/h` to a number. The currency is not specified."""
-    text = _PRICE.require_string(value)
-    match = _PER_PERIOD.fullmatch(text)
+    text = _PRICE_NOTATION.require_string(value)
+    match = _EVENT_RATE_PATTERN.fullmatch(text)
     if match is None or match[2] != "h":
-        raise _PRICE.diagnose(text)
+        raise _PRICE_NOTATION.build_parse_error(text)
     return float(match[1])
 
 
@@ -249,7 +261,7 @@ def parse_fraction(
     """Convert `0.001` or `0.1%` to a number from 0 to 1. Errors describe it as `expected`."""
     if not isinstance(value, str):
         fraction = parse_number(value, expected=expected)
-    elif match := _PERCENT.fullmatch(value):
+    elif match := _PERCENT_PATTERN.fullmatch(value):
         fraction = float(match[1]) / 100
     else:
         raise UnitError("UNIT", expected)

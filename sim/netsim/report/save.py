@@ -16,7 +16,7 @@ from netsim.results.io import (
     TIMESERIES_FILE,
     format_csv,
     format_resources_csv,
-    write_texts,
+    write_text_files,
 )
 from netsim.results.metrics.timeseries import SeriesRow
 from netsim.results.result import ResultData
@@ -59,7 +59,7 @@ def save_result(result: ResultData, directory: str | os.PathLike[str]) -> list[s
         **({JUNIT_FILE: render_junit(result)} if result.thresholds else {}),
         REPORT_FILE: render_run(result),
     }
-    paths = write_texts(directory, texts)
+    paths = write_text_files(directory, texts)
     if not result.thresholds:  # A CI server must not pick up the verdicts of an earlier run.
         Path(directory, JUNIT_FILE).unlink(missing_ok=True)
     return paths

@@ -123,7 +123,7 @@ def _list_hardware_assumptions(scenario: Scenario) -> Iterator[Message]:
 
 
 def _list_host_profiles(model: Model) -> Iterator[Message]:
-    """Yield the source of the stage costs, once for each profile that the scenario refers to."""
+    """Yield a note for each host profile in use, saying where its per-packet costs come from."""
     groups_by_reference: dict[str, list[str]] = {}
     for name, group in model.scenario.nodes.items():
         groups_by_reference.setdefault(group.profile, []).append(name)

@@ -17,7 +17,7 @@ from netsim.results.metrics.queues import compute_queue_metrics
 from netsim.results.metrics.request_path import trace_request_paths
 from netsim.results.metrics.resource_columns import ResourceColumns
 from netsim.results.metrics.run_metrics import RunMetrics, compute_run_metrics
-from netsim.results.metrics.samples import collect_samples, explain_nulls
+from netsim.results.metrics.samples import collect_samples, explain_missing_values
 from netsim.results.metrics.services import compute_service_metrics
 from netsim.results.metrics.timeseries import compute_timeseries
 from netsim.results.metrics.warmup_warnings import find_warmup_warnings
@@ -72,7 +72,7 @@ def build_result(
         thresholds=evaluate_thresholds(scenario, metrics, baseline_samples),
         findings=list(scenario.findings),
         workloads=metrics.workloads,
-        bottleneck=_locate_bottleneck(metrics),
+        bottleneck=_add_source_position_to_bottleneck(metrics),
         nodes=metrics.nodes,
         resources=dict(islice(metrics.resources.items(), MAX_RESOURCES_IN_JSON)),
         failure_domains=compute_failure_domains(model, metrics.resources, records),
@@ -91,11 +91,11 @@ def build_result(
             wall_s=wall_s,
             simulated_s=sum(record.simulated_ps for record in records) / PS_PER_S,
             events=sum(record.events for record in records),
-            warnings=_deduplicate(warnings),
+            warnings=_deduplicate_warnings(warnings),
             confidence_level=CONFIDENCE_LEVEL,
             interval_method="t_interval" if len(records) > 1 else "batch_means",
         ),
-        null_reasons=explain_nulls(metrics),
+        null_reasons=explain_missing_values(metrics),
         paths=trace_request_paths(model),
         inputs=scenario.to_input_data() or {},
         samples=samples,
@@ -104,8 +104,11 @@ def build_result(
     return result.with_tables(all_resources, compute_timeseries(records), scenario.source)
 
 
-def _deduplicate(warnings: Iterable[Message]) -> list[Message]:
-    """Keep the first of the warnings that differ only in numbers, as those of different runs do."""
+def _deduplicate_warnings(warnings: Iterable[Message]) -> list[Message]:
+    """Remove repeated warnings, keeping the first of each.
+
+    Warnings that differ only in their numbers count as repeats, because each run reports its own.
+    """
     first_by_subject: dict[tuple[object, ...], Message] = {}
     for warning in warnings:
         names = (value for value in warning.params.values() if type(value) not in (int, float))
@@ -113,7 +116,7 @@ def _deduplicate(warnings: Iterable[Message]) -> list[Message]:
     return list(first_by_subject.values())
 
 
-def _locate_bottleneck(metrics: RunMetrics) -> Bottleneck:
+def _add_source_position_to_bottleneck(metrics: RunMetrics) -> Bottleneck:
     """Add the line and column of the scenario key that sets the size of the bottleneck."""
     scenario, name = metrics.model.scenario, metrics.bottleneck.resource
     if name is None:

@@ -25,7 +25,7 @@ MAX_LISTED_DIFFERENCES = 3
 #: The operations that stop tasks with a grace period.
 GRACEFUL_STOP_OPERATIONS = {"drain", "scale", "update", "rollback"}
 #: Parts of the names of images that use the Docker API.
-DOCKER_API_CLIENTS = (
+DOCKER_API_CLIENT_IMAGE_KEYWORDS = (
     "traefik",
     "portainer",
     "cadvisor",
@@ -37,18 +37,18 @@ DOCKER_API_CLIENTS = (
     "dozzle",
 )
 #: With this many VIPs on one overlay network, programming them one at a time is noticeably slow.
-MANY_VIPS_PER_NETWORK = 30
+MIN_VIPS_FOR_SLOW_PROGRAMMING = 30
 
 
 def _has_docker_api_client(model: Model) -> bool:
     return any(
         client in f"{name} {service.image.name}".lower()
         for name, service in model.scenario.services.items()
-        for client in DOCKER_API_CLIENTS
+        for client in DOCKER_API_CLIENT_IMAGE_KEYWORDS
     )
 
 
-def _has_stops_behind_routing_mesh(model: Model) -> bool:
+def _has_task_stops_behind_routing_mesh(model: Model) -> bool:
     services, operations = model.scenario.services.values(), model.scenario.operations
     has_mesh_port = any(port.mode == "ingress" for service in services for port in service.ports)
     return has_mesh_port and any(op.verb in GRACEFUL_STOP_OPERATIONS for op in operations)
@@ -72,7 +72,7 @@ def _has_network_with_many_vips(model: Model) -> bool:
         if service.endpoint_mode == "vip"
         for network in service.networks
     )
-    return max(vip_counts.values(), default=0) >= MANY_VIPS_PER_NETWORK
+    return max(vip_counts.values(), default=0) >= MIN_VIPS_FOR_SLOW_PROGRAMMING
 
 
 def _has_multi_node_overlay(model: Model) -> bool:
@@ -92,11 +92,11 @@ def _is_near_open_file_limit(model: Model) -> bool:
 
 
 #: For each value of `matters` in `data/engines.yaml`: whether a scenario has that feature.
-RELEVANCE_CHECKS: dict[str, Callable[[Model], bool]] = {
+USAGE_CHECK_BY_DOCKER_FEATURE: dict[str, Callable[[Model], bool]] = {
     "unreachable nodes": lambda model: any(
         fault.kind.isolates_nodes for fault in model.scenario.faults
     ),
-    "stops behind the mesh": _has_stops_behind_routing_mesh,
+    "stops behind the mesh": _has_task_stops_behind_routing_mesh,
     "health checks with a start period": _has_health_check_start_period,
     # Any deployment, update or node failure starts tasks.
     "starts": lambda model: bool(model.scenario.services),
@@ -115,14 +115,17 @@ RELEVANCE_CHECKS: dict[str, Callable[[Model], bool]] = {
 }
 
 
-def describe_docker(model: Model) -> DockerSetup:
-    """Return the release of each node group, and the differences that are relevant to the model."""
+def describe_docker_setup(model: Model) -> DockerSetup:
+    """Return each node group's Docker Engine release and the release differences that matter.
+
+    A difference matters if the scenario uses the feature that it affects.
+    """
     return DockerSetup(
         releases={group: model.scenario.release(group) for group in model.scenario.nodes},
         relevant_differences=[
             name
             for name, behavior in load_engine_behaviors().items()
-            if RELEVANCE_CHECKS[behavior.relevant_to](model)
+            if USAGE_CHECK_BY_DOCKER_FEATURE[behavior.relevant_to](model)
         ],
     )
 
@@ -130,7 +133,7 @@ def describe_docker(model: Model) -> DockerSetup:
 def list_release_assumptions(scenario: Scenario) -> Iterator[Message]:
     """Yield which Docker Engine releases are simulated, and which of them were never measured."""
     releases = {group: scenario.release(group) for group in scenario.nodes}
-    yield message("modeling.docker_release", releases=_describe_by_group(releases))
+    yield message("modeling.docker_release", releases=_describe_value_by_node_group(releases))
     measured = load_benchmarked_engine_versions()
     if unmeasured := sorted(set(releases.values()) - {*measured, *measured.values()}):
         yield message(
@@ -160,20 +163,20 @@ def list_release_differences(before: DockerSetup, after: DockerSetup) -> list[Me
             for side in (before, after)
         )
         is_relevant = name in before.relevant_differences + after.relevant_differences
-        if is_relevant and _describe_by_group(old) != _describe_by_group(new):
+        if is_relevant and _describe_value_by_node_group(old) != _describe_value_by_node_group(new):
             differences.append(
                 message(
                     "docker_release.difference",
                     subject=behavior.subject,
-                    new=_describe_by_group(new),
-                    old=_describe_by_group(old),
-                    old_releases=_describe_by_group(before.releases),
+                    new=_describe_value_by_node_group(new),
+                    old=_describe_value_by_node_group(old),
+                    old_releases=_describe_value_by_node_group(before.releases),
                 )
             )
     return differences[:MAX_LISTED_DIFFERENCES] or [message("docker_release.no_difference")]
 
 
-def list_later_fixes(docker: DockerSetup) -> Iterator[Message]:
+def list_bugs_fixed_in_later_releases(docker: DockerSetup) -> Iterator[Message]:
     """Yield the relevant defects of the simulated releases that a later release fixes."""
     for name, behavior in load_engine_behaviors().items():
         affected = [
@@ -196,7 +199,7 @@ def list_later_fixes(docker: DockerSetup) -> Iterator[Message]:
             )
 
 
-def _describe_by_group(value_by_group: Mapping[str, str]) -> Message:
+def _describe_value_by_node_group(value_by_group: Mapping[str, str]) -> Message:
     """Describe a value that is usually the same on all node groups, naming groups if it is not."""
     groups_by_value: dict[str, list[str]] = {}
     for group, value in value_by_group.items():

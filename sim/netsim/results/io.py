@@ -21,8 +21,8 @@ from netsim.core.errors import ResultError
 from netsim.results.metrics.resource_columns import (
     ESTIMATE_COLUMNS,
     RESOURCE_COLUMNS,
-    ColumnLists,
     ResourceColumns,
+    ValuesByColumn,
 )
 from netsim.results.metrics.timeseries import SeriesRow
 from netsim.results.result import SCHEMA_VERSION, ResultData
@@ -37,9 +37,9 @@ CSV_SIGNIFICANT_DIGITS = 9
 MAX_LISTED_PROBLEMS = 8
 
 #: A spreadsheet evaluates a cell that starts with one of these characters (CSV injection).
-_FORMULA_PREFIXES = tuple("=+-@\t\r")
+_SPREADSHEET_FORMULA_PREFIXES = tuple("=+-@\t\r")
 #: A signed quantity, such as -5ms or +3%, is harmless although it starts like a formula.
-_SIGNED_QUANTITY = re.compile(r"[+-]?[0-9.]+ ?[A-Za-z%/]*")
+_SIGNED_QUANTITY_PATTERN = re.compile(r"[+-]?[0-9.]+ ?[A-Za-z%/]*")
 
 
 def write_atomic(path: str | os.PathLike[str], text: str) -> None:
@@ -51,7 +51,9 @@ def write_atomic(path: str | os.PathLike[str], text: str) -> None:
     replace_files({os.fspath(path): text.encode()})
 
 
-def write_texts(directory: str | os.PathLike[str], text_by_name: Mapping[str, str]) -> list[str]:
+def write_text_files(
+    directory: str | os.PathLike[str], text_by_name: Mapping[str, str]
+) -> list[str]:
     """Write related UTF-8 files into a directory, which is created if needed.
 
     Returns:
@@ -97,8 +99,8 @@ def _join_csv(rows: Iterable[Sequence[Any]]) -> str:
 
 
 def _format_cell(value: Any, digits: int = CSV_SIGNIFICANT_DIGITS) -> Any:
-    if isinstance(value, str) and value.startswith(_FORMULA_PREFIXES):
-        return value if _SIGNED_QUANTITY.fullmatch(value) else f"'{value}"
+    if isinstance(value, str) and value.startswith(_SPREADSHEET_FORMULA_PREFIXES):
+        return value if _SIGNED_QUANTITY_PATTERN.fullmatch(value) else f"'{value}"
     return f"{value:.{digits}g}" if isinstance(value, float) else value
 
 
@@ -127,7 +129,7 @@ def load_result(path: str | os.PathLike[str]) -> ResultData:
     except ValidationError as error:
         raise ResultError(
             f"{file} is damaged. Run the scenario again to create a new result.\n"
-            f"{_list_problems(error)}"
+            f"{_list_validation_problems(error)}"
         ) from None
     resource_parsers = (
         dict.fromkeys(RESOURCE_COLUMNS, sanitize_strings)
@@ -139,15 +141,15 @@ def load_result(path: str | os.PathLike[str]) -> ResultData:
         | dict.fromkeys(("p50_s", "p99_s"), _parse_optional_number)
         | {"workload": sanitize_strings}
     )
-    resources = _read_columns(file.parent / RESOURCES_FILE, resource_parsers)
-    series = _read_columns(file.parent / TIMESERIES_FILE, series_parsers)
+    resources = _read_csv_columns(file.parent / RESOURCES_FILE, resource_parsers)
+    series = _read_csv_columns(file.parent / TIMESERIES_FILE, series_parsers)
     return result.with_tables(
         ResourceColumns(partial(dict, resources)) if resources["resource"] else None,
         list(map(SeriesRow, *series.values())),
     )
 
 
-def _list_problems(error: ValidationError) -> str:
+def _list_validation_problems(error: ValidationError) -> str:
     lines = [
         f"  {'.'.join(map(str, problem['loc']))}: {problem['msg']}" for problem in error.errors()
     ]
@@ -160,7 +162,7 @@ def _read_json(file: Path) -> Any:
     try:
         return json.loads(
             file.read_text(encoding="utf-8"),
-            object_hook=_ensure_message_text,
+            object_hook=_fill_missing_message_text,
             parse_float=_parse_number,
             parse_constant=_parse_number,
         )
@@ -170,13 +172,16 @@ def _read_json(file: Path) -> Any:
         raise ResultError(f"{file} is not valid JSON: {error}") from None
 
 
-def _ensure_message_text(node: dict[str, Any]) -> dict[str, Any]:
-    """Give a message without text its code as text, so that a file never selects a template."""
+def _fill_missing_message_text(node: dict[str, Any]) -> dict[str, Any]:
+    """Set the text of a loaded message to its code if the file gives no text.
+
+    This prevents an untrusted result file from choosing a template to be rendered.
+    """
     is_message = "code" in node and node.keys() <= {"code", "params", "text"}
     return node | {"text": node.get("text") or node["code"] or "-"} if is_message else node
 
 
-def _read_columns(file: Path, parsers: Mapping[str, Callable[[str], Any]]) -> ColumnLists:
+def _read_csv_columns(file: Path, parsers: Mapping[str, Callable[[str], Any]]) -> ValuesByColumn:
     """Read the columns named in `parsers` from a CSV file. A missing file has empty columns."""
     try:
         text = file.read_text(encoding="utf-8") if file.exists() else ""

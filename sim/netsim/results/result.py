@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Final, Literal, Self
 from pydantic import Field, PrivateAttr
 
 from netsim.core.messages import Message
-from netsim.core.stats.intervals import COLUMN_SUFFIXES
+from netsim.core.stats.intervals import COLUMN_SUFFIX_BY_ESTIMATE_FIELD
 from netsim.network.limits.base import Limit
 from netsim.results.metrics.resource_columns import ResourceColumns, to_columns
 from netsim.results.metrics.timeseries import SeriesRow
@@ -95,7 +95,10 @@ class ResultData(ResultModel):
     def with_tables(
         self, resources: ResourceColumns | None, series: list[SeriesRow], source: str | None = None
     ) -> Self:
-        """Return a copy with new `all_resources`, `series` and `source`, which JSON lacks."""
+        """Return a copy with the data that `result.json` does not store.
+
+        This is the full resource table, the time series and the path of the scenario file.
+        """
         copy = self.model_copy()
         copy._all_resources, copy._series, copy._source = resources, series, source
         return copy
@@ -145,7 +148,10 @@ class ResultData(ResultModel):
 
     @property
     def workloads(self) -> pd.DataFrame:
-        """A row for each workload. An estimate has the columns `NAME`, `NAME_low`, `NAME_high`."""
+        """A DataFrame of metrics with a row for each workload.
+
+        A metric with a confidence interval has the columns `NAME`, `NAME_low` and `NAME_high`.
+        """
         chart_data = {"attribution", "latency_histogram", "errors_over_time"}
         rows = {
             name: workload.model_dump(
@@ -164,7 +170,7 @@ class ResultData(ResultModel):
 
     @property
     def nodes(self) -> pd.DataFrame:
-        """A row for each node."""
+        """A DataFrame with a row for each node, including its CPU and NIC utilization."""
         rows = {
             name: flatten_metrics(node.model_dump()) for name, node in self.node_metrics.items()
         }
@@ -195,8 +201,10 @@ def flatten_metrics(metrics: Mapping[str, Any], prefix: str = "") -> dict[str, A
         name = f"{prefix}_{key}" if prefix else key
         if not isinstance(value, Mapping):
             row[name] = value
-        elif set(value) == set(COLUMN_SUFFIXES):
-            row |= {name + suffix: value[end] for end, suffix in COLUMN_SUFFIXES.items()}
+        elif set(value) == set(COLUMN_SUFFIX_BY_ESTIMATE_FIELD):
+            row |= {
+                name + suffix: value[end] for end, suffix in COLUMN_SUFFIX_BY_ESTIMATE_FIELD.items()
+            }
         else:
             row |= flatten_metrics(value, name)
     return row

@@ -8,8 +8,8 @@ from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
 from netsim.results.assumptions import describe_fabric, list_assumptions
-from netsim.results.docker_releases import describe_docker
-from netsim.results.metrics.cost_range import describe_cost_ranges
+from netsim.results.docker_releases import describe_docker_setup
+from netsim.results.metrics.cost_range import describe_latency_uncertainty
 from netsim.results.schema.setup import (
     NetworkSetup,
     NodeGroupSetup,
@@ -69,13 +69,16 @@ def describe_setup(model: Model, engine: str, workloads: Mapping[str, WorkloadMe
             for name, load in scenario.load.items()
         ],
         fabric=describe_fabric(model),
-        docker=describe_docker(model),
+        docker=describe_docker_setup(model),
         assumptions=list(list_assumptions(model, engine)),
-        validity=[*_list_validations(scenario, engine), *describe_cost_ranges(model, workloads)],
+        validity=[
+            *_list_model_validation_notes(scenario, engine),
+            *describe_latency_uncertainty(model, workloads),
+        ],
     )
 
 
-def _list_validations(scenario: Scenario, engine: str) -> Iterator[Message]:
+def _list_model_validation_notes(scenario: Scenario, engine: str) -> Iterator[Message]:
     """Yield how each model that the scenario uses was validated."""
     if scenario.load:
         yield from (

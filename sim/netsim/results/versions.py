@@ -7,13 +7,13 @@ from functools import cache
 from importlib import metadata
 
 #: The libraries whose version can affect the numbers.
-_LIBRARIES = ("simpy", "numpy", "llvmlite", "scipy")
+_RESULT_AFFECTING_LIBRARIES = ("simpy", "numpy", "llvmlite", "scipy")
 
 
 def get_versions() -> dict[str, str]:
     """Return the versions of netsim, Python and the numerical libraries, by name."""
     versions = {"netsim": _read_version("swarm-netsim"), "python": platform.python_version()}
-    return versions | {name: _read_version(name) for name in _LIBRARIES}
+    return versions | {name: _read_version(name) for name in _RESULT_AFFECTING_LIBRARIES}
 
 
 @cache

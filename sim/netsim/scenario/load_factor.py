@@ -7,7 +7,7 @@ import math
 from collections.abc import Collection, Iterator
 from dataclasses import replace
 
-from netsim.core.units import MAX_PER_S, MAX_SIZE_BYTES
+from netsim.core.units import MAX_EVENT_RATE_PER_S, MAX_SIZE_BYTES
 from netsim.scenario.problems import Problem, ScenarioError
 from netsim.scenario.schema.load import MAX_FLOWS_PER_WORKLOAD, MAX_USERS_PER_WORKLOAD, WorkloadSpec
 from netsim.scenario.schema.root import Scenario
@@ -58,7 +58,7 @@ def _iter_exceeded_maximums(scenario: Scenario, factor: float) -> Iterator[Probl
     for name, workload in scenario.load.items():
         peak_per_s = max(rate for _, rate in workload.rate.points) if workload.rate else 0.0
         for key, maximum, amount, unit in (
-            ("rate", MAX_PER_S, peak_per_s, "/s"),
+            ("rate", MAX_EVENT_RATE_PER_S, peak_per_s, "/s"),
             ("users", MAX_USERS_PER_WORKLOAD, workload.users or 0, " users"),
             ("bulk", MAX_SIZE_BYTES, workload.bulk or 0, "B"),
             ("flows", MAX_FLOWS_PER_WORKLOAD, workload.flows, " flows"),

@@ -8,20 +8,24 @@ import numpy as np
 import pytest
 
 from netsim.analysis.advice.bisection import (
-    CHECKPOINT_CONFIDENCE,
-    MAX_CHECKPOINTS,
+    CONFIDENCE_LEVEL_PER_CHECK,
+    MAX_CHECKS_PER_POINT,
     SearchSample,
     SearchSpace,
-    find_boundary,
+    find_pass_fail_boundary,
 )
 from netsim.core.stats.intervals import t_quantile
 
-LOADS = SearchSpace(low=1e-3, high=1e6, larger_is_worse=True, is_integer=False, tolerance=0.02)
-NODE_COUNTS = SearchSpace(low=1, high=1000, larger_is_worse=False, is_integer=True, tolerance=0.0)
+LOADS = SearchSpace(
+    low=1e-3, high=1e6, larger_is_worse=True, is_integer=False, relative_tolerance=0.02
+)
+NODE_COUNTS = SearchSpace(
+    low=1, high=1000, larger_is_worse=False, is_integer=True, relative_tolerance=0.0
+)
 # The half-width of a confidence interval in standard deviations, by the runs at each checkpoint.
 HALF_WIDTHS = {
-    runs: t_quantile((1 + CHECKPOINT_CONFIDENCE) / 2, runs - 1) / math.sqrt(runs)
-    for runs in (5 * 2**k for k in range(MAX_CHECKPOINTS))
+    runs: t_quantile((1 + CONFIDENCE_LEVEL_PER_CHECK) / 2, runs - 1) / math.sqrt(runs)
+    for runs in (5 * 2**k for k in range(MAX_CHECKS_PER_POINT))
 }
 
 
@@ -55,13 +59,13 @@ def make_noisy_evaluator(boundary: float, noise: float, correlation: float, seed
 
 @pytest.mark.parametrize("boundary", [0.013, 0.9, 1.0, 1.37, 77.7, 12_345.6])
 def test_exact_boundary_is_bracketed_within_the_tolerance(boundary: float) -> None:
-    result = find_boundary(make_exact_evaluator(boundary), LOADS, start=1.0)
+    result = find_pass_fail_boundary(make_exact_evaluator(boundary), LOADS, start=1.0)
 
-    assert result.ending == "found"
-    assert result.passing <= boundary <= result.failing
-    assert result.failing / result.passing <= 1.02 * (1 + 1e-9)
-    assert result.value == pytest.approx(boundary, rel=1e-6)
-    assert not result.contradictions
+    assert result.end_reason == "found"
+    assert result.passing_bound <= boundary <= result.failing_bound
+    assert result.failing_bound / result.passing_bound <= 1.02 * (1 + 1e-9)
+    assert result.boundary_estimate == pytest.approx(boundary, rel=1e-6)
+    assert not result.non_monotonic_pairs
 
 
 @pytest.mark.parametrize("boundary", [1, 2, 3, 7, 8, 9, 31, 500, 999])
@@ -69,26 +73,28 @@ def test_exact_boundary_is_bracketed_within_the_tolerance(boundary: float) -> No
 def test_integer_search_finds_the_smallest_passing_count(boundary: int, start: int) -> None:
     evaluate = make_exact_evaluator(boundary, larger_is_worse=False)
 
-    result = find_boundary(evaluate, NODE_COUNTS, start)
+    result = find_pass_fail_boundary(evaluate, NODE_COUNTS, start)
 
-    assert (result.passing, result.failing) == (boundary, boundary - 1 or None)
-    assert result.ending == ("found" if boundary > 1 else "all_pass")
+    assert (result.passing_bound, result.failing_bound) == (boundary, boundary - 1 or None)
+    assert result.end_reason == ("found" if boundary > 1 else "all_pass")
 
 
 @pytest.mark.parametrize(("boundary", "ending"), [(1e9, "all_pass"), (1e-9, "all_fail")])
 def test_boundary_outside_the_space_is_reported(boundary: float, ending: str) -> None:
-    assert find_boundary(make_exact_evaluator(boundary), LOADS, 1.0).ending == ending
+    assert find_pass_fail_boundary(make_exact_evaluator(boundary), LOADS, 1.0).end_reason == ending
 
 
 def test_monotonicity_check_finds_failures_below_the_boundary() -> None:
     def evaluate(x: float) -> SearchSample:
         return SearchSample("fail", 1.0) if x > 10 or 4 < x < 6 else SearchSample("pass", -1.0)
 
-    contradictions = find_boundary(evaluate, LOADS, 7.0).contradictions
+    contradictions = find_pass_fail_boundary(evaluate, LOADS, 7.0).non_monotonic_pairs
 
     assert contradictions
     assert all(passing > failing for passing, failing in contradictions)
-    assert not find_boundary(evaluate, LOADS, 7.0, check_monotonic=False).contradictions
+    assert not find_pass_fail_boundary(
+        evaluate, LOADS, 7.0, check_monotonic=False
+    ).non_monotonic_pairs
 
 
 @pytest.mark.parametrize("correlation", [0.0, 0.8])
@@ -99,9 +105,9 @@ def test_bracket_has_95_percent_coverage(noise: float, correlation: float) -> No
     for seed in range(searches):
         boundary = 100 * math.exp(np.random.default_rng([seed, 1]).uniform(-1, 1))
         evaluate = make_noisy_evaluator(boundary, noise, correlation, seed)
-        result = find_boundary(evaluate, LOADS, 100.0, check_monotonic=False)
-        covered += result.passing <= boundary <= result.failing
-        narrow += result.ending == "found"
+        result = find_pass_fail_boundary(evaluate, LOADS, 100.0, check_monotonic=False)
+        covered += result.passing_bound <= boundary <= result.failing_bound
+        narrow += result.end_reason == "found"
 
     assert covered / searches >= 0.93
     # 40 runs reach the tolerance of 2% with 2% noise, but not with 20%.
@@ -111,7 +117,7 @@ def test_bracket_has_95_percent_coverage(noise: float, correlation: float) -> No
 def test_each_point_is_evaluated_once() -> None:
     points: list[float] = []
 
-    find_boundary(lambda x: points.append(x) or make_exact_evaluator(3.3)(x), LOADS, 1.0)
+    find_pass_fail_boundary(lambda x: points.append(x) or make_exact_evaluator(3.3)(x), LOADS, 1.0)
 
     assert len(points) == len(set(points)) <= 16
 
@@ -119,12 +125,12 @@ def test_each_point_is_evaluated_once() -> None:
 def test_search_ends_when_stop_returns_true() -> None:
     points: list[float] = []
 
-    result = find_boundary(
+    result = find_pass_fail_boundary(
         lambda x: points.append(x) or make_exact_evaluator(3.3)(x),
         LOADS,
         1.0,
         stop=lambda: len(points) >= 5,
     )
 
-    assert result.ending == "stopped"
+    assert result.end_reason == "stopped"
     assert len(points) == 5

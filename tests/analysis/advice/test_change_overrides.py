@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from netsim.analysis.advice.remedies import REMEDIES
+from netsim.analysis.advice.remedies import REMEDY_PROPOSERS_BY_CAUSE
 from netsim.analysis.advice.steady_state import to_steady_state
 from netsim.analysis.advice.trial import Trial
 from netsim.analysis.loading import load
@@ -48,16 +48,18 @@ def test_overrides_of_capacity_changes_match_the_simulated_values(name: str) -> 
     )
     model = build_model(short)
     trial = Trial(short, model, [get_simulator("fast")(short, model, 1, 0)])
-    changes = [change for candidate in trial.candidates for change in candidate.changes]
+    changes = [
+        change for candidate in trial.bottleneck_candidates for change in candidate.proposed_changes
+    ]
 
     assert changes
-    assert all(render(candidate.description) for candidate in trial.candidates)
+    assert all(render(candidate.description) for candidate in trial.bottleneck_candidates)
     for change in changes:
         title, expected = render(change.title), change.apply_to(scenario).model_dump()
-        assert load(file, change.overrides).model_dump() == expected, title
+        assert load(file, change.cli_overrides).model_dump() == expected, title
 
 
-@pytest.mark.parametrize("code", REMEDIES)
+@pytest.mark.parametrize("code", REMEDY_PROPOSERS_BY_CAUSE)
 def test_overrides_of_fault_remedies_match_the_simulated_values(code: str) -> None:
     checked = 0
     for file in (*sorted(SCENARIOS.glob("*.yaml")), Path(__file__).parent / "traefik.yaml"):
@@ -65,11 +67,11 @@ def test_overrides_of_fault_remedies_match_the_simulated_values(code: str) -> No
         distinct_changes = {
             repr(change): change
             for where in (*scenario.services, *scenario.networks, "managers")
-            for change in REMEDIES[code](scenario, where)
+            for change in REMEDY_PROPOSERS_BY_CAUSE[code](scenario, where)
         }
         for change in distinct_changes.values():
             try:
-                overridden = load(file, change.overrides)
+                overridden = load(file, change.cli_overrides)
             except ScenarioError:  # The trial of such a change is rejected too.
                 continue
             title, expected = render(change.title), change.apply_to(scenario).model_dump()

@@ -5,7 +5,11 @@ from __future__ import annotations
 import pytest
 
 from netsim.analysis.loading import loads
-from netsim.analysis.plan.variants import find_fatal_loss, list_failure_sets, remove_nodes
+from netsim.analysis.plan.variants import (
+    explain_unrecoverable_node_loss,
+    list_failed_node_combinations,
+    remove_nodes,
+)
 from netsim.network.build import build_model
 from netsim.network.model.problems import ModelError
 
@@ -23,13 +27,13 @@ containers: {probe: {node: w-5, networks: [bridge]}}
 
 
 def test_equivalent_nodes_have_one_representative() -> None:
-    names = sorted(name for (name,) in list_failure_sets(SCENARIO, 1))
+    names = sorted(name for (name,) in list_failed_node_combinations(SCENARIO, 1))
 
     assert names == ["m-3", "w-2", "w-3", "w-4", "w-5"]
 
 
 def test_pairs_include_two_nodes_of_the_same_class() -> None:
-    pairs = list_failure_sets(SCENARIO, 2)
+    pairs = list_failed_node_combinations(SCENARIO, 2)
 
     assert {("m-3", "m-2"), ("w-3", "w-1")} <= set(pairs)
     assert len(pairs) == 12
@@ -61,6 +65,6 @@ def test_service_pinned_to_a_removed_node_cannot_be_placed() -> None:
     ],
 )
 def test_unrecoverable_losses_are_detected(nodes_down: list[str], code: str | None) -> None:
-    reason = find_fatal_loss(SCENARIO, nodes_down)
+    reason = explain_unrecoverable_node_loss(SCENARIO, nodes_down)
 
     assert (reason and reason.code) == code

@@ -10,7 +10,11 @@ import pytest
 
 import netsim
 from netsim.analysis.sweep.result import ParameterEffect, SensitivityRanking
-from netsim.analysis.sweep.sensitivity import Sensitivity, estimate_effects, sample_unit_cube
+from netsim.analysis.sweep.sensitivity import (
+    Sensitivity,
+    estimate_parameter_effects,
+    sample_unit_cube,
+)
 from netsim.core.arrays import Floats
 from netsim.core.errors import EngineError
 
@@ -38,7 +42,7 @@ def analyze_function(
     function: Callable[[Floats], Floats], method: str, samples: int, seed: int = 3
 ) -> tuple[ParameterEffect, ...]:
     positions = sample_unit_cube(PATHS, Sensitivity(method, samples=samples), seed)
-    return estimate_effects(PATHS, method, positions, function(positions), seed)
+    return estimate_parameter_effects(PATHS, method, positions, function(positions), seed)
 
 
 def ishigami(positions: Floats) -> Floats:

@@ -11,7 +11,7 @@ import yaml
 
 from netsim.analysis.loading import load
 from netsim.analysis.sweep.json_schema import build_sweep_schema
-from netsim.analysis.sweep.spec import SWEEP_KEYS, read_sweep_file
+from netsim.analysis.sweep.spec import SWEEP_FILE_KEYS, read_sweep_file
 from netsim.scenario.problems import ScenarioError
 from tests.helpers import REPO_ROOT
 
@@ -28,7 +28,7 @@ def test_schema_is_valid_and_has_every_key() -> None:
     schema = build_sweep_schema()
 
     jsonschema.Draft7Validator.check_schema(schema)
-    assert tuple(schema["properties"]["sweep"]["properties"]) == SWEEP_KEYS
+    assert tuple(schema["properties"]["sweep"]["properties"]) == SWEEP_FILE_KEYS
 
 
 @pytest.mark.parametrize(

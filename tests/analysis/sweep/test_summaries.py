@@ -10,8 +10,8 @@ from netsim.analysis.sweep.summaries import (
     build_heatmaps,
     build_load_curves,
     build_pareto_front,
-    build_responses,
     get_metric_unit,
+    summarize_metrics_by_parameter,
 )
 from tests.analysis.sample_results import SWEEP_THRESHOLD, make_sweep
 
@@ -47,7 +47,7 @@ def test_only_passing_points_can_be_the_cheapest() -> None:
 def test_sweep_without_simulated_points_has_no_chart_data() -> None:
     sweep = make_sweep().model_copy(update={"points": make_sweep().points[-1:]})
 
-    assert build_responses(sweep) == []
+    assert summarize_metrics_by_parameter(sweep) == []
     assert build_load_curves(sweep) == []
     assert build_heatmaps(sweep) == []
     assert build_pareto_front(sweep) is None
@@ -64,7 +64,9 @@ def test_knee_maximizes_throughput_over_latency() -> None:
 
 
 def test_response_aggregates_the_points_that_share_a_value() -> None:
-    responses = {(item.path, item.metric): item for item in build_responses(make_sweep())}
+    responses = {
+        (item.path, item.metric): item for item in summarize_metrics_by_parameter(make_sweep())
+    }
 
     response = responses["nodes.node.count", "bottleneck.utilization"]
 

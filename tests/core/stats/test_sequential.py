@@ -8,8 +8,8 @@ import pytest
 from netsim.core.stats.intervals import estimate_mean
 from netsim.core.stats.sequential import (
     INITIAL_REPLICATIONS,
-    find_least_precise,
-    plan_next_total,
+    find_least_precise_metric,
+    plan_next_replication_count,
     relative_half_width,
 )
 
@@ -26,18 +26,20 @@ def test_relative_half_width_matches_hand_calculation() -> None:
 
 def test_least_precise_metric_is_selected() -> None:
     samples = {"a": [1.0, 1.0, 1.0], "b": [9.0, 10.0, 11.0], "c": [0.0, 0.0, 0.0]}
-    result = find_least_precise(samples)
+    result = find_least_precise_metric(samples)
     assert result is not None
     assert result[0] == "b"
-    assert find_least_precise({"c": [0.0, 0.0]}) is None
-    assert find_least_precise({}) is None
+    assert find_least_precise_metric({"c": [0.0, 0.0]}) is None
+    assert find_least_precise_metric({}) is None
 
 
 def test_next_total_grows_with_squared_half_width() -> None:
-    assert plan_next_total(5, 0.10, 0.05) == 20  # Halving the width takes four times as many.
-    assert plan_next_total(5, 0.50, 0.05) == 20  # The total grows at most fourfold.
-    assert plan_next_total(20, 0.051, 0.05) == 22  # It grows by at least two.
-    assert plan_next_total(20, 0.06, 0.05) == 29
+    assert (
+        plan_next_replication_count(5, 0.10, 0.05) == 20
+    )  # Halving the width takes four times as many.
+    assert plan_next_replication_count(5, 0.50, 0.05) == 20  # The total grows at most fourfold.
+    assert plan_next_replication_count(20, 0.051, 0.05) == 22  # It grows by at least two.
+    assert plan_next_replication_count(20, 0.06, 0.05) == 29
 
 
 @pytest.mark.slow
@@ -52,7 +54,7 @@ def test_sequentially_stopped_interval_has_95_percent_coverage(law: str) -> None
             numbers = random.exponential(1.0, (4000, 50)).mean(axis=1)  # CV 14%, skewness 0.28.
         total = INITIAL_REPLICATIONS
         while (half := relative_half_width(numbers[:total].tolist())) is not None and half > 0.05:
-            total = plan_next_total(total, half, 0.05)
+            total = plan_next_replication_count(total, half, 0.05)
         result = estimate_mean(numbers[:total])
         assert result.low is not None
         assert result.high is not None

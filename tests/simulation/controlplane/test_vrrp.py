@@ -15,7 +15,7 @@ import numpy as np
 import pytest
 from scipy.stats import binom
 
-from netsim.core.data_files import extract_values, load_data_table
+from netsim.core.data_files import extract_data_table_values, load_data_table
 from netsim.core.time_units import PS_PER_S
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RunRecord
 from netsim.scenario.schema.ingress import DEFAULT_VRRP_PRIORITY, TrackScript, VrrpSpec
@@ -89,7 +89,7 @@ def test_skew_and_master_down_intervals_follow_rfcs() -> None:
 
 
 def test_schema_defaults_match_keepalived_table() -> None:
-    table, spec = extract_values(load_data_table("keepalived.yaml")), VrrpSpec()
+    table, spec = extract_data_table_values(load_data_table("keepalived.yaml")), VrrpSpec()
     script = TrackScript(script="dockerd")
     assert table["priority"] == DEFAULT_VRRP_PRIORITY == spec.priority("unlisted-node")
     assert table["advert_int_ps"] == spec.advert_int

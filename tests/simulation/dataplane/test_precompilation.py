@@ -151,7 +151,11 @@ def test_cache_key_covers_only_imported_modules() -> None:
 
     needed = {loop.__name__}
     while (
-        new_imports := {name for module in needed for name in code_cache._scan_source(module)[1]}
+        new_imports := {
+            name
+            for module in needed
+            for name in code_cache._hash_source_and_list_imports(module)[1]
+        }
         - needed
     ):
         needed |= new_imports

@@ -8,12 +8,12 @@ from functools import cached_property
 from typing import Literal, NamedTuple
 
 from netsim.analysis.advice.assumption_ranges import (
-    RpsByAssumption,
+    MaxRpsRangeByAssumption,
+    estimate_capacity_range,
     list_assumed_inputs,
-    vary_assumptions,
 )
 from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate
-from netsim.analysis.advice.capacity import CapacitySearch, LoadTester, find_capacity
+from netsim.analysis.advice.capacity import CapacitySearchResult, LoadTester, find_capacity
 from netsim.analysis.advice.change import ScenarioChange
 from netsim.analysis.advice.fault_impact import (
     FaultExperiment,
@@ -22,17 +22,21 @@ from netsim.analysis.advice.fault_impact import (
 )
 from netsim.analysis.advice.node_failure import simulate_node_failure
 from netsim.analysis.advice.objectives import (
-    is_threshold_of,
+    is_threshold_of_workload,
     remove_workloads,
     select_load_objectives,
 )
 from netsim.analysis.advice.recommendations import CapacityExperiment, SimulatedChange
-from netsim.analysis.advice.root_cause import RootCause, find_bottleneck, relieve_candidates
+from netsim.analysis.advice.root_cause import (
+    RootCause,
+    find_bottleneck,
+    find_bottleneck_by_lifting_limits,
+)
 from netsim.analysis.advice.steady_state import (
     compute_load_rps,
     get_peak_rates,
-    list_counted_workloads,
     list_request_workloads,
+    list_workloads_in_total_load,
     measure_rps,
     to_steady_state,
 )
@@ -59,30 +63,37 @@ from netsim.results.schema.summary import (
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.coupling.control_events import ControlPlaneCache
 
-Level = Literal["none", "quick", "full"]
-LEVELS: tuple[Level, ...] = ("none", "quick", "full")
+AdviceLevel = Literal["none", "quick", "full"]
+ADVICE_LEVELS: tuple[AdviceLevel, ...] = ("none", "quick", "full")
 
 
-class _Effort(NamedTuple):
-    """The limits of one level of advice. The budget is a multiple of the original runs' events."""
+class _AdviceLimits(NamedTuple):
+    """The limits on the extra simulations for one advice level, such as `quick`.
 
-    event_budget: float
-    max_candidates: int
-    max_changes: int
-    max_remedies: int
+    `event_budget_factor` is a multiple of the number of events in the original runs.
+    """
+
+    event_budget_factor: float
+    max_bottlenecks_tested: int
+    max_recommended_changes: int
+    max_remedies_tried: int
 
 
-_EFFORTS = {"none": _Effort(0, 0, 0, 0), "quick": _Effort(3, 3, 1, 2), "full": _Effort(30, 8, 4, 4)}
+_LIMITS_BY_ADVICE_LEVEL = {
+    "none": _AdviceLimits(0, 0, 0, 0),
+    "quick": _AdviceLimits(3, 3, 1, 2),
+    "full": _AdviceLimits(30, 8, 4, 4),
+}
 # For the budget, smaller simulations count as this many events, which take a few seconds.
-MIN_BUDGET_EVENTS = 3e6
+MIN_EVENTS_FOR_TRIAL_BUDGET = 3e6
 # The load is near capacity above 70% of the maximum. Below that, queues stay short and there is
 # headroom for a peak hour.
-MIN_COMFORTABLE_FACTOR = 1 / 0.7
+MIN_CAPACITY_TO_LOAD_RATIO = 1 / 0.7
 # The load curve gets a point near each of these fractions of the maximum load.
-CURVE_FRACTIONS = (0.5, 0.8)
-LOW_LOAD_CURVE_FRACTIONS = (0.25, 0.5)
+LOAD_CURVE_CAPACITY_FRACTIONS = (0.5, 0.8)
+LOW_LOAD_CURVE_CAPACITY_FRACTIONS = (0.25, 0.5)
 # Users without think time are limited by a resource that is at least this busy.
-CLOSED_LOOP_SATURATION = 0.9
+CLOSED_LOOP_SATURATED_UTILIZATION = 0.9
 
 
 class CompletedRun(NamedTuple):
@@ -96,7 +107,7 @@ class CompletedRun(NamedTuple):
 
 def summarize(
     run: CompletedRun,
-    level: Level,
+    level: AdviceLevel,
     stop: Callable[[], bool],
     on_trial: Callable[[int], None] | None = None,
 ) -> Summary:
@@ -116,7 +127,9 @@ def summarize(
     engine = run.engine.removesuffix("-swarm")
     with TrialRunner(engine, run.records[0].seed, [1], 1, stop, on_trial) as runner:
         events = sum(record.events for record in run.records)
-        runner.event_budget = _EFFORTS[level].event_budget * max(MIN_BUDGET_EVENTS, events)
+        runner.event_budget = _LIMITS_BY_ADVICE_LEVEL[level].event_budget_factor * max(
+            MIN_EVENTS_FOR_TRIAL_BUDGET, events
+        )
         return _SummaryBuilder(run, level, runner).build()
 
 
@@ -124,63 +137,76 @@ def summarize(
 class _SteadyStateFindings:
     """The findings about a scenario's load while all nodes are up.
 
-    Most attributes become the `Summary` fields of the same name.
+    Most attributes become the corresponding `Summary` fields.
 
     Attributes:
         scenario: The scenario, without the workloads that fail at any load.
-        search: The capacity search, if there was one.
-        changes: The changes that helped, each with the load in req/s that its search refers to.
+        capacity_search: The capacity search, if there was one.
+        helpful_changes: The changes that helped, each with the load in req/s that its search refers to.
         assumption_effects: The effect of the most influential assumed inputs.
     """
 
     scenario: Scenario
-    workload: str | None
+    main_workload: str | None
     load_status: LoadStatus = "unknown"
     overload_reason: Message | None = None
     load_rps: float | None = None
     failing_workloads: tuple[str, ...] = ()
     capacity: Capacity | None = None
-    range_per_s: CapacityRange | None = None
+    capacity_range_rps: CapacityRange | None = None
     notes: tuple[Message, ...] = ()
     causes: tuple[Cause, ...] = ()
-    search: CapacitySearch | None = None
-    changes: list[tuple[SimulatedChange, float]] = field(default_factory=list)
-    assumption_effects: RpsByAssumption = field(default_factory=dict)
+    capacity_search: CapacitySearchResult | None = None
+    helpful_changes: list[tuple[SimulatedChange, float]] = field(default_factory=list)
+    assumption_effects: MaxRpsRangeByAssumption = field(default_factory=dict)
 
 
 class _SummaryBuilder:
-    """Runs the analyses in order of importance, since they share one budget of events."""
+    """Builds the summary of a result by simulating variants of the scenario.
 
-    def __init__(self, run: CompletedRun, level: Level, runner: TrialRunner) -> None:
-        self.run, self.level, self.runner, self.effort = run, level, runner, _EFFORTS[level]
+    All analyses share one budget of simulated events, so the most important ones run first.
+    """
+
+    def __init__(self, run: CompletedRun, level: AdviceLevel, runner: TrialRunner) -> None:
+        self.run, self.level, self.runner, self.effort = (
+            run,
+            level,
+            runner,
+            _LIMITS_BY_ADVICE_LEVEL[level],
+        )
 
     def build(self) -> Summary:
         run, runner = self.run, self.runner
         findings = self._analyze_steady_state(run.scenario)
-        has_budget = self.level != "none" and not runner.is_over_budget
+        has_budget = self.level != "none" and not runner.is_over_event_budget
         has_events = bool(run.records[0].failovers)
         events = find_harmful_events(run.scenario, run.records) if has_budget else {}
-        experiment = FaultExperiment(run.scenario, run.records, findings.workload, self._simulate)
+        experiment = FaultExperiment(
+            run.scenario, run.records, findings.main_workload, self._simulate_variant
+        )
         remedies = [
-            experiment.find_remedy(cause, index, self.effort.max_remedies)
+            experiment.find_remedy(cause, index, self.effort.max_remedies_tried)
             for cause, index in events.items()
         ]
         node_failure = None
-        if has_budget and not has_events and findings.search is not None:
+        if has_budget and not has_events and findings.capacity_search is not None:
             engine, cache = f"{runner.engine}-swarm", ControlPlaneCache()
             node_failure = simulate_node_failure(
                 run.model,
                 run.records[0],
                 lambda variant: runner.simulate(variant, engine, 0, cache),
             )
-        changes = [self._recommend(*each, findings.workload) for each in findings.changes]
-        curve = tuple(self._build_curve(findings))
+        changes = [
+            self._build_recommendation(*each, findings.main_workload)
+            for each in findings.helpful_changes
+        ]
+        curve = tuple(self._build_load_curve(findings))
         return Summary(
             load_status=findings.load_status,
             overload_reason=findings.overload_reason,
-            workload=findings.workload,
+            workload=findings.main_workload,
             load_rps=findings.load_rps,
-            load_workloads=tuple(list_counted_workloads(findings.scenario)),
+            load_workloads=tuple(list_workloads_in_total_load(findings.scenario)),
             is_load_assumed=any(each.path[0] == "load" for each in run.scenario.assumptions),
             failing_workloads=findings.failing_workloads,
             capacity=findings.capacity,
@@ -189,7 +215,7 @@ class _SummaryBuilder:
             recommendations=(*filter(None, remedies), *changes),
             curve=curve,
             node_failure=node_failure,
-            range_per_s=findings.range_per_s,
+            range_per_s=findings.capacity_range_rps,
             assumptions=tuple(list_assumed_inputs(run.scenario, findings.assumption_effects)),
             hostnames={
                 name: node.hostname
@@ -199,12 +225,12 @@ class _SummaryBuilder:
             trials=runner.runs,
         )
 
-    def _simulate(self, scenario: Scenario, run_index: int) -> RunRecord | None:
+    def _simulate_variant(self, scenario: Scenario, run_index: int) -> RunRecord | None:
         """Simulate one run of a variant exactly as `netsim run` would."""
         return self.runner.simulate(scenario, self.run.engine, run_index)
 
-    def _is_steady(self, scenario: Scenario) -> bool:
-        """Return whether the original runs show this scenario without faults or operations."""
+    def _is_original_without_task_changes(self, scenario: Scenario) -> bool:
+        """Return whether this is the original scenario and no fault or operation changes tasks."""
         return scenario is self.run.scenario and not scenario.has_task_changes
 
     def _analyze_steady_state(self, scenario: Scenario) -> _SteadyStateFindings:
@@ -215,22 +241,27 @@ class _SummaryBuilder:
         findings = _SteadyStateFindings(scenario, workload)
         findings.load_rps = compute_load_rps(scenario, records)
         if scenario is run.scenario and _has_only_users_without_think_time(scenario):
-            saturated = Trial(scenario, run.model, records[:1]).find_saturated(
-                CLOSED_LOOP_SATURATION
+            saturated = Trial(scenario, run.model, records[:1]).find_saturated_resource(
+                CLOSED_LOOP_SATURATED_UTILIZATION
             )
             resource = saturated.description if saturated else None
             note = message("summary.no_think_time", workload=workload, resource=resource)
             return replace(findings, load_status="ok", notes=(note,))
         objectives, steady = select_load_objectives(scenario), to_steady_state(scenario)
         current = None
-        if self._is_steady(scenario):
+        if self._is_original_without_task_changes(scenario):
             current = Trial(
-                objectives.apply_to(steady), run.model, records[:1], has_ramp=_has_ramp(scenario)
+                objectives.apply_to(steady),
+                run.model,
+                records[:1],
+                has_load_ramp=_has_load_ramp(scenario),
             )
         if self.level != "none":
-            findings.search = find_capacity(self.runner, objectives, steady, len(records), current)
-        if findings.search is not None:
-            return self._analyze_capacity(findings, findings.search)
+            findings.capacity_search = find_capacity(
+                self.runner, objectives, steady, len(records), current
+            )
+        if findings.capacity_search is not None:
+            return self._analyze_capacity(findings, findings.capacity_search)
         if current is not None and self.level == "none":
             outcome = evaluate_trial(current, objectives)
             if outcome.status != "fail":
@@ -239,63 +270,70 @@ class _SummaryBuilder:
         return findings
 
     def _analyze_capacity(
-        self, findings: _SteadyStateFindings, search: CapacitySearch
+        self, findings: _SteadyStateFindings, search: CapacitySearchResult
     ) -> _SteadyStateFindings:
         """Find the bottleneck, the helpful changes and the effect of the assumed inputs."""
         scenario, records = findings.scenario, self.run.records
         objectives, steady = select_load_objectives(scenario), to_steady_state(scenario)
         user_objectives = select_load_objectives(scenario, user_facing=True)
-        user_tester = LoadTester(self.runner, user_objectives, search.length)
-        bottleneck = find_bottleneck(user_tester, steady, search, self.effort.max_candidates)
+        user_tester = LoadTester(self.runner, user_objectives, search.duration_policy)
+        bottleneck = find_bottleneck(
+            user_tester, steady, search, self.effort.max_bottlenecks_tested
+        )
 
         # Users can suffer from something other than the resource that determines the maximum load.
-        current = user_tester.rejudge(search.outcomes[1.0])
+        current = user_tester.reevaluate_thresholds(search.outcome_by_load_factor[1.0])
         current_cause = bottleneck if current.status == "fail" else None
         if current.status == "fail" and not (bottleneck and bottleneck.affects_users):
-            current_cause = relieve_candidates(
-                user_tester, steady, 1.0, current, self.effort.max_candidates
+            current_cause = find_bottleneck_by_lifting_limits(
+                user_tester, steady, 1.0, current, self.effort.max_bottlenecks_tested
             )
 
         load_rps = compute_load_rps(scenario, records)
         if scenario.assumptions:  # The ranges of assumed inputs refer to the measured rate.
             load_rps = sum(
-                measure_rps(records[0], name) for name in list_counted_workloads(scenario)
+                measure_rps(records[0], name) for name in list_workloads_in_total_load(scenario)
             )
-        findings.load_status = _classify_load(search, bottleneck)
+        findings.load_status = _classify_load_status(search, bottleneck)
         findings.capacity = self._describe_capacity(scenario, search, bottleneck, load_rps)
-        findings.causes = (current_cause.candidate.to_cause(),) if current_cause else ()
-        findings.notes = tuple(_list_capacity_conditions(scenario))
-        if search.outcomes[1.0].status == "fail":
-            findings.overload_reason = explain_failure(search.outcomes[1.0])
-        elif search.calculated_limit and search.sustained_factor < 1:
+        findings.causes = (current_cause.bottleneck.to_cause(),) if current_cause else ()
+        findings.notes = tuple(_list_capacity_caveats(scenario))
+        if search.outcome_by_load_factor[1.0].status == "fail":
+            findings.overload_reason = explain_failure(search.outcome_by_load_factor[1.0])
+        elif search.calculated_bottleneck and search.sustained_load_factor < 1:
             findings.overload_reason = message("overload.after_minutes")
         if findings.load_status != "ok" or self.level == "full":
             experiment = CapacityExperiment(steady, search, objectives, user_tester, len(records))
-            if current_cause and current_cause.candidate.is_load_generator:
+            if current_cause and current_cause.bottleneck.is_on_load_generator:
                 # More client connections are no fix while the bottleneck is in the swarm.
-                is_swarm_limited = bottleneck and not bottleneck.candidate.is_load_generator
+                is_swarm_limited = bottleneck and not bottleneck.bottleneck.is_on_load_generator
                 current_cause = None if is_swarm_limited else current_cause
             changes = _propose_changes(search, current_cause, bottleneck)
-            max_count = self.effort.max_changes + (current_cause is not None)
-            helpful = experiment.find_helpful(changes, max_count)
-            findings.changes = [(change, load_rps) for change in helpful]
-        if not search.factor.value:
-            if search.factor.value == 0 and not self.runner.is_over_budget:
-                outcome = search.outcomes[min(search.outcomes)]
+            max_count = self.effort.max_recommended_changes + (current_cause is not None)
+            helpful = experiment.find_helpful_changes(changes, max_count)
+            findings.helpful_changes = [(change, load_rps) for change in helpful]
+        if not search.max_load_factor.value:
+            if search.max_load_factor.value == 0 and not self.runner.is_over_event_budget:
+                outcome = search.outcome_by_load_factor[min(search.outcome_by_load_factor)]
                 failing = list_failing_workloads(outcome, user_objectives)
-                return self._analyze_other_workloads(findings, failing)
+                return self._analyze_without_failing_workloads(findings, failing)
             return findings
-        self._fill_curve(scenario, search, CURVE_FRACTIONS, min(search.outcomes))
-        tester = LoadTester(self.runner, objectives, search.length)
-        findings.range_per_s, findings.assumption_effects = vary_assumptions(
-            tester, steady, search.factor.value, load_rps
+        self._fill_load_curve_gaps(
+            scenario, search, LOAD_CURVE_CAPACITY_FRACTIONS, min(search.outcome_by_load_factor)
+        )
+        tester = LoadTester(self.runner, objectives, search.duration_policy)
+        findings.capacity_range_rps, findings.assumption_effects = estimate_capacity_range(
+            tester, steady, search.max_load_factor.value, load_rps
         )
         return findings
 
-    def _analyze_other_workloads(
+    def _analyze_without_failing_workloads(
         self, findings: _SteadyStateFindings, failing: Sequence[str]
     ) -> _SteadyStateFindings:
-        """Repeat the analysis without the workloads that fail at any load and hide the others."""
+        """Repeat the capacity analysis without the workloads that fail at any load.
+
+        Such workloads make every trial fail, which hides the maximum load of the other workloads.
+        """
         scenario = remove_workloads(findings.scenario, failing)
         if not failing or _choose_main_workload(scenario, self.run.records[0]) is None:
             return findings
@@ -306,95 +344,126 @@ class _SummaryBuilder:
             overload_reason=findings.overload_reason,
             failing_workloads=(*failing, *others.failing_workloads),
             causes=findings.causes + others.causes,
-            changes=findings.changes + others.changes,
+            helpful_changes=findings.helpful_changes + others.helpful_changes,
         )
 
-    def _get_baseline(self, scenario: Scenario, search: CapacitySearch) -> Trial | None:
-        """Return the best measurement of the current load: the original runs, if they apply."""
-        if self._is_steady(scenario) and not _has_ramp(scenario):
-            return self._all_runs
-        return search.outcomes[1.0].trial
+    def _get_current_load_trial(
+        self, scenario: Scenario, search: CapacitySearchResult
+    ) -> Trial | None:
+        """Return the most precise measurement of the scenario at its current load.
+
+        The original runs are used if their load was constant and nothing disturbed the tasks.
+        Otherwise the capacity search's trial at the current load is used.
+        """
+        if self._is_original_without_task_changes(scenario) and not _has_load_ramp(scenario):
+            return self._original_runs_as_trial
+        return search.outcome_by_load_factor[1.0].trial
 
     @cached_property
-    def _all_runs(self) -> Trial:
+    def _original_runs_as_trial(self) -> Trial:
         return Trial(self.run.scenario, self.run.model, self.run.records)
 
     def _describe_capacity(
         self,
         scenario: Scenario,
-        search: CapacitySearch,
+        search: CapacitySearchResult,
         bottleneck: RootCause | None,
         load_rps: float,
     ) -> Capacity:
         cause = utilization = limit = None
         if bottleneck is not None:
-            baseline = self._get_baseline(scenario, search)
-            now = bottleneck.candidate.find_match(baseline.candidates if baseline else ())
-            cause = (now or bottleneck.candidate).to_cause()
-            utilization = now.utilization if now and not now.is_error_source else None
-        if search.lowest_failing_factor is not None and search.calculated_limit is None:
-            limit = explain_failure(search.outcomes[search.lowest_failing_factor])
+            baseline = self._get_current_load_trial(scenario, search)
+            now = bottleneck.bottleneck.find_same_resource(
+                baseline.bottleneck_candidates if baseline else ()
+            )
+            cause = (now or bottleneck.bottleneck).to_cause()
+            utilization = now.utilization if now and not now.is_detected_by_errors else None
+        if search.lowest_failing_load_factor is not None and search.calculated_bottleneck is None:
+            limit = explain_failure(
+                search.outcome_by_load_factor[search.lowest_failing_load_factor]
+            )
         return Capacity(
-            factor=search.factor,
+            factor=search.max_load_factor,
             rps=search.convert_to_rps(load_rps),
             cause=cause,
             utilization=utilization,
             limit=limit,
         )
 
-    def _recommend(
+    def _build_recommendation(
         self, simulated: SimulatedChange, load_rps: float, workload: str | None
     ) -> Recommendation:
-        """Describe a change. Latency and errors are given only if all runs can be repeated."""
+        """Build the recommendation for a change that raised the maximum load.
+
+        Latency and error rate before and after the change are included only if it is cheap to
+        repeat all original runs with the change.
+        """
         run, change = self.run, simulated.change
         variant = change.apply_to(run.scenario)
         before = after = Performance()
-        if self._is_steady(run.scenario) and is_cheap_to_repeat(run.records):
-            records = [self._simulate(variant, index) for index in range(len(run.records))]
+        if self._is_original_without_task_changes(run.scenario) and is_cheap_to_repeat(run.records):
+            records = [self._simulate_variant(variant, index) for index in range(len(run.records))]
             if all(records):
                 before = measure_performance(run.scenario, run.records, workload)
                 after = measure_performance(variant, list(filter(None, records)), workload)
         before, after = (
-            each.model_copy(update={"factor": found.factor, "rps": found.convert_to_rps(load_rps)})
-            for each, found in ((before, simulated.before), (after, simulated.after))
+            each.model_copy(
+                update={"factor": found.max_load_factor, "rps": found.convert_to_rps(load_rps)}
+            )
+            for each, found in (
+                (before, simulated.capacity_before),
+                (after, simulated.capacity_after),
+            )
         )
         return Recommendation(
             goal="capacity",
             title=change.title,
             notes=change.notes,
-            set=dict(change.overrides),
+            set=dict(change.cli_overrides),
             before=before,
             after=after,
             price_per_h=variant.price_per_h,
         )
 
-    def _fill_curve(
+    def _fill_load_curve_gaps(
         self,
         scenario: Scenario,
-        search: CapacitySearch,
+        search: CapacitySearchResult,
         fractions: Sequence[float],
         min_factor: float,
     ) -> None:
-        """Add short trials above `min_factor` where the search left gaps in the load curve."""
+        """Simulate more loads to fill the gaps in the curve of latency against load.
+
+        The new loads are `fractions` of the maximum load. Loads up to `min_factor` times the
+        current load are skipped.
+        """
         # Queues are short at these loads, so fewer requests are enough.
-        length = replace(search.length, requests=search.length.requests / 3)
+        length = replace(
+            search.duration_policy, requests_per_trial=search.duration_policy.requests_per_trial / 3
+        )
         tester = LoadTester(self.runner, select_load_objectives(scenario), length)
         for fraction in fractions:
-            factor = (search.factor.value or 0.0) * fraction
-            is_gap = not any(0.8 < tried / factor < 1.25 for tried in search.outcomes)
+            factor = (search.max_load_factor.value or 0.0) * fraction
+            is_gap = not any(0.8 < tried / factor < 1.25 for tried in search.outcome_by_load_factor)
             # A calculated limit can lie far beyond any load that can be simulated in time.
-            if is_gap and min_factor < factor <= length.max_factor:
-                search.outcomes[factor] = tester.evaluate(to_steady_state(scenario), factor)
+            if is_gap and min_factor < factor <= length.max_load_factor:
+                search.outcome_by_load_factor[factor] = tester.evaluate(
+                    to_steady_state(scenario), factor
+                )
 
-    def _build_curve(self, findings: _SteadyStateFindings) -> Iterator[CurvePoint]:
-        scenario, search, workload = findings.scenario, findings.search, findings.workload
+    def _build_load_curve(self, findings: _SteadyStateFindings) -> Iterator[CurvePoint]:
+        scenario, search, workload = (
+            findings.scenario,
+            findings.capacity_search,
+            findings.main_workload,
+        )
         if search is None or workload is None:
             return
-        if search.factor.value and not self.runner.is_over_budget:
+        if search.max_load_factor.value and not self.runner.is_over_event_budget:
             # Points below the current load only serve the chart, so they get what budget is left.
-            self._fill_curve(scenario, search, LOW_LOAD_CURVE_FRACTIONS, 0.0)
-        for factor, outcome in sorted(search.outcomes.items()):
-            trial = self._get_baseline(scenario, search) if factor == 1 else outcome.trial
+            self._fill_load_curve_gaps(scenario, search, LOW_LOAD_CURVE_CAPACITY_FRACTIONS, 0.0)
+        for factor, outcome in sorted(search.outcome_by_load_factor.items()):
+            trial = self._get_current_load_trial(scenario, search) if factor == 1 else outcome.trial
             if trial is not None:
                 metrics = trial.metrics.workloads[workload]
                 yield CurvePoint(
@@ -411,7 +480,12 @@ class _SummaryBuilder:
 def _choose_main_workload(scenario: Scenario, record: RunRecord) -> str | None:
     """Return the first workload that has a threshold, or else the one with the most requests."""
     rates = {name: measure_rps(record, name) for name in list_request_workloads(scenario)}
-    named = [name for text in scenario.thresholds for name in rates if is_threshold_of(text, name)]
+    named = [
+        name
+        for text in scenario.thresholds
+        for name in rates
+        if is_threshold_of_workload(text, name)
+    ]
     if named:
         return named[0]
     return max(rates, key=rates.__getitem__) if any(rates.values()) else None
@@ -423,39 +497,39 @@ def _has_only_users_without_think_time(scenario: Scenario) -> bool:
     return all(load.users is not None and not load.think_time.mean for load in loads)
 
 
-def _has_ramp(scenario: Scenario) -> bool:
+def _has_load_ramp(scenario: Scenario) -> bool:
     return any(load.rate and len(load.rate.points) > 1 for load in scenario.load.values())
 
 
-def _classify_load(search: CapacitySearch, bottleneck: RootCause | None) -> LoadStatus:
-    factor = search.factor.value
+def _classify_load_status(search: CapacitySearchResult, bottleneck: RootCause | None) -> LoadStatus:
+    factor = search.max_load_factor.value
     if factor is None:
-        return "failing" if search.outcomes[1.0].status == "fail" else "ok"
+        return "failing" if search.outcome_by_load_factor[1.0].status == "fail" else "ok"
     if factor < 1:
         return "overloaded" if factor and bottleneck is not None else "failing"
-    return "ok" if factor >= MIN_COMFORTABLE_FACTOR else "near_capacity"
+    return "ok" if factor >= MIN_CAPACITY_TO_LOAD_RATIO else "near_capacity"
 
 
 def _propose_changes(
-    search: CapacitySearch, current_cause: RootCause | None, bottleneck: RootCause | None
+    search: CapacitySearchResult, current_cause: RootCause | None, bottleneck: RootCause | None
 ) -> list[ScenarioChange]:
     """Return the changes that could help, sized so that they can sustain the current load."""
     causes = filter(None, (current_cause, bottleneck))
-    candidates = list({each.candidate.description: each.candidate for each in causes}.values())
+    candidates = list({each.bottleneck.description: each.bottleneck for each in causes}.values())
 
-    current, factor = search.outcomes[1.0].trial, search.factor.value
+    current, factor = search.outcome_by_load_factor[1.0].trial, search.max_load_factor.value
     scaled: Sequence[BottleneckCandidate] = ()
     if current is not None and factor and factor < 1:
-        scaled = current.find_scaled_candidates(1 / factor)
+        scaled = current.find_bottlenecks_sized_for_overload(1 / factor)
     return [
         change
         for candidate in candidates
-        for change in next(filter(candidate.has_same_cause, scaled), candidate).changes
+        for change in next(filter(candidate.has_same_cause, scaled), candidate).proposed_changes
     ]
 
 
-def _list_capacity_conditions(scenario: Scenario) -> Iterator[Message]:
-    """Yield the moment that the capacity refers to, if the load or the replicas change."""
+def _list_capacity_caveats(scenario: Scenario) -> Iterator[Message]:
+    """Yield notes on when the reported capacity applies: at peak load, or before scaling."""
     for name, peak_rps in get_peak_rates(scenario).items():
         rate = scenario.load[name].rate
         if rate and any(rps != peak_rps for _, rps in rate.points):

@@ -16,24 +16,24 @@ from netsim.scenario.problems import ScenarioError, format_key_path
 from netsim.scenario.schema.root import Scenario
 
 # An input matters if its worst value cuts the maximum load to less than this fraction.
-MIN_REMAINING_CAPACITY = 0.8
+INFLUENTIAL_INPUT_CAPACITY_FRACTION = 0.8
 MAX_INFLUENTIAL_INPUTS = 3
 MAX_TRIALS_PER_ESTIMATE = 4
 # A passing trial is trusted to predict a maximum load of up to this many times the load it had.
-MAX_EXTRAPOLATION = 5.0
+MAX_LOAD_EXTRAPOLATION_FACTOR = 5.0
 
-_KINDS: dict[object, Literal["cpu_time", "cores", "load"]] = {
+_INPUT_KIND_BY_SCENARIO_SECTION: dict[object, Literal["cpu_time", "cores", "load"]] = {
     "services": "cpu_time",
     "nodes": "cores",
     "load": "load",
 }
 #: The maximum load in req/s at the low and at the high value of each influential input.
-RpsByAssumption = dict[Assumption, tuple[float, float]]
+MaxRpsRangeByAssumption = dict[Assumption, tuple[float, float]]
 
 
-def vary_assumptions(
+def estimate_capacity_range(
     tester: LoadTester, scenario: Scenario, capacity: float, load_rps: float
-) -> tuple[CapacityRange | None, RpsByAssumption]:
+) -> tuple[CapacityRange | None, MaxRpsRangeByAssumption]:
     """Estimate the maximum load across the plausible ranges of the assumed inputs.
 
     Args:
@@ -53,11 +53,13 @@ def vary_assumptions(
     def estimate(values: dict[Assumption, str], start: float) -> float:
         return _estimate_capacity(tester, replace_assumed_values(scenario, values), start)
 
-    test_factor = MIN_REMAINING_CAPACITY * capacity
-    effects: RpsByAssumption = {}
+    test_factor = INFLUENTIAL_INPUT_CAPACITY_FRACTION * capacity
+    effects: MaxRpsRangeByAssumption = {}
     for assumption in variable:
-        worst, best = _get_worst_and_best(assumption)
-        if _is_failing(tester, replace_assumed_values(scenario, {assumption: worst}), test_factor):
+        worst, best = _get_worst_and_best_values(assumption)
+        if _is_failing_at_load(
+            tester, replace_assumed_values(scenario, {assumption: worst}), test_factor
+        ):
             min_rps = min(capacity, estimate({assumption: worst}, test_factor)) * load_rps
             max_rps = max(capacity, estimate({assumption: best}, test_factor)) * load_rps
             is_rising = worst == assumption.low
@@ -69,19 +71,22 @@ def vary_assumptions(
     low = min(map(min, effects.values()), default=capacity * load_rps)
     high = max(map(max, effects.values()), default=capacity * load_rps)
     if len(effects) > 1:
-        all_worst = {each: _get_worst_and_best(each)[0] for each in effects}
-        all_best = {each: _get_worst_and_best(each)[1] for each in effects}
+        all_worst = {each: _get_worst_and_best_values(each)[0] for each in effects}
+        all_best = {each: _get_worst_and_best_values(each)[1] for each in effects}
         low = min(low, estimate(all_worst, low / load_rps) * load_rps)
         high = max(high, estimate(all_best, high / load_rps) * load_rps)
     return CapacityRange(low=low, high=high), effects
 
 
-def list_assumed_inputs(scenario: Scenario, effects: RpsByAssumption) -> list[AssumedInput]:
-    """Return all assumed inputs of the scenario, starting with those in `effects`."""
+def list_assumed_inputs(scenario: Scenario, effects: MaxRpsRangeByAssumption) -> list[AssumedInput]:
+    """List the inputs that netsim had to assume, each with its effect on the maximum load.
+
+    The inputs whose effect was measured, which are the keys of `effects`, come first.
+    """
     return [
         AssumedInput(
             path=format_key_path(each.path),
-            kind=_KINDS.get(each.path[0], "other"),
+            kind=_INPUT_KIND_BY_SCENARIO_SECTION.get(each.path[0], "other"),
             name=str(each.path[1]),
             value=each.value,
             low=each.low,
@@ -93,13 +98,13 @@ def list_assumed_inputs(scenario: Scenario, effects: RpsByAssumption) -> list[As
     ]
 
 
-def _get_worst_and_best(assumption: Assumption) -> tuple[str, str]:
-    """Return the ends of a range. More CPU time is worse, but more CPUs are better."""
+def _get_worst_and_best_values(assumption: Assumption) -> tuple[str, str]:
+    """Return the pessimistic and the optimistic end of an assumed input's plausible range."""
     ends = assumption.low, assumption.high
     return ends[::-1] if assumption.path[0] == "services" else ends
 
 
-def _is_failing(tester: LoadTester, scenario: Scenario | None, factor: float) -> bool:
+def _is_failing_at_load(tester: LoadTester, scenario: Scenario | None, factor: float) -> bool:
     try:
         return scenario is not None and tester.evaluate(scenario, factor).status == "fail"
     except ScenarioError:
@@ -111,7 +116,7 @@ def _estimate_capacity(tester: LoadTester, scenario: Scenario | None, factor: fl
     if scenario is None:
         return factor
     estimate = None
-    max_factor = min(MAX_LOAD_FACTOR, max(tester.length.max_factor, factor))
+    max_factor = min(MAX_LOAD_FACTOR, max(tester.duration_policy.max_load_factor, factor))
     for _ in range(MAX_TRIALS_PER_ESTIMATE):
         try:
             outcome = tester.evaluate(scenario, factor)
@@ -126,7 +131,7 @@ def _estimate_capacity(tester: LoadTester, scenario: Scenario | None, factor: fl
             factor = min(4 * factor, max_factor)
         else:
             estimate = predicted or factor
-            if estimate < MAX_EXTRAPOLATION * factor or factor == max_factor:
+            if estimate < MAX_LOAD_EXTRAPOLATION_FACTOR * factor or factor == max_factor:
                 return estimate
             factor = min(0.8 * estimate, max_factor)
     return estimate or factor

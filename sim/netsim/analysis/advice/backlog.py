@@ -12,23 +12,29 @@ from netsim.results.records.run_record import WorkloadRecord
 
 # A backlog counts as growing if it gains more than this fraction of the arriving requests. A busy
 # but stable queue drifts by less.
-MAX_BACKLOG_GROWTH = 0.02
+MAX_BACKLOG_GROWTH_FRACTION = 0.02
 # In a stable system, the number of requests in flight varies at least like a Poisson variable.
 # Growth must exceed this many standard deviations. Less is enough if a resource is saturated,
 # because growth is expected then.
-NOISE_DEVIATIONS = 3.0
-NOISE_DEVIATIONS_IF_SATURATED = 1.0
+MIN_GROWTH_Z_SCORE = 3.0
+MIN_GROWTH_Z_SCORE_IF_SATURATED = 1.0
 
 
-def measure_workload_growth(records: Sequence[WorkloadRecord], *, is_saturated: bool) -> float:
-    """Apply `measure_growth` to the records of one workload, one for each run."""
+def measure_workload_backlog_growth(
+    records: Sequence[WorkloadRecord], *, is_saturated: bool
+) -> float:
+    """Return the fraction of a workload's arriving requests that pile up unanswered.
+
+    `records` has one record of the workload for each run. The result is 0 if sampling noise can
+    explain the growth.
+    """
     slices = min(min(len(record.outcome_counts), len(record.ended_counts)) for record in records)
     started = np.mean([record.outcome_counts[:slices].sum(axis=1) for record in records], axis=0)
     ended = np.mean([record.ended_counts[:slices, :2].sum(axis=1) for record in records], axis=0)
-    return measure_growth(started, ended, len(records), is_saturated=is_saturated)
+    return measure_backlog_growth(started, ended, len(records), is_saturated=is_saturated)
 
 
-def measure_growth(
+def measure_backlog_growth(
     started: npt.NDArray[np.floating],
     ended: npt.NDArray[np.floating],
     runs: int,
@@ -57,7 +63,7 @@ def measure_growth(
     second, third, last = (
         float(in_flight[k * quarter : (k + 1) * quarter].mean()) for k in (1, 2, 3)
     )
-    deviations = NOISE_DEVIATIONS_IF_SATURATED if is_saturated else NOISE_DEVIATIONS
+    deviations = MIN_GROWTH_Z_SCORE_IF_SATURATED if is_saturated else MIN_GROWTH_Z_SCORE
     if not second < third < last or last - second < deviations * math.sqrt((second + 1) / runs):
         return 0.0
     return (last - second) / (2 * quarter * float(started.mean()))

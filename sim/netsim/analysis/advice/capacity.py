@@ -5,13 +5,13 @@ from __future__ import annotations
 import math
 from dataclasses import dataclass, replace
 
-from netsim.analysis.advice.bisection import SearchSample, SearchSpace, find_boundary
+from netsim.analysis.advice.bisection import SearchSample, SearchSpace, find_pass_fail_boundary
 from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate
 from netsim.analysis.advice.objectives import Objectives
-from netsim.analysis.advice.steady_state import TrialLength, compute_load_rps
+from netsim.analysis.advice.steady_state import TrialDurationPolicy, compute_load_rps
 from netsim.analysis.advice.sustainability import (
-    CI_STANDARD_ERRORS,
-    QUEUEING_UTILIZATION,
+    CI_HALF_WIDTH_IN_STANDARD_ERRORS,
+    QUEUEING_ONSET_UTILIZATION,
     TrialOutcome,
     evaluate_trial,
 )
@@ -23,47 +23,54 @@ from netsim.scenario.schema.root import Scenario
 
 # The search covers loads from 1 / MAX_LOAD_FACTOR to MAX_LOAD_FACTOR times the current load.
 MAX_LOAD_FACTOR = 1024.0
-SEARCH_TOLERANCE = 0.08
+SEARCH_RELATIVE_TOLERANCE = 0.08
 MAX_SEARCH_TRIALS = 9
 # A calculated limit counts as the bottleneck unless trials fail this much earlier. A long trial
 # can run into that limit itself.
-CALCULATED_LIMIT_MARGIN = 1.1
+CALCULATED_LIMIT_MARGIN_FACTOR = 1.1
 
 
 @dataclass(slots=True)
-class CapacitySearch:
+class CapacitySearchResult:
     """The result of a search for the maximum load. Loads are multiples of the current load.
 
     Attributes:
-        factor: The maximum load with its 95% confidence interval. The value is 0 if every load
+        max_load_factor: The maximum load with its 95% confidence interval. The value is 0 if every load
             failed. It is None if no load failed; `low` is then the highest load that was tried.
-        length: The length of the trials.
-        outcomes: The outcome of every trial, by load.
-        calculated_limit: The bottleneck, if it is a limit that takes minutes to reach.
+        duration_policy: The length of the trials.
+        outcome_by_load_factor: The outcome of every trial, by load.
+        calculated_bottleneck: The bottleneck, if it is a limit that takes minutes to reach.
     """
 
-    factor: Estimate
-    length: TrialLength
-    outcomes: dict[float, TrialOutcome]
-    calculated_limit: BottleneckCandidate | None = None
+    max_load_factor: Estimate
+    duration_policy: TrialDurationPolicy
+    outcome_by_load_factor: dict[float, TrialOutcome]
+    calculated_bottleneck: BottleneckCandidate | None = None
 
     @property
-    def sustained_factor(self) -> float:
+    def sustained_load_factor(self) -> float:
         """The maximum load or, if the search did not reach it, the highest load that passed."""
-        return self.factor.value or self.factor.low or 0.0
+        return self.max_load_factor.value or self.max_load_factor.low or 0.0
 
     @property
-    def lowest_failing_factor(self) -> float | None:
+    def lowest_failing_load_factor(self) -> float | None:
         """The lowest load that was tried and failed."""
-        failing = (factor for factor, each in self.outcomes.items() if each.status == "fail")
+        failing = (
+            factor for factor, each in self.outcome_by_load_factor.items() if each.status == "fail"
+        )
         return min(failing, default=None)
 
     @property
     def utilization_at_capacity(self) -> float:
-        """The utilization of the busiest resource at the maximum load; 1 if it predicts nothing."""
+        """The estimated utilization of the busiest resource at the maximum load.
+
+        It is 1 if the estimate is too low for queueing to be what limits the load.
+        """
         factor, trial = self._get_highest_passing_trial()
-        utilization = trial.max_utilization * (self.factor.value or 0.0) / factor if trial else 0.0
-        return utilization if QUEUEING_UTILIZATION < utilization < 1 else 1.0
+        utilization = (
+            trial.max_utilization * (self.max_load_factor.value or 0.0) / factor if trial else 0.0
+        )
+        return utilization if QUEUEING_ONSET_UTILIZATION < utilization < 1 else 1.0
 
     def convert_to_rps(self, load_rps: float) -> Estimate:
         """Return the maximum load in req/s, given the current load in req/s."""
@@ -71,12 +78,16 @@ class CapacitySearch:
         if trial and any(load.users is not None for load in trial.scenario.load.values()):
             # Closed-loop users slow down under load, so the rate is not proportional to them.
             load_rps = compute_load_rps(trial.scenario, trial.records) / factor
-        ends = (self.factor.value, self.factor.low, self.factor.high)
+        ends = (self.max_load_factor.value, self.max_load_factor.low, self.max_load_factor.high)
         value, low, high = (None if end is None else end * load_rps for end in ends)
         return Estimate(value, low, high)
 
     def _get_highest_passing_trial(self) -> tuple[float, Trial | None]:
-        passing = {x: each.trial for x, each in self.outcomes.items() if each.status == "pass"}
+        passing = {
+            x: each.trial
+            for x, each in self.outcome_by_load_factor.items()
+            if each.status == "pass"
+        }
         return (max(passing), passing[max(passing)]) if passing else (1.0, None)
 
 
@@ -86,15 +97,15 @@ class LoadTester:
 
     runner: TrialRunner
     objectives: Objectives
-    length: TrialLength
+    duration_policy: TrialDurationPolicy
 
     def evaluate(self, scenario: Scenario, factor: float) -> TrialOutcome:
         """Simulate and judge the scenario at `factor` times its load."""
-        variant = self.objectives.apply_to(self.length.scale_load(scenario, factor))
+        variant = self.objectives.apply_to(self.duration_policy.scale_load(scenario, factor))
         return self.runner.evaluate(variant, self.objectives)
 
-    def rejudge(self, outcome: TrialOutcome) -> TrialOutcome:
-        """Judge an earlier trial by this tester's objectives, without simulating it again."""
+    def reevaluate_thresholds(self, outcome: TrialOutcome) -> TrialOutcome:
+        """Check an earlier trial against this tester's thresholds without simulating it again."""
         if outcome.trial is None:
             return outcome
         scenario = self.objectives.apply_to(outcome.trial.scenario)
@@ -108,7 +119,7 @@ def find_capacity(
     runs: int,
     current: Trial | None = None,
     max_utilization: float = 1.0,
-) -> CapacitySearch | None:
+) -> CapacitySearchResult | None:
     """Search for the highest load at which a scenario meets the objectives.
 
     Args:
@@ -125,7 +136,7 @@ def find_capacity(
     current = current or runner.evaluate(objectives.apply_to(scenario), objectives).trial
     if current is None:
         return None
-    length = TrialLength.from_record(scenario, current.records[0], runs)
+    length = TrialDurationPolicy.from_record(scenario, current.records[0], runs)
     tester = LoadTester(runner, objectives, length)
     outcomes = {1.0: evaluate_trial(current, objectives)}
 
@@ -136,32 +147,34 @@ def find_capacity(
             except ScenarioError:  # The load is higher than a scenario allows.
                 return SearchSample("pass")
         outcome = outcomes[factor]
-        return outcome.to_sample(outcome.predict_capacity(factor, max_utilization))
+        return outcome.to_search_sample(outcome.predict_capacity(factor, max_utilization))
 
     # Trials beyond a calculated limit are slow, because each connection searches a full table.
-    limit = next((each for each in current.candidates if each.is_calculated), None)
+    limit = next(
+        (each for each in current.bottleneck_candidates if each.has_calculated_utilization), None
+    )
     limit_usage = limit.utilization if limit else 0.0
-    highest = min(MAX_LOAD_FACTOR, length.max_factor)
+    highest = min(MAX_LOAD_FACTOR, length.max_load_factor)
     if limit_usage:
-        highest = min(highest, max(1.0, CALCULATED_LIMIT_MARGIN / limit_usage))
+        highest = min(highest, max(1.0, CALCULATED_LIMIT_MARGIN_FACTOR / limit_usage))
     space = SearchSpace(
         1 / MAX_LOAD_FACTOR,
         highest,
         larger_is_worse=True,
         is_integer=False,
-        tolerance=SEARCH_TOLERANCE,
-        stride=4.0,
+        relative_tolerance=SEARCH_RELATIVE_TOLERANCE,
+        step_factor=4.0,
     )
-    bracket = find_boundary(
+    bracket = find_pass_fail_boundary(
         evaluate,
         space,
         1.0,
         MAX_SEARCH_TRIALS,
-        lambda: runner.stop() or runner.is_over_budget,
+        lambda: runner.stop() or runner.is_over_event_budget,
         check_monotonic=False,
     )
-    low, high = bracket.passing, bracket.failing
-    value = 0.0 if bracket.ending == "all_fail" else bracket.value
+    low, high = bracket.passing_bound, bracket.failing_bound
+    value = 0.0 if bracket.end_reason == "all_fail" else bracket.boundary_estimate
     if value and low is not None and high is not None:
         # The utilization of the last passing trial is less noisy than interpolating two trials.
         predicted = outcomes[low].predict_capacity(low)
@@ -169,17 +182,26 @@ def find_capacity(
             value = predicted
         # Widen the bracket by the sampling noise, which falls with the root of the requests.
         duration_s = (outcomes[low].trial or current).duration_s
-        noise = CI_STANDARD_ERRORS * current.relative_standard_error
+        noise = CI_HALF_WIDTH_IN_STANDARD_ERRORS * current.utilization_relative_standard_error
         noise *= math.sqrt(current.duration_s / (duration_s * low))
         low, high = min(low, value / (1 + noise)), max(high, value * (1 + noise))
-    search = CapacitySearch(Estimate(value, low, high), length, outcomes)
-    return _apply_calculated_limit(search, limit) if limit and limit_usage else search
+    search = CapacitySearchResult(Estimate(value, low, high), length, outcomes)
+    return _cap_capacity_at_calculated_limit(search, limit) if limit and limit_usage else search
 
 
-def _apply_calculated_limit(search: CapacitySearch, limit: BottleneckCandidate) -> CapacitySearch:
-    """Lower the maximum load to a limit that trials are too short to reach, if it comes first."""
-    factor, found = 1 / limit.utilization, search.factor.value
-    if factor > MAX_LOAD_FACTOR if found is None else found * CALCULATED_LIMIT_MARGIN <= factor:
+def _cap_capacity_at_calculated_limit(
+    search: CapacitySearchResult, limit: BottleneckCandidate
+) -> CapacitySearchResult:
+    """Cap the maximum load at a limit that was calculated, such as port exhaustion.
+
+    Such a limit takes minutes to reach, so the short simulated trials do not show it.
+    """
+    factor, found = 1 / limit.utilization, search.max_load_factor.value
+    if (
+        factor > MAX_LOAD_FACTOR
+        if found is None
+        else found * CALCULATED_LIMIT_MARGIN_FACTOR <= factor
+    ):
         return search
     estimate = Estimate(factor, factor / 1.02, factor * 1.02)
-    return replace(search, factor=estimate, calculated_limit=limit)
+    return replace(search, max_load_factor=estimate, calculated_bottleneck=limit)

@@ -15,19 +15,19 @@ class ScenarioChange(NamedTuple):
     """New values for one or more scenario keys.
 
     Attributes:
-        values: The new values as the scenario model stores them, by key path.
-        overrides: The same values as text for `--set`, by dotted key path.
-        steps: Instructions that describe the change to the user.
+        values_by_key_path: The new values as the scenario model stores them, by key path.
+        cli_overrides: The same values as text for `--set`, by dotted key path.
+        instructions: Instructions that describe the change to the user.
         notes: Reasons for the change, and caveats.
     """
 
-    values: Mapping[PathTuple, Any]
-    overrides: Mapping[str, str]
-    steps: tuple[Message, ...]
+    values_by_key_path: Mapping[PathTuple, Any]
+    cli_overrides: Mapping[str, str]
+    instructions: tuple[Message, ...]
     notes: tuple[Message, ...] = ()
 
     @classmethod
-    def set_keys(
+    def from_keys_and_value(
         cls,
         paths: list[PathTuple],
         value: Any,
@@ -49,24 +49,31 @@ class ScenarioChange(NamedTuple):
 
     @property
     def title(self) -> Message:
-        """All steps as one instruction."""
-        return message("change.all", steps=self.steps) if self.steps[1:] else self.steps[0]
+        """A single message that tells the user every step of this change."""
+        return (
+            message("change.all", steps=self.instructions)
+            if self.instructions[1:]
+            else self.instructions[0]
+        )
 
     def apply_to(self, scenario: Scenario) -> Scenario:
         """Return a copy of the scenario with the new values."""
-        return replace_values(scenario, self.values)
+        return replace_values(scenario, self.values_by_key_path)
 
     def combine(self, other: ScenarioChange) -> ScenarioChange:
         """Return both changes as one. If both set the same key, `other` wins."""
-        is_superseded = self.values.keys() <= other.values.keys()
+        is_superseded = self.values_by_key_path.keys() <= other.values_by_key_path.keys()
         return ScenarioChange(
-            {**self.values, **other.values},
-            {**self.overrides, **other.overrides},
-            other.steps if is_superseded else self.steps + other.steps,
+            {**self.values_by_key_path, **other.values_by_key_path},
+            {**self.cli_overrides, **other.cli_overrides},
+            other.instructions if is_superseded else self.instructions + other.instructions,
             self.notes + other.notes,
         )
 
 
 def round_up_to_odd(managers: int) -> int:
-    """Round a number of managers up to an odd one, since an even one tolerates no more failures."""
+    """Round a number of swarm managers up to the next odd number.
+
+    An even number of managers tolerates no more failures than the odd number below it.
+    """
     return managers + (managers + 1) % 2

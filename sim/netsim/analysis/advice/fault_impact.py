@@ -7,7 +7,11 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 
 from netsim.analysis.advice.change import ScenarioChange
-from netsim.analysis.advice.remedies import REMEDIES, add_call_timeouts, find_polled_services
+from netsim.analysis.advice.remedies import (
+    REMEDY_PROPOSERS_BY_CAUSE,
+    find_services_discovered_by_polling,
+    propose_call_timeouts,
+)
 from netsim.analysis.advice.steady_state import count_requests
 from netsim.analysis.advice.trial_runner import is_cheap_to_repeat
 from netsim.core.cause import Cause
@@ -23,16 +27,16 @@ from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
 
 # An event needs a remedy if more than this fraction of a run's requests fail because of it.
-MIN_FAILED_FRACTION = 0.01
+MIN_FAILED_FRACTION_FOR_REMEDY = 0.01
 # A remedy helps if it leaves less than this fraction of the failed requests.
-MAX_REMAINING_FAILURES = 0.5
+MAX_FAILURE_RATIO_AFTER_REMEDY = 0.5
 # Timeouts on top of a remedy can save less, because nothing is served until the tasks are back.
-MAX_REMAINING_FAILURES_WITH_TIMEOUTS = 0.75
+MAX_FAILURE_RATIO_AFTER_TIMEOUTS = 0.75
 # The time to detect a failure is random, so figures are averaged over at least this many runs.
-MIN_REPORTED_RUNS = 3
+MIN_RUNS_TO_AVERAGE = 3
 # Runs are extended by this much if recovery is still in progress at their end.
-EXTENSION_PS = 60 * PS_PER_S
-OUTCOMES_WORST_FIRST = ("not_recovered", "degraded", None, "recovered")
+RUN_EXTENSION_FOR_RECOVERY_PS = 60 * PS_PER_S
+RECOVERY_OUTCOMES_WORST_FIRST = ("not_recovered", "degraded", None, "recovered")
 
 
 def find_harmful_events(scenario: Scenario, records: Sequence[RunRecord]) -> dict[Cause, int]:
@@ -44,7 +48,9 @@ def find_harmful_events(scenario: Scenario, records: Sequence[RunRecord]) -> dic
     events: dict[Cause, int] = {}
     for index, event in enumerate(compute_failover_metrics(records)):
         cause = event.cause if event.outcome in ("not_recovered", "degraded") else None
-        if not cause and event.failed_requests > MIN_FAILED_FRACTION * count_requests(records[0]):
+        if not cause and event.failed_requests > MIN_FAILED_FRACTION_FOR_REMEDY * count_requests(
+            records[0]
+        ):
             cause = _explain_failed_requests(scenario, event)
         if cause:
             events.setdefault(cause, index)
@@ -52,8 +58,11 @@ def find_harmful_events(scenario: Scenario, records: Sequence[RunRecord]) -> dic
 
 
 def _explain_failed_requests(scenario: Scenario, event: FailoverMetrics) -> Cause | None:
-    """Return why requests went to dead tasks during an event that the swarm recovered from."""
-    if polled := find_polled_services(scenario):
+    """Return why requests were sent to dead tasks before the swarm recovered from a fault.
+
+    Return None if no cause is known.
+    """
+    if polled := find_services_discovered_by_polling(scenario):
         targets = re.findall(r"[\w.-]+", event.fault)
         service = next((name for name in polled if name in targets), next(iter(polled)))
         caller, interval_ps = polled[service]
@@ -103,8 +112,8 @@ class FaultExperiment:
     simulate: Callable[[Scenario, int], RunRecord | None]
 
     def find_remedy(self, cause: Cause, event_index: int, max_tries: int) -> Recommendation | None:
-        """Return the first of up to `max_tries` remedies for the cause that helps, if any does."""
-        propose = REMEDIES.get(cause.code)
+        """Simulate up to `max_tries` fixes for a fault, and return the first that helps."""
+        propose = REMEDY_PROPOSERS_BY_CAUSE.get(cause.code)
         changes = list(propose(self.scenario, cause.where))[:max_tries] if propose else []
         tries = (self._try_remedy(change, cause, event_index) for change in changes)
         return next(filter(None, tries), None)
@@ -114,38 +123,46 @@ class FaultExperiment:
     ) -> Recommendation | None:
         before: FaultExperiment | None = self
         after = self._run_variant(change.apply_to(self.scenario))
-        if after is not None and after._is_recovering(event_index):
-            duration_ps = self.scenario.duration + EXTENSION_PS
+        if after is not None and after._is_still_recovering_at_end(event_index):
+            duration_ps = self.scenario.duration + RUN_EXTENSION_FOR_RECOVERY_PS
             before = self._run_variant(self.scenario.model_copy(update={"duration": duration_ps}))
             after = before and before._run_variant(change.apply_to(before.scenario))
         if before is None or after is None:
             return None
-        runs = min(MIN_REPORTED_RUNS, len(self.records))
+        runs = min(MIN_RUNS_TO_AVERAGE, len(self.records))
         # The age of a polled task list at the time of the event is random, so one run is too few.
         deciding_runs = runs if cause.code == "old_list" else 1
-        before, after = before._extend_to(deciding_runs), after._extend_to(deciding_runs)
-        old, new = (each._measure(event_index, deciding_runs) for each in (before, after))
+        before, after = (
+            before._extend_to_run_count(deciding_runs),
+            after._extend_to_run_count(deciding_runs),
+        )
+        old, new = (
+            each._measure_event_impact(event_index, deciding_runs) for each in (before, after)
+        )
         if not _is_improvement(old, new):
             return None
         failed = new.failed_requests or 0.0
-        if failed >= MAX_REMAINING_FAILURES * (old.failed_requests or 0.0) > 0:
+        if failed >= MAX_FAILURE_RATIO_AFTER_REMEDY * (old.failed_requests or 0.0) > 0:
             # The tasks are back, but calls to the dead ones may still be blocked.
-            for timeouts in add_call_timeouts(after.scenario):
+            for timeouts in propose_call_timeouts(after.scenario):
                 both = after._run_variant(timeouts.apply_to(after.scenario))
-                limit = MAX_REMAINING_FAILURES_WITH_TIMEOUTS * failed
-                if both and (both._measure(event_index, 1).failed_requests or 0.0) < limit:
+                limit = MAX_FAILURE_RATIO_AFTER_TIMEOUTS * failed
+                if (
+                    both
+                    and (both._measure_event_impact(event_index, 1).failed_requests or 0.0) < limit
+                ):
                     change, after = change.combine(timeouts), both
         is_extended = before.scenario is not self.scenario
         if not is_extended and is_cheap_to_repeat(self.records):
             runs = len(self.records)
-        before, after = before._extend_to(runs), after._extend_to(runs)
+        before, after = before._extend_to_run_count(runs), after._extend_to_run_count(runs)
         return Recommendation(
             goal="fault",
             title=change.title,
             notes=change.notes,
-            set=dict(change.overrides),
-            before=before._measure(event_index, len(before.records)),
-            after=after._measure(event_index, runs),
+            set=dict(change.cli_overrides),
+            before=before._measure_event_impact(event_index, len(before.records)),
+            after=after._measure_event_impact(event_index, runs),
             price_per_h=after.scenario.price_per_h,
             failover_index=event_index,
             runs=runs if runs < len(self.records) else None,
@@ -160,20 +177,20 @@ class FaultExperiment:
             return None
         return None if record is None else replace(self, scenario=scenario, records=[record])
 
-    def _extend_to(self, runs: int) -> FaultExperiment:
-        """Return the experiment with at least this many runs, unless it is interrupted."""
+    def _extend_to_run_count(self, runs: int) -> FaultExperiment:
+        """Return a copy with more runs simulated, up to `runs` in total unless interrupted."""
         records = list(self.records)
         while len(records) < runs and (record := self.simulate(self.scenario, len(records))):
             records.append(record)
         return replace(self, records=records)
 
-    def _is_recovering(self, event_index: int) -> bool:
+    def _is_still_recovering_at_end(self, event_index: int) -> bool:
         """Return whether recovery from an event was still in progress when the first run ended."""
         outcomes = self.records[0].outcomes
         return event_index < len(outcomes) and outcomes[event_index].state is None
 
-    def _measure(self, event_index: int, runs: int) -> Performance:
-        """Return the impact of an event, averaged over the first `runs` runs."""
+    def _measure_event_impact(self, event_index: int, runs: int) -> Performance:
+        """Return the recovery, failures and latency for one fault, over the first `runs` runs."""
         records = self.records[:runs]
         performance = measure_performance(self.scenario, records, self.workload)
         for event in compute_failover_metrics(records)[event_index : event_index + 1]:
@@ -199,7 +216,9 @@ def measure_performance(
 def _is_improvement(old: Performance, new: Performance) -> bool:
     # A run that ends during recovery says nothing about the final outcome.
     if new.outcome not in (old.outcome, None):
-        return OUTCOMES_WORST_FIRST.index(new.outcome) > OUTCOMES_WORST_FIRST.index(old.outcome)
+        return RECOVERY_OUTCOMES_WORST_FIRST.index(
+            new.outcome
+        ) > RECOVERY_OUTCOMES_WORST_FIRST.index(old.outcome)
     if old.failed_requests is None or new.failed_requests is None:
-        return (new.error_rate or 0.0) < MAX_REMAINING_FAILURES * (old.error_rate or 0.0)
-    return new.failed_requests < MAX_REMAINING_FAILURES * old.failed_requests
+        return (new.error_rate or 0.0) < MAX_FAILURE_RATIO_AFTER_REMEDY * (old.error_rate or 0.0)
+    return new.failed_requests < MAX_FAILURE_RATIO_AFTER_REMEDY * old.failed_requests

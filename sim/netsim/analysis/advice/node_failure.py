@@ -6,14 +6,14 @@ from collections.abc import Callable
 
 import numpy as np
 
-from netsim.analysis.advice.fault_impact import MAX_REMAINING_FAILURES
-from netsim.analysis.advice.remedies import add_call_timeouts
+from netsim.analysis.advice.fault_impact import MAX_FAILURE_RATIO_AFTER_REMEDY
+from netsim.analysis.advice.remedies import propose_call_timeouts
 from netsim.analysis.advice.steady_state import count_requests, to_steady_state
 from netsim.core.time_units import PS_PER_S
 from netsim.network.limits.node_loss import find_irreplaceable_nodes
 from netsim.network.model.entities import Model
 from netsim.results.metrics.failovers import compute_failover_metrics
-from netsim.results.metrics.recovery import count_requests_and_responses, is_underserved
+from netsim.results.metrics.recovery import count_requests_and_responses, is_success_rate_degraded
 from netsim.results.records.resource_table import ResourceTable
 from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.summary import NodeFailure, Performance, Recommendation, RequestRates
@@ -22,12 +22,12 @@ from netsim.scenario.schema.root import Scenario
 
 CRASH_AT_S = 1
 # Managers mark a silent node as Down after 10 to 15 s, and new tasks start about 5 s later.
-OBSERVED_S = 25
+OBSERVATION_AFTER_CRASH_S = 25
 # The crash is skipped if it would take more events than both of these limits allow.
-MAX_EVENTS_RELATIVE_TO_RUN = 3.0
-MAX_EVENTS = 1e6
+CRASH_EVENT_BUDGET_FACTOR = 3.0
+MIN_CRASH_EVENT_BUDGET = 1e6
 # If a larger fraction of the requests fails, callers are probably blocked by dead tasks.
-HANGING_CALLERS_ERROR_RATE = 0.2
+MIN_ERROR_RATE_FOR_BLOCKED_CALLERS = 0.2
 
 
 def simulate_node_failure(
@@ -45,11 +45,11 @@ def simulate_node_failure(
         nodes up, or if the simulation would take too long.
     """
     scenario = model.scenario
-    duration_ps = (CRASH_AT_S + OBSERVED_S) * PS_PER_S
+    duration_ps = (CRASH_AT_S + OBSERVATION_AFTER_CRASH_S) * PS_PER_S
     events = baseline.events * duration_ps / max(1, baseline.simulated_ps)
     if (
-        events > max(MAX_EVENTS_RELATIVE_TO_RUN * baseline.events, MAX_EVENTS)
-        or is_underserved(*count_requests_and_responses(baseline))
+        events > max(CRASH_EVENT_BUDGET_FACTOR * baseline.events, MIN_CRASH_EVENT_BUDGET)
+        or is_success_rate_degraded(*count_requests_and_responses(baseline))
         or scenario.has_planned_events
         or scenario.cluster_store is not None
         or len(model.nodes) < 2
@@ -75,7 +75,7 @@ def simulate_node_failure(
         return None
     crash = compute_failover_metrics([record])[0]
     requests = count_requests(baseline) / baseline.duration_ps * duration_ps
-    callers_hang = crash.failed_requests > HANGING_CALLERS_ERROR_RATE * requests
+    callers_hang = crash.failed_requests > MIN_ERROR_RATE_FOR_BLOCKED_CALLERS * requests
     return NodeFailure(
         node=node,
         services=tuple(
@@ -85,7 +85,7 @@ def simulate_node_failure(
         ),
         stranded_services=tuple(sorted(stranded.get(node, ()))),
         at_s=CRASH_AT_S,
-        observed_s=OBSERVED_S,
+        observed_s=OBSERVATION_AFTER_CRASH_S,
         outcome=crash.outcome,
         cause=crash.cause,
         failed_requests=crash.failed_requests,
@@ -94,26 +94,28 @@ def simulate_node_failure(
         recovered_s=crash.recovered_s.value,
         series=_compute_request_rates(record),
         recommendation=(
-            _try_call_timeouts(variant, crash.failed_requests, simulate) if callers_hang else None
+            _recommend_call_timeouts(variant, crash.failed_requests, simulate)
+            if callers_hang
+            else None
         ),
     )
 
 
-def _try_call_timeouts(
+def _recommend_call_timeouts(
     scenario: Scenario, failed_requests: float, simulate: Callable[[Scenario], RunRecord | None]
 ) -> Recommendation | None:
     """Recommend timeouts on calls if they prevent most of the failures in the same crash."""
-    for change in add_call_timeouts(scenario):
+    for change in propose_call_timeouts(scenario):
         record = simulate(change.apply_to(scenario))
         remaining = (
             compute_failover_metrics([record])[0].failed_requests if record else failed_requests
         )
-        if remaining < MAX_REMAINING_FAILURES * failed_requests:
+        if remaining < MAX_FAILURE_RATIO_AFTER_REMEDY * failed_requests:
             return Recommendation(
                 goal="node_failure",
                 title=change.title,
                 notes=change.notes,
-                set=dict(change.overrides),
+                set=dict(change.cli_overrides),
                 before=Performance(failed_requests=failed_requests),
                 after=Performance(failed_requests=remaining),
             )

@@ -6,7 +6,7 @@ import math
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from netsim.analysis.advice.bisection import CHECKPOINT_CONFIDENCE
+from netsim.analysis.advice.bisection import CONFIDENCE_LEVEL_PER_CHECK
 from netsim.core.errors import EngineError
 from netsim.core.stats.intervals import CONFIDENCE_LEVEL, Estimate, t_quantile
 from netsim.results.schema.thresholds import Status
@@ -25,25 +25,28 @@ IMPLIED_ERROR_THRESHOLD = "errors < 1%"
 # An upper limit on these metrics is not violated by adding load.
 LOAD_INDEPENDENT_METRICS = ("throughput", "goodput", "completed", "outage", "headroom")
 # Distances from a limit are logarithms of ratios, and are clipped to this magnitude.
-MAX_DISTANCE = 3.0
+MAX_LOG_RATIO_TO_LIMIT = 3.0
 
 
 class Objectives(NamedTuple):
-    """Thresholds that a trial must meet. The last `implied_count` were added by netsim."""
+    """The thresholds that a simulated load must meet to count as sustained.
+
+    The last `implicit_threshold_count` thresholds were added by netsim, not written by the user.
+    """
 
     thresholds: tuple[Threshold, ...]
-    implied_count: int
+    implicit_threshold_count: int
 
     @property
-    def texts(self) -> list[str]:
+    def threshold_texts(self) -> list[str]:
         """The thresholds as they are written in a scenario."""
         return [threshold.text for threshold in self.thresholds]
 
     def apply_to(self, scenario: Scenario) -> Scenario:
         """Return a copy of the scenario with these thresholds in place of the original ones."""
-        return scenario.model_copy(update={"thresholds": tuple(self.texts)})
+        return scenario.model_copy(update={"thresholds": tuple(self.threshold_texts)})
 
-    def list_violated(self, estimates: Sequence[Estimate]) -> list[Threshold]:
+    def list_violated_thresholds(self, estimates: Sequence[Estimate]) -> list[Threshold]:
         """Return the thresholds whose measured value is known and beyond the limit."""
         return [
             threshold
@@ -52,34 +55,45 @@ class Objectives(NamedTuple):
             and not meets_limit(estimate.value, threshold.op, threshold.limit)
         ]
 
-    def judge_intervals(self, estimates: Sequence[Estimate], runs: int) -> Status:
-        """Judge all thresholds together by their confidence intervals, widened for a checkpoint."""
+    def evaluate_confidence_intervals(self, estimates: Sequence[Estimate], runs: int) -> Status:
+        """Return the overall verdict on the thresholds, based on their confidence intervals.
+
+        The intervals are widened first, because the test is repeated as more runs are added.
+        """
         statuses = {
-            compare_with_limit(_widen_for_checkpoint(estimate, runs), threshold.op, threshold.limit)
+            compare_with_limit(
+                _widen_interval_for_repeated_tests(estimate, runs), threshold.op, threshold.limit
+            )
             for threshold, estimate in zip(self.thresholds, estimates, strict=True)
         }
         if "fail" in statuses:
             return "fail"
         return "inconclusive" if "inconclusive" in statuses else "pass"
 
-    def find_worst(self, estimates: Sequence[Estimate]) -> tuple[float | None, int | None]:
-        """Return the distance and the index of the threshold that is closest to failing.
+    def find_worst_threshold(
+        self, estimates: Sequence[Estimate]
+    ) -> tuple[float | None, int | None]:
+        """Find the threshold that is closest to failing, or that fails by the most.
 
-        The distance is the logarithm of the ratio between value and limit, and is positive for a
+        Return the logarithm of its value-to-limit ratio, and its index. The first is positive for a
         violated threshold. Both are None if no value is known.
         """
         distances = []
         for index, (threshold, estimate) in enumerate(zip(self.thresholds, estimates, strict=True)):
             value = estimate.value
             if value is not None and threshold.limit > 0:
-                log_ratio = math.log(value / threshold.limit) if value > 0 else -MAX_DISTANCE
+                log_ratio = (
+                    math.log(value / threshold.limit) if value > 0 else -MAX_LOG_RATIO_TO_LIMIT
+                )
                 distance = log_ratio if threshold.op in ("<", "<=") else -log_ratio
-                distances.append((max(-MAX_DISTANCE, min(distance, MAX_DISTANCE)), index))
+                distances.append(
+                    (max(-MAX_LOG_RATIO_TO_LIMIT, min(distance, MAX_LOG_RATIO_TO_LIMIT)), index)
+                )
         return max(distances, key=lambda pair: pair[0], default=(None, None))
 
 
 def parse_objectives(scenario: Scenario, texts: Sequence[str], workload: str | None) -> Objectives:
-    """Parse the thresholds for a plan, and add a limit on errors if they have none.
+    """Parse the thresholds for `netsim plan`, adding an error rate threshold if there is none.
 
     Args:
         scenario: The scenario to plan for.
@@ -101,9 +115,9 @@ def parse_objectives(scenario: Scenario, texts: Sequence[str], workload: str | N
     subject = workload or (next(iter(scenario.load)) if len(scenario.load) == 1 else "*")
     thresholds = []
     for text in texts or scenario.thresholds:
-        prefix = _infer_prefix(text, scenario, subject)
+        prefix = _infer_threshold_prefix(text, scenario, subject)
         try:
-            threshold = parse_in_scenario(scenario, prefix + text)
+            threshold = parse_scenario_threshold(scenario, prefix + text)
         except ThresholdSyntaxError as error:
             column = max(1, error.column - len(prefix))
             hint = f" ({error.help})" if error.help else ""
@@ -120,7 +134,7 @@ def parse_objectives(scenario: Scenario, texts: Sequence[str], workload: str | N
 
 
 def select_load_objectives(scenario: Scenario, *, user_facing: bool = False) -> Objectives:
-    """Return the scenario's thresholds that more load can violate, with a limit on errors.
+    """Return the thresholds that a higher load can violate, always including an error limit.
 
     Args:
         scenario: The scenario whose thresholds are used.
@@ -128,7 +142,7 @@ def select_load_objectives(scenario: Scenario, *, user_facing: bool = False) -> 
     """
     thresholds = [
         threshold
-        for threshold in (parse_in_scenario(scenario, text) for text in scenario.thresholds)
+        for threshold in (parse_scenario_threshold(scenario, text) for text in scenario.thresholds)
         if not threshold.relative
         and threshold.kind not in ("failover", "baseline")
         and threshold.metric not in LOAD_INDEPENDENT_METRICS
@@ -138,12 +152,12 @@ def select_load_objectives(scenario: Scenario, *, user_facing: bool = False) -> 
     return _add_error_threshold(scenario, thresholds, "*")
 
 
-def parse_in_scenario(scenario: Scenario, text: str) -> Threshold:
+def parse_scenario_threshold(scenario: Scenario, text: str) -> Threshold:
     """Parse a threshold that refers to the workloads and nodes of the scenario."""
     return parse_threshold(text, scenario.load, scenario.node_names())
 
 
-def is_threshold_of(text: str, workload: str) -> bool:
+def is_threshold_of_workload(text: str, workload: str) -> bool:
     """Return whether a threshold refers to the workload by name, not through a pattern."""
     return text.replace('"', "").strip().startswith(f"{workload}.")
 
@@ -153,7 +167,7 @@ def remove_workloads(scenario: Scenario, names: Sequence[str]) -> Scenario:
     thresholds = tuple(
         text
         for text in scenario.thresholds
-        if not any(is_threshold_of(text, name) for name in names)
+        if not any(is_threshold_of_workload(text, name) for name in names)
     )
     load = {name: workload for name, workload in scenario.load.items() if name not in names}
     return scenario.model_copy(update={"load": load, "thresholds": thresholds})
@@ -164,11 +178,11 @@ def _add_error_threshold(
 ) -> Objectives:
     if not scenario.load or any(each.metric in ("errors", "failed") for each in thresholds):
         return Objectives(tuple(thresholds), 0)
-    implied = parse_in_scenario(scenario, f"{subject}.{IMPLIED_ERROR_THRESHOLD}")
+    implied = parse_scenario_threshold(scenario, f"{subject}.{IMPLIED_ERROR_THRESHOLD}")
     return Objectives((*thresholds, implied), 1)
 
 
-def _infer_prefix(text: str, scenario: Scenario, subject: str) -> str:
+def _infer_threshold_prefix(text: str, scenario: Scenario, subject: str) -> str:
     """Return the text that completes a short threshold: `users.latency.` for `p99 < 50ms`."""
     first = text.strip().partition(".")[0].split("<")[0].split(">")[0].strip()
     if first in scenario.load:
@@ -178,13 +192,14 @@ def _infer_prefix(text: str, scenario: Scenario, subject: str) -> str:
     return f"{subject}." if first in WORKLOAD_METRIC_NAMES else ""
 
 
-def _widen_for_checkpoint(estimate: Estimate, runs: int) -> Estimate:
-    """Widen a 95% t interval to `CHECKPOINT_CONFIDENCE`."""
+def _widen_interval_for_repeated_tests(estimate: Estimate, runs: int) -> Estimate:
+    """Widen a 95% confidence interval to allow for repeated testing as more runs are added."""
     value, low, high = estimate.value, estimate.low, estimate.high
     if value is None or low is None or high is None:
         return estimate
     wide, narrow = (
-        t_quantile((1 + level) / 2, runs - 1) for level in (CHECKPOINT_CONFIDENCE, CONFIDENCE_LEVEL)
+        t_quantile((1 + level) / 2, runs - 1)
+        for level in (CONFIDENCE_LEVEL_PER_CHECK, CONFIDENCE_LEVEL)
     )
     factor = wide / narrow
     return Estimate(value, value - factor * (value - low), value + factor * (high - value))

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import NamedTuple
 
-from netsim.analysis.advice.capacity import CapacitySearch, LoadTester, find_capacity
+from netsim.analysis.advice.capacity import CapacitySearchResult, LoadTester, find_capacity
 from netsim.analysis.advice.change import ScenarioChange
 from netsim.analysis.advice.objectives import Objectives
 from netsim.analysis.advice.root_cause import find_bottleneck
@@ -15,25 +15,27 @@ from netsim.core.messages import message
 from netsim.scenario.schema.root import Scenario
 
 # A change must multiply the maximum load by this much to be recommended.
-MIN_CAPACITY_GAIN = 1.1
+MIN_CAPACITY_GAIN_FACTOR = 1.1
 # If a change is not enough for the current load, up to this many others are added to it.
-MAX_FOLLOW_UPS = 3
-MAX_FOLLOW_UP_CANDIDATES = 2
+MAX_FOLLOW_UP_CHANGES = 3
+MAX_BOTTLENECKS_TESTED_PER_FOLLOW_UP = 2
 
 
 class SimulatedChange(NamedTuple):
-    """A change with the capacity searches before and after it."""
+    """A change to the scenario, with the maximum load found before and after the change."""
 
     change: ScenarioChange
-    before: CapacitySearch
-    after: CapacitySearch
+    capacity_before: CapacitySearchResult
+    capacity_after: CapacitySearchResult
 
     @property
-    def gain(self) -> float:
+    def capacity_gain_factor(self) -> float:
         """The ratio between the maximum loads after and before the change."""
-        if not self.before.sustained_factor:
-            return math.inf if self.after.sustained_factor else 1.0
-        return self.after.sustained_factor / self.before.sustained_factor
+        if not self.capacity_before.sustained_load_factor:
+            return math.inf if self.capacity_after.sustained_load_factor else 1.0
+        return (
+            self.capacity_after.sustained_load_factor / self.capacity_before.sustained_load_factor
+        )
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,68 +44,91 @@ class CapacityExperiment:
 
     Attributes:
         scenario: The scenario in steady state.
-        before: Its capacity search.
+        capacity_before: Its capacity search.
         objectives: The thresholds that define the maximum load.
-        user_tester: Judges trials by the user-facing thresholds only.
-        runs: The number of original runs.
+        user_facing_load_tester: Judges trials by the user-facing thresholds only.
+        original_run_count: The number of original runs.
     """
 
     scenario: Scenario
-    before: CapacitySearch
+    capacity_before: CapacitySearchResult
     objectives: Objectives
-    user_tester: LoadTester
-    runs: int
+    user_facing_load_tester: LoadTester
+    original_run_count: int
 
-    def find_helpful(
+    def find_helpful_changes(
         self, changes: Sequence[ScenarioChange], max_count: int
     ) -> list[SimulatedChange]:
-        """Return the first `max_count` changes that help, by decreasing gain.
+        """Simulate the changes and return up to `max_count` that help, the most effective first.
 
         A change helps if it raises the maximum load or ends the problems that users see now.
         """
         helpful: list[SimulatedChange] = []
-        users_suffer = self.user_tester.rejudge(self.before.outcomes[1.0]).status == "fail"
+        users_suffer = (
+            self.user_facing_load_tester.reevaluate_thresholds(
+                self.capacity_before.outcome_by_load_factor[1.0]
+            ).status
+            == "fail"
+        )
         for change in changes:
-            if len(helpful) == max_count or self.user_tester.runner.is_over_budget:
+            if (
+                len(helpful) == max_count
+                or self.user_facing_load_tester.runner.is_over_event_budget
+            ):
                 break
-            after = self._search_with(change, self.before)
+            after = self._find_capacity_after_change(change, self.capacity_before)
             if after is None:  # For example, the additional tasks cannot be placed.
                 continue
-            simulated = SimulatedChange(change, self.before, after)
-            if simulated.gain >= MIN_CAPACITY_GAIN or (
-                users_suffer and self.user_tester.rejudge(after.outcomes[1.0]).status == "pass"
+            simulated = SimulatedChange(change, self.capacity_before, after)
+            if simulated.capacity_gain_factor >= MIN_CAPACITY_GAIN_FACTOR or (
+                users_suffer
+                and self.user_facing_load_tester.reevaluate_thresholds(
+                    after.outcome_by_load_factor[1.0]
+                ).status
+                == "pass"
             ):
-                helpful.append(self._add_follow_ups(change, after))
-        return sorted(helpful, key=lambda simulated: -simulated.gain)
+                helpful.append(self._add_follow_up_changes(change, after))
+        return sorted(helpful, key=lambda simulated: -simulated.capacity_gain_factor)
 
-    def _search_with(self, change: ScenarioChange, guide: CapacitySearch) -> CapacitySearch | None:
-        """Search for the maximum load after a change, starting from what `guide` found."""
+    def _find_capacity_after_change(
+        self, change: ScenarioChange, guide: CapacitySearchResult
+    ) -> CapacitySearchResult | None:
+        """Find the maximum load after a change, using the earlier search `guide` as a hint."""
         return find_capacity(
-            self.user_tester.runner,
+            self.user_facing_load_tester.runner,
             self.objectives,
             change.apply_to(self.scenario),
-            self.runs,
+            self.original_run_count,
             max_utilization=guide.utilization_at_capacity,
         )
 
-    def _add_follow_ups(self, change: ScenarioChange, after: CapacitySearch) -> SimulatedChange:
-        """Also relieve the next bottlenecks, until the current load is sustained."""
-        for _ in range(MAX_FOLLOW_UPS):
-            if after.sustained_factor >= 1 or self.user_tester.runner.is_over_budget:
+    def _add_follow_up_changes(
+        self, change: ScenarioChange, after: CapacitySearchResult
+    ) -> SimulatedChange:
+        """Extend a change with fixes for the next bottlenecks until the current load passes."""
+        for _ in range(MAX_FOLLOW_UP_CHANGES):
+            if (
+                after.sustained_load_factor >= 1
+                or self.user_facing_load_tester.runner.is_over_event_budget
+            ):
                 break
-            tester = replace(self.user_tester, length=after.length)
+            tester = replace(self.user_facing_load_tester, duration_policy=after.duration_policy)
             variant = change.apply_to(self.scenario)
-            cause = find_bottleneck(tester, variant, after, MAX_FOLLOW_UP_CANDIDATES)
-            if cause is None or not cause.candidate.changes:
+            cause = find_bottleneck(tester, variant, after, MAX_BOTTLENECKS_TESTED_PER_FOLLOW_UP)
+            if cause is None or not cause.bottleneck.proposed_changes:
                 break
-            if cause.candidate.is_load_generator:
+            if cause.bottleneck.is_on_load_generator:
                 # Changing the clients is no part of fixing the swarm.
-                note = message("change.next_limit", resource=cause.candidate.description)
+                note = message("change.next_limit", resource=cause.bottleneck.description)
                 change = change._replace(notes=(*change.notes, note))
                 break
-            combined = change.combine(cause.candidate.changes[0])
-            search = self._search_with(combined, after)
-            if not search or search.sustained_factor < MIN_CAPACITY_GAIN * after.sustained_factor:
+            combined = change.combine(cause.bottleneck.proposed_changes[0])
+            search = self._find_capacity_after_change(combined, after)
+            if (
+                not search
+                or search.sustained_load_factor
+                < MIN_CAPACITY_GAIN_FACTOR * after.sustained_load_factor
+            ):
                 break
             change, after = combined, search
-        return SimulatedChange(change, self.before, after)
+        return SimulatedChange(change, self.capacity_before, after)

@@ -1,6 +1,6 @@
 """Proposes changes that could reduce the impact of a fault or operation.
 
-`REMEDIES` maps the code of a cause to a function that receives the scenario and the cause's
+`REMEDY_PROPOSERS_BY_CAUSE` maps the code of a cause to a function that receives the scenario and the cause's
 `where`, and yields changes, the most promising first. `fault_impact` simulates them.
 """
 
@@ -21,16 +21,16 @@ from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.work import RetrySpec
 
 # Far longer than a normal call, and far shorter than TCP's retransmission timeout.
-CALL_TIMEOUT_S = 1
+PROPOSED_CALL_TIMEOUT_S = 1
 MIN_GRACE_PERIOD_S = 60
-CLIENT_RETRIES = 2
+PROPOSED_CLIENT_RETRIES = 2
 # The time until a proxy uses a new task list, in addition to its polling interval. Traefik delays
 # a changed list by up to 2 s (providersThrottleDuration).
-TASK_LIST_DELAY_S = 5
+PROXY_TASK_LIST_UPDATE_DELAY_S = 5
 
 
-def add_managers(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
-    """Raise the number of managers to the next odd one, so that a failure leaves a quorum."""
+def propose_more_managers(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
+    """Propose the next higher odd number of managers, so that a failure leaves a quorum."""
     groups = {name: spec.count for name, spec in scenario.nodes.items() if spec.role == "manager"}
     # If operations promote or demote nodes, their order is the problem.
     if not groups or any(step.promote or step.demote for step in scenario.operations):
@@ -39,17 +39,17 @@ def add_managers(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
     new = max(3, round_up_to_odd(old + 1))
     name, count = next(iter(groups.items()))
     step = message("change.managers", old=old, new=new)
-    yield ScenarioChange.set_keys([("nodes", name, "count")], count + new - old, step)
+    yield ScenarioChange.from_keys_and_value([("nodes", name, "count")], count + new - old, step)
 
 
-def relax_constraints(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
-    """Remove a service's constraints on the hostname or, if it has none, all its constraints."""
+def propose_fewer_placement_constraints(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
+    """Propose removing a service's hostname constraints, or else all its placement constraints."""
     service = scenario.services.get(where)
     if service is None or not (constraints := service.placement.constraints):
         return
     removed = [text for text in constraints if text.startswith("node.hostname")] or constraints
     remaining = tuple(text for text in constraints if text not in removed)
-    yield ScenarioChange.set_keys(
+    yield ScenarioChange.from_keys_and_value(
         [("services", where, "placement", "constraints")],
         remaining,
         message("change.remove_constraints", service=where, constraints=removed),
@@ -58,28 +58,31 @@ def relax_constraints(scenario: Scenario, where: str) -> Iterator[ScenarioChange
     )
 
 
-def make_space_for_tasks(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
-    """Stop old tasks before starting new ones in an update, or add a node."""
+def propose_room_for_pending_tasks(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
+    """Propose ways to fit pending tasks: `stop-first` order for updates, or one more node."""
     service = scenario.services.get(where)
     if service is not None and service.update_config.order == "start-first":
         path = ("services", where, "update_config", "order")
         step = message("change.stop_first", service=where)
-        yield ScenarioChange.set_keys([path], "stop-first", step)
+        yield ScenarioChange.from_keys_and_value([path], "stop-first", step)
     workers = [name for name, spec in scenario.nodes.items() if spec.role == "worker"]
     for group in (workers or list(scenario.nodes))[:1]:
         count = scenario.nodes[group].count
         step = message("change.nodes", group=group, old=count, new=count + 1)
-        yield ScenarioChange.set_keys([("nodes", group, "count")], count + 1, step)
+        yield ScenarioChange.from_keys_and_value([("nodes", group, "count")], count + 1, step)
 
 
-def raise_memory_limit(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
-    """Double a service's memory limit. Without a limit, the node itself ran out of memory."""
+def propose_higher_memory_limit(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
+    """Propose doubling the memory limit of a service whose tasks ran out of memory.
+
+    If the service has no limit, the node itself ran out, so propose freeing up nodes instead.
+    """
     service = scenario.services.get(where)
     if service is None or (old_bytes := service.resources.limits.memory) is None:
-        yield from make_space_for_tasks(scenario, where)
+        yield from propose_room_for_pending_tasks(scenario, where)
         return
     new_bytes = 2 * max(old_bytes, service.memory.base)
-    yield ScenarioChange.set_keys(
+    yield ScenarioChange.from_keys_and_value(
         [("services", where, "resources", "limits", "memory")],
         new_bytes,
         message("change.memory_limit", service=where, old_bytes=old_bytes, new_bytes=new_bytes),
@@ -87,8 +90,8 @@ def raise_memory_limit(scenario: Scenario, where: str) -> Iterator[ScenarioChang
     )
 
 
-def enlarge_subnet(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
-    """Give a network twice or four times as many addresses."""
+def propose_larger_subnet(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
+    """Propose a subnet with twice, and then four times, as many addresses for a network."""
     network = scenario.networks.get(where)
     if network is None:
         return
@@ -96,11 +99,13 @@ def enlarge_subnet(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
     old = IPv4Network(default if network.subnet is None else network.subnet)
     for new in (old.supernet(bits) for bits in (1, 2) if old.prefixlen - bits >= 8):
         step = message("change.subnet", network=where, old=old.prefixlen, new=new.prefixlen)
-        yield ScenarioChange.set_keys([("networks", where, "subnet")], str(new), step)
+        yield ScenarioChange.from_keys_and_value([("networks", where, "subnet")], str(new), step)
 
 
-def extend_start_period(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
-    """Ignore failed health checks for twice as long as the slowest image takes to start."""
+def propose_longer_healthcheck_start_period(
+    scenario: Scenario, where: str
+) -> Iterator[ScenarioChange]:
+    """Propose a health check `start_period` of twice the service's longest startup time."""
     service = scenario.services.get(where)
     if service is None or (check := service.healthcheck) is None:
         return
@@ -112,7 +117,7 @@ def extend_start_period(scenario: Scenario, where: str) -> Iterator[ScenarioChan
     ]
     longest_ps = max(service.image.startup_time, *startups_ps, check.interval * check.retries)
     period_s = 2 * longest_ps // PS_PER_S
-    yield ScenarioChange.set_keys(
+    yield ScenarioChange.from_keys_and_value(
         [("services", where, "healthcheck", "start_period")],
         period_s * PS_PER_S,
         message("change.start_period", service=where, period_s=period_s),
@@ -120,11 +125,11 @@ def extend_start_period(scenario: Scenario, where: str) -> Iterator[ScenarioChan
     )
 
 
-def extend_grace_period(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
-    """Give a service's tasks time to finish their requests before they are killed."""
+def propose_longer_stop_grace_period(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
+    """Propose a longer `stop_grace_period`, so that stopping tasks can finish their requests."""
     if (service := scenario.services.get(where)) is not None:
         period_s = max(MIN_GRACE_PERIOD_S, 4 * service.stop_grace_period // PS_PER_S)
-        yield ScenarioChange.set_keys(
+        yield ScenarioChange.from_keys_and_value(
             [("services", where, "stop_grace_period")],
             period_s * PS_PER_S,
             message("change.grace_period", service=where, period_s=period_s),
@@ -132,24 +137,24 @@ def extend_grace_period(scenario: Scenario, where: str) -> Iterator[ScenarioChan
         )
 
 
-def add_client_retries(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
-    """Let clients retry, so that a request to a dead task reaches another one."""
+def propose_client_retries(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
+    """Propose client retries, so that a request to a dead task is repeated on another task."""
     workloads = [
         name
         for name, load in scenario.load.items()
         if load.bulk is None and load.datagram is None and not load.retries.max
     ]
     if workloads:
-        yield ScenarioChange.set_keys(
+        yield ScenarioChange.from_keys_and_value(
             [("load", name, "retries") for name in workloads],
-            RetrySpec(max=CLIENT_RETRIES),
-            message("change.retries", workloads=workloads, retries=CLIENT_RETRIES),
-            str(CLIENT_RETRIES),
+            RetrySpec(max=PROPOSED_CLIENT_RETRIES),
+            message("change.retries", workloads=workloads, retries=PROPOSED_CLIENT_RETRIES),
+            str(PROPOSED_CLIENT_RETRIES),
             message("change.must_be_idempotent"),
         )
 
 
-def find_polled_services(scenario: Scenario) -> dict[str, tuple[str, int]]:
+def find_services_discovered_by_polling(scenario: Scenario) -> dict[str, tuple[str, int]]:
     """Find the services whose task list a caller polls, as Traefik does, instead of using the VIP.
 
     Returns:
@@ -163,22 +168,28 @@ def find_polled_services(scenario: Scenario) -> dict[str, tuple[str, int]]:
     }
 
 
-def avoid_stale_task_lists(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
-    """Keep stopping tasks serving until no list names them, or poll the list more often."""
-    polled = find_polled_services(scenario)
+def propose_fixes_for_stale_proxy_backends(
+    scenario: Scenario, where: str
+) -> Iterator[ScenarioChange]:
+    """Propose fixes for a proxy that sends requests to stopped tasks from an outdated list.
+
+    Either stopping tasks keep serving until the proxy has refreshed its task list, or the proxy
+    polls the list more often.
+    """
+    polled = find_services_discovered_by_polling(scenario)
     if where not in polled:
         return
     caller, interval_ps = polled[where]
     if scenario.operations:
-        period_s = math.ceil(interval_ps / PS_PER_S + TASK_LIST_DELAY_S)
-        yield _serve_after_sigterm(scenario, where, period_s)
+        period_s = math.ceil(interval_ps / PS_PER_S + PROXY_TASK_LIST_UPDATE_DELAY_S)
+        yield _propose_serving_after_sigterm(scenario, where, period_s)
     targets: dict[PathTuple, str] = {
         ("services", caller, *call_path): call.to
         for call_path, call in iter_calls(scenario.services[caller])
         if call.discovery and call.discovery > PS_PER_S
     }
     if targets:
-        change = ScenarioChange.set_keys(
+        change = ScenarioChange.from_keys_and_value(
             [(*path, "discovery") for path in targets],
             PS_PER_S,
             message("change.poll_faster", caller=caller),
@@ -187,10 +198,12 @@ def avoid_stale_task_lists(scenario: Scenario, where: str) -> Iterator[ScenarioC
         )
         # A call that comes from a preset can only be overridden together with its target.
         overrides = {format_key_path((*path, "to")): target for path, target in targets.items()}
-        yield change._replace(overrides={**overrides, **change.overrides})
+        yield change._replace(cli_overrides={**overrides, **change.cli_overrides})
 
 
-def _serve_after_sigterm(scenario: Scenario, service: str, period_s: int) -> ScenarioChange:
+def _propose_serving_after_sigterm(
+    scenario: Scenario, service: str, period_s: int
+) -> ScenarioChange:
     """Let a service ignore SIGTERM for its whole grace period, in all versions of its image."""
     shutdown: PathTuple = ("services", service, "image", "shutdown_time")
     grace: PathTuple = ("services", service, "stop_grace_period")
@@ -206,7 +219,7 @@ def _serve_after_sigterm(scenario: Scenario, service: str, period_s: int) -> Sce
     return ScenarioChange(values, overrides, (step,))
 
 
-def add_call_timeouts(scenario: Scenario, where: str = "") -> Iterator[ScenarioChange]:
+def propose_call_timeouts(scenario: Scenario, where: str = "") -> Iterator[ScenarioChange]:
     """Add a timeout to every call between services that has none.
 
     Without one, a call to a dead task blocks its worker until TCP gives up after about 15 minutes,
@@ -220,24 +233,24 @@ def add_call_timeouts(scenario: Scenario, where: str = "") -> Iterator[ScenarioC
     ]
     if paths:
         callers = list(dict.fromkeys(path[1] for path in paths))
-        yield ScenarioChange.set_keys(
+        yield ScenarioChange.from_keys_and_value(
             paths,
-            CALL_TIMEOUT_S * PS_PER_S,
-            message("change.call_timeouts", callers=callers, timeout_s=CALL_TIMEOUT_S),
-            f"{CALL_TIMEOUT_S}s",
+            PROPOSED_CALL_TIMEOUT_S * PS_PER_S,
+            message("change.call_timeouts", callers=callers, timeout_s=PROPOSED_CALL_TIMEOUT_S),
+            f"{PROPOSED_CALL_TIMEOUT_S}s",
             message("change.callers_hang"),
         )
 
 
-REMEDIES: dict[str, Callable[[Scenario, str], Iterator[ScenarioChange]]] = {
-    "no_majority": add_managers,
-    "no_suitable_node": relax_constraints,
-    "no_room": make_space_for_tasks,
-    "memory": raise_memory_limit,
-    "no_address": enlarge_subnet,
-    "unhealthy": extend_start_period,
-    "grace_period": extend_grace_period,
-    "undetected_node": add_client_retries,
-    "unserved": add_call_timeouts,
-    "old_list": avoid_stale_task_lists,
+REMEDY_PROPOSERS_BY_CAUSE: dict[str, Callable[[Scenario, str], Iterator[ScenarioChange]]] = {
+    "no_majority": propose_more_managers,
+    "no_suitable_node": propose_fewer_placement_constraints,
+    "no_room": propose_room_for_pending_tasks,
+    "memory": propose_higher_memory_limit,
+    "no_address": propose_larger_subnet,
+    "unhealthy": propose_longer_healthcheck_start_period,
+    "grace_period": propose_longer_stop_grace_period,
+    "undetected_node": propose_client_retries,
+    "unserved": propose_call_timeouts,
+    "old_list": propose_fixes_for_stale_proxy_backends,
 }

@@ -14,26 +14,26 @@ from netsim.results.records.run_record import RunRecord
 from netsim.scenario.load_factor import scale_load
 from netsim.scenario.schema.root import Scenario
 
-MIN_DURATION_PS = PS_PER_S // 4
-MAX_DURATION_PS = 3600 * PS_PER_S
+MIN_TRIAL_DURATION_PS = PS_PER_S // 4
+MAX_TRIAL_DURATION_PS = 3600 * PS_PER_S
 # A trial must outlast many requests, or it starts and ends with the same few.
-MIN_DURATION_IN_LATENCIES = 20
+MIN_DURATION_TO_LATENCY_RATIO = 20
 WARMUP_FRACTION = 0.25
 # A trial simulates this fraction of the events of the original runs, within the limits below. An
 # event takes about a microsecond.
-TRIAL_EVENT_FRACTION = 0.1
+TRIAL_FRACTION_OF_ORIGINAL_EVENTS = 0.1
 MIN_TRIAL_EVENTS, MAX_TRIAL_EVENTS = 1e5, 2e6
 # The search does not try a load at which even the shortest trial would have more events.
-MAX_EVENTS_AT_HIGHEST_LOAD = 4e6
+MAX_TRIAL_EVENTS_AT_HIGHEST_LOAD = 4e6
 MIN_TRIAL_REQUESTS = 2500.0
 MIN_REQUESTS_PER_WORKLOAD = 150.0
 # A request with this many events moves many megabytes. Trials have fewer such requests.
-HEAVY_REQUEST_EVENTS = 1e3
-MIN_HEAVY_TRIAL_EVENTS = 5e5
+MIN_EVENTS_PER_LARGE_REQUEST = 1e3
+MIN_TRIAL_EVENTS_FOR_LARGE_REQUESTS = 5e5
 
 
 def to_steady_state(scenario: Scenario) -> Scenario:
-    """Return a copy without faults and operations, at peak load and fully scaled out."""
+    """Return a copy of the scenario at peak load and maximum autoscaling, without any events."""
     load = {}
     for name, workload in scenario.load.items():
         update: dict[str, object] = {"start": 0}
@@ -56,8 +56,11 @@ def list_request_workloads(scenario: Scenario) -> list[str]:
     return [name for name, workload in scenario.load.items() if workload.bulk is None]
 
 
-def list_counted_workloads(scenario: Scenario) -> list[str]:
-    """Return the workloads that make up the load in req/s: those from outside, or else all."""
+def list_workloads_in_total_load(scenario: Scenario) -> list[str]:
+    """Return the names of the workloads whose request rates add up to the reported load.
+
+    These are the workloads from outside the swarm or, if there are none, all request workloads.
+    """
     names = list_request_workloads(scenario)
     return [name for name in names if scenario.load[name].from_ == OUTSIDE_ENDPOINT] or names
 
@@ -86,57 +89,62 @@ def compute_load_rps(scenario: Scenario, records: Sequence[RunRecord]) -> float:
     peaks = get_peak_rates(scenario)
     return sum(
         peaks[name] if name in peaks else fmean(measure_rps(record, name) for record in records)
-        for name in list_counted_workloads(scenario)
+        for name in list_workloads_in_total_load(scenario)
     )
 
 
 @dataclass(frozen=True, slots=True)
-class TrialLength:
-    """Sizes trials by their number of requests, so that all loads are measured equally well.
+class TrialDurationPolicy:
+    """Chooses the duration of trial simulations so that each load gets about as many requests.
 
     Attributes:
         rps_by_workload: The request rates at the current load.
-        requests: The number of requests in a trial.
+        requests_per_trial: The number of requests in a trial.
         min_requests_per_workload: A trial is up to four times as long to have this many requests
             of its rarest workload.
         min_duration_ps: The shortest measured period.
-        max_factor: The highest multiple of the current load that takes reasonable time.
+        max_load_factor: The highest multiple of the current load that takes reasonable time.
     """
 
     rps_by_workload: dict[str, float]
-    requests: float
+    requests_per_trial: float
     min_requests_per_workload: float = 0.0
-    min_duration_ps: int = MIN_DURATION_PS
-    max_factor: float = math.inf
+    min_duration_ps: int = MIN_TRIAL_DURATION_PS
+    max_load_factor: float = math.inf
 
     @classmethod
-    def from_rates(cls, scenario: Scenario, min_requests: float) -> TrialLength:
+    def from_rates(cls, scenario: Scenario, min_requests: float) -> TrialDurationPolicy:
         """Give trials as many requests as one run of the scenario, but at least `min_requests`."""
         rates = get_peak_rates(scenario)
         return cls(rates, max(min_requests, sum(rates.values()) * scenario.duration / PS_PER_S))
 
     @classmethod
-    def from_record(cls, scenario: Scenario, record: RunRecord, runs: int) -> TrialLength:
-        """Give trials a fraction of the cost of `runs` runs like `record`."""
+    def from_record(cls, scenario: Scenario, record: RunRecord, runs: int) -> TrialDurationPolicy:
+        """Size trials so that each costs a fraction of the events of the original runs.
+
+        `record` is one of the original runs, and `runs` is their number.
+        """
         names = list_request_workloads(scenario)
         sent = sum(float(record.workloads[name].outcome_counts.sum()) for name in names)
         events_per_request = record.events / max(1.0, sent)
-        events = runs * record.events * TRIAL_EVENT_FRACTION
+        events = runs * record.events * TRIAL_FRACTION_OF_ORIGINAL_EVENTS
         events = min(max(events, MIN_TRIAL_EVENTS), MAX_TRIAL_EVENTS)
         rates = {name: measure_rps(record, name) for name in names}
         latency_ps = max(
             (compute_mean_latency_ps(record.workloads[name]) or 0.0 for name in names), default=0.0
         )
         # With a growing backlog, latency grows with the run. No trial needs to be longer than that.
-        useful_ps = min(MIN_DURATION_IN_LATENCIES * latency_ps, record.duration_ps)
-        min_duration_ps = round(max(useful_ps, MIN_DURATION_PS))
+        useful_ps = min(MIN_DURATION_TO_LATENCY_RATIO * latency_ps, record.duration_ps)
+        min_duration_ps = round(max(useful_ps, MIN_TRIAL_DURATION_PS))
         events_per_s = events_per_request * sum(rates.values())
         min_events = events_per_s * (1 + WARMUP_FRACTION) * min_duration_ps / PS_PER_S
-        max_factor = max(2.0, MAX_EVENTS_AT_HIGHEST_LOAD / max(1.0, min_events))
-        is_heavy = events_per_request >= HEAVY_REQUEST_EVENTS
+        max_factor = max(2.0, MAX_TRIAL_EVENTS_AT_HIGHEST_LOAD / max(1.0, min_events))
+        is_heavy = events_per_request >= MIN_EVENTS_PER_LARGE_REQUEST
         requests = max(
             events / max(events_per_request, 1.0),
-            MIN_HEAVY_TRIAL_EVENTS / events_per_request if is_heavy else MIN_TRIAL_REQUESTS,
+            MIN_TRIAL_EVENTS_FOR_LARGE_REQUESTS / events_per_request
+            if is_heavy
+            else MIN_TRIAL_REQUESTS,
         )
         return cls(rates, requests, MIN_REQUESTS_PER_WORKLOAD, min_duration_ps, max_factor)
 
@@ -151,13 +159,18 @@ class TrialLength:
         return self.set_duration(scaled, factor)
 
     def set_duration(self, scenario: Scenario, factor: float) -> Scenario:
-        """Give a trial's duration to a scenario whose load is already scaled by `factor`."""
+        """Return the scenario with the duration and warm-up for a trial at `factor` times the load.
+
+        The scenario's load must already be scaled by `factor`.
+        """
         total_rps = sum(self.rps_by_workload.values()) * factor
-        duration_s = self.requests / total_rps if total_rps else 0.0
+        duration_s = self.requests_per_trial / total_rps if total_rps else 0.0
         rarest_rps = min(filter(None, self.rps_by_workload.values()), default=0.0) * factor
         if rarest_rps:
             needed_s = self.min_requests_per_workload / rarest_rps
             duration_s = max(duration_s, min(needed_s, 4 * duration_s))
-        duration_ps = round(min(max(duration_s * PS_PER_S, self.min_duration_ps), MAX_DURATION_PS))
-        warmup_ps = max(MIN_DURATION_PS, round(WARMUP_FRACTION * duration_ps))
+        duration_ps = round(
+            min(max(duration_s * PS_PER_S, self.min_duration_ps), MAX_TRIAL_DURATION_PS)
+        )
+        warmup_ps = max(MIN_TRIAL_DURATION_PS, round(WARMUP_FRACTION * duration_ps))
         return scenario.model_copy(update={"duration": duration_ps, "warmup": warmup_ps})

@@ -9,9 +9,16 @@ from dataclasses import dataclass
 from fnmatch import fnmatchcase
 from typing import NamedTuple
 
-from netsim.analysis.advice.backlog import MAX_BACKLOG_GROWTH, measure_workload_growth
+from netsim.analysis.advice.backlog import (
+    MAX_BACKLOG_GROWTH_FRACTION,
+    measure_workload_backlog_growth,
+)
 from netsim.analysis.advice.bisection import SearchSample
-from netsim.analysis.advice.objectives import MAX_DISTANCE, Objectives, parse_in_scenario
+from netsim.analysis.advice.objectives import (
+    MAX_LOG_RATIO_TO_LIMIT,
+    Objectives,
+    parse_scenario_threshold,
+)
 from netsim.analysis.advice.trial import Trial
 from netsim.core.messages import Message, message
 from netsim.core.stats.intervals import Estimate, round_for_output
@@ -22,19 +29,19 @@ from netsim.results.thresholds.evaluate import evaluate_thresholds
 from netsim.scenario.call_graph import RequestFanOut, list_queue_consumers, list_route_handlers
 
 # Half the width of a 95% confidence interval, in standard errors.
-CI_STANDARD_ERRORS = 2.0
+CI_HALF_WIDTH_IN_STANDARD_ERRORS = 2.0
 SATURATED_UTILIZATION = 0.98
 # Hardware that is this busy in a short run is overloaded in a long one. Random arrivals always
 # leave a little of it idle.
 OVERLOADED_UTILIZATION = 0.985
-FAILING_ERROR_RATE = 0.01
+MIN_ERROR_RATE_FOR_FAILURE = 0.01
 # Above this utilization, latency is mostly queueing, so it predicts when a threshold will fail.
-QUEUEING_UTILIZATION = 0.6
+QUEUEING_ONSET_UTILIZATION = 0.6
 # In this range, the served fraction of an overload predicts the capacity. Above it, only latency
 # fails. Below it, timeouts have caused a congestion collapse.
-MIN_SERVED_FRACTION, MAX_SERVED_FRACTION = 0.02, 0.97
+MIN_SERVED_FRACTION_FOR_PREDICTION, MAX_SERVED_FRACTION_FOR_PREDICTION = 0.02, 0.97
 # The hard limits that can explain an error. Utilization does not show them.
-LIMIT_RULES_BY_ERROR = {
+HARD_LIMIT_CHECKS_BY_REQUEST_ERROR = {
     "ports_exhausted": (connections.check_client_ports,),
     "snat_exhausted": (connections.check_masquerade_ports, connections.check_snat_ports),
     "dns": (dns.check_dns_lookups,),
@@ -50,16 +57,16 @@ class TrialOutcome:
         status: Whether the load is sustained.
         trial: The measurements. None if the variant could not be simulated.
         thresholds: The result of each threshold of the objectives.
-        worst_index: The index of the threshold that is closest to failing, or fails by most.
-        distance: The logarithm of the ratio between the worst value and its limit.
+        worst_threshold_index: The index of the threshold that is closest to failing, or fails by most.
+        log_ratio_to_limit: The logarithm of the ratio between the worst value and its limit.
         reason: Why the trial failed or is inconclusive, unless the worst threshold explains it.
     """
 
     status: Status
     trial: Trial | None = None
     thresholds: Sequence[ThresholdResult] = ()
-    worst_index: int | None = None
-    distance: float | None = None
+    worst_threshold_index: int | None = None
+    log_ratio_to_limit: float | None = None
     reason: Message | None = None
 
     @property
@@ -68,7 +75,7 @@ class TrialOutcome:
         return 0 if self.trial is None else len(self.trial.records)
 
     @property
-    def estimates(self) -> list[Estimate]:
+    def threshold_estimates(self) -> list[Estimate]:
         """The measured value of each threshold, rounded as in a result."""
         return [
             Estimate(
@@ -79,9 +86,9 @@ class TrialOutcome:
             for threshold in self.thresholds
         ]
 
-    def to_sample(self, predicted_boundary: float | None = None) -> SearchSample:
-        """Return the outcome in the form that `find_boundary` reads."""
-        return SearchSample(self.status, self.distance, predicted_boundary)
+    def to_search_sample(self, predicted_boundary: float | None = None) -> SearchSample:
+        """Convert the verdict to a `SearchSample` for the bisection over loads or node counts."""
+        return SearchSample(self.status, self.log_ratio_to_limit, predicted_boundary)
 
     def predict_capacity(self, factor: float, max_utilization: float = 1.0) -> float | None:
         """Predict the maximum load from this trial alone. Queues grow as 1 / (1 - utilization).
@@ -96,23 +103,27 @@ class TrialOutcome:
         if self.trial is None:
             return None
         utilization = self.trial.max_utilization
-        is_queueing = utilization > QUEUEING_UTILIZATION
+        is_queueing = utilization > QUEUEING_ONSET_UTILIZATION
         if self.status == "fail":
-            served_fraction = self.trial.served_fraction
-            is_informative = MIN_SERVED_FRACTION < served_fraction < MAX_SERVED_FRACTION
+            served_fraction = self.trial.min_served_load_fraction
+            is_informative = (
+                MIN_SERVED_FRACTION_FOR_PREDICTION
+                < served_fraction
+                < MAX_SERVED_FRACTION_FOR_PREDICTION
+            )
             return factor * served_fraction if is_informative and is_queueing else None
         if not 0 < utilization < 1:
             return None
-        if self.distance is not None and is_queueing:
-            max_utilization = 1 - math.exp(min(self.distance, 0.0)) * (1 - utilization)
+        if self.log_ratio_to_limit is not None and is_queueing:
+            max_utilization = 1 - math.exp(min(self.log_ratio_to_limit, 0.0)) * (1 - utilization)
         return factor / utilization * max_utilization
 
 
-class _Overload(NamedTuple):
-    """A sign of overload, with a distance as in `TrialOutcome`."""
+class _OverloadEvidence(NamedTuple):
+    """Evidence that a trial was overloaded, with its severity as the logarithm of a ratio."""
 
     reason: Message
-    distance: float
+    log_ratio_to_limit: float
 
 
 def evaluate_trial(
@@ -131,18 +142,27 @@ def evaluate_trial(
     outcome = TrialOutcome("pass", trial, thresholds)
     margin = 0.0
     if use_intervals:
-        outcome.status = objectives.judge_intervals(outcome.estimates, runs)
+        outcome.status = objectives.evaluate_confidence_intervals(outcome.threshold_estimates, runs)
         # A plan must also hold in a longer run with another seed.
-        margin = CI_STANDARD_ERRORS * trial.relative_standard_error / math.sqrt(runs)
-    elif objectives.list_violated(outcome.estimates):
+        margin = (
+            CI_HALF_WIDTH_IN_STANDARD_ERRORS
+            * trial.utilization_relative_standard_error
+            / math.sqrt(runs)
+        )
+    elif objectives.list_violated_thresholds(outcome.threshold_estimates):
         outcome.status = "fail"
-    outcome.distance, outcome.worst_index = objectives.find_worst(outcome.estimates)
+    outcome.log_ratio_to_limit, outcome.worst_threshold_index = objectives.find_worst_threshold(
+        outcome.threshold_estimates
+    )
     for workload in trial.metrics.workloads:
         if overload := _detect_overload(trial, workload, margin):
             if outcome.status != "fail":
                 outcome.status, outcome.reason = "fail", overload.reason
-            if outcome.distance is None or outcome.distance < overload.distance:
-                outcome.distance = overload.distance
+            if (
+                outcome.log_ratio_to_limit is None
+                or outcome.log_ratio_to_limit < overload.log_ratio_to_limit
+            ):
+                outcome.log_ratio_to_limit = overload.log_ratio_to_limit
     unknown = next((threshold for threshold in thresholds if threshold.value is None), None)
     if outcome.status == "inconclusive" and unknown is not None:
         outcome.reason = message("overload.no_value", threshold=unknown.text, reason=unknown.reason)
@@ -151,17 +171,19 @@ def evaluate_trial(
 
 def explain_failure(outcome: TrialOutcome) -> Message | None:
     """Return why a trial did not sustain its load, or None if that is unknown."""
-    if outcome.reason is not None or outcome.worst_index is None or outcome.trial is None:
+    if outcome.reason is not None or outcome.worst_threshold_index is None or outcome.trial is None:
         return outcome.reason
     name, worst = max(
         outcome.trial.metrics.workloads.items(), key=lambda item: item[1].error_rate.value or 0.0
     )
-    if (worst.error_rate.value or 0.0) < FAILING_ERROR_RATE:
-        return message("overload.threshold", threshold=outcome.thresholds[outcome.worst_index].text)
+    if (worst.error_rate.value or 0.0) < MIN_ERROR_RATE_FOR_FAILURE:
+        return message(
+            "overload.threshold", threshold=outcome.thresholds[outcome.worst_threshold_index].text
+        )
     errors = [error for error, _ in Counter(worst.errors).most_common(2)]
     exceeded = [
         limit
-        for rule in LIMIT_RULES_BY_ERROR.get(errors[0], ())
+        for rule in HARD_LIMIT_CHECKS_BY_REQUEST_ERROR.get(errors[0], ())
         for limit in rule(outcome.trial.model)
         if limit.max and limit.used > limit.max
     ]
@@ -184,18 +206,20 @@ def list_failing_workloads(outcome: TrialOutcome, objectives: Objectives) -> lis
     if outcome.trial is None:
         return []
     violated = [
-        each.name for each in objectives.list_violated(outcome.estimates) if each.kind == "workload"
+        each.name
+        for each in objectives.list_violated_thresholds(outcome.threshold_estimates)
+        if each.kind == "workload"
     ]
     return [
         name
         for name, workload in outcome.trial.metrics.workloads.items()
-        if (workload.error_rate.value or 0.0) >= FAILING_ERROR_RATE
+        if (workload.error_rate.value or 0.0) >= MIN_ERROR_RATE_FOR_FAILURE
         or name in violated
         or _detect_overload(outcome.trial, name)
     ]
 
 
-def _detect_overload(trial: Trial, workload: str, margin: float = 0.0) -> _Overload | None:
+def _detect_overload(trial: Trial, workload: str, margin: float = 0.0) -> _OverloadEvidence | None:
     """Detect overload that thresholds miss, because clients without a timeout never fail.
 
     Args:
@@ -209,23 +233,25 @@ def _detect_overload(trial: Trial, workload: str, margin: float = 0.0) -> _Overl
     if metrics.sent and not metrics.completed:
         errors = [error for error, _ in Counter(metrics.errors).most_common(2)]
         reason = message("overload.nothing_completed", workload=workload, errors=errors)
-        return _Overload(reason, MAX_DISTANCE)
-    saturated = trial.find_saturated(SATURATED_UTILIZATION)
+        return _OverloadEvidence(reason, MAX_LOG_RATIO_TO_LIMIT)
+    saturated = trial.find_saturated_resource(SATURATED_UTILIZATION)
     if spec.users is not None:
         # A closed loop builds no backlog. Once a resource is saturated, more users only wait.
         if saturated is None or _has_latency_threshold(trial, workload):
             return None
         reason = message("overload.saturated", resource=saturated.description)
-        return _Overload(reason, math.log(saturated.utilization / SATURATED_UTILIZATION) + 0.01)
+        return _OverloadEvidence(
+            reason, math.log(saturated.utilization / SATURATED_UTILIZATION) + 0.01
+        )
     records = [record.workloads[workload] for record in trial.records]
-    growth = measure_workload_growth(records, is_saturated=saturated is not None)
-    if growth > MAX_BACKLOG_GROWTH:
+    growth = measure_workload_backlog_growth(records, is_saturated=saturated is not None)
+    if growth > MAX_BACKLOG_GROWTH_FRACTION:
         reason = message("overload.backlog", workload=workload, growth=growth)
-        return _Overload(reason, math.log1p(growth / MAX_BACKLOG_GROWTH))
+        return _OverloadEvidence(reason, math.log1p(growth / MAX_BACKLOG_GROWTH_FRACTION))
     return _detect_queue_growth(trial, workload) or _detect_hardware_overload(trial, margin)
 
 
-def _detect_hardware_overload(trial: Trial, margin: float) -> _Overload | None:
+def _detect_hardware_overload(trial: Trial, margin: float) -> _OverloadEvidence | None:
     scenario = trial.scenario
     # Background threads, jobs and bulk transfers saturate hardware at any request rate.
     if any(workload.bulk is not None for workload in scenario.load.values()) or any(
@@ -233,15 +259,15 @@ def _detect_hardware_overload(trial: Trial, margin: float) -> _Overload | None:
         for service in scenario.services.values()
     ):
         return None
-    for candidate in trial.candidates:
+    for candidate in trial.bottleneck_candidates:
         utilization = candidate.utilization * (1 + margin)
-        if candidate.is_hardware and utilization >= OVERLOADED_UTILIZATION:
+        if candidate.is_hardware_resource and utilization >= OVERLOADED_UTILIZATION:
             reason = message("overload.saturated", resource=candidate.description)
-            return _Overload(reason, math.log(utilization / OVERLOADED_UTILIZATION) + 0.01)
+            return _OverloadEvidence(reason, math.log(utilization / OVERLOADED_UTILIZATION) + 0.01)
     return None
 
 
-def _detect_queue_growth(trial: Trial, workload: str) -> _Overload | None:
+def _detect_queue_growth(trial: Trial, workload: str) -> _OverloadEvidence | None:
     """Detect a message queue that the workload publishes to and whose consumers cannot keep up.
 
     A short trial has too few messages to show growth, so this compares mean rates instead.
@@ -265,16 +291,17 @@ def _detect_queue_growth(trial: Trial, workload: str) -> _Overload | None:
                 )
     for queue, rate in published_per_s.items():
         max_rate = sum(
-            _estimate_max_rate(trial, name) for name in list_queue_consumers(scenario, queue)
+            _estimate_max_messages_per_s(trial, name)
+            for name in list_queue_consumers(scenario, queue)
         )
         growth = 1 - max_rate / rate if rate else 0.0
         if growth > 0:
             reason = message("overload.queue", queue=queue, growth=growth)
-            return _Overload(reason, math.log1p(growth / MAX_BACKLOG_GROWTH))
+            return _OverloadEvidence(reason, math.log1p(growth / MAX_BACKLOG_GROWTH_FRACTION))
     return None
 
 
-def _estimate_max_rate(trial: Trial, service: str) -> float:
+def _estimate_max_messages_per_s(trial: Trial, service: str) -> float:
     """Return the messages per second that all workers of a consumer service can process."""
     spec, tasks = trial.scenario.services[service], trial.model.tasks_of(service)
     handlers = list_route_handlers(spec)
@@ -290,5 +317,7 @@ def _estimate_max_rate(trial: Trial, service: str) -> float:
 
 
 def _has_latency_threshold(trial: Trial, workload: str) -> bool:
-    thresholds = (parse_in_scenario(trial.scenario, text) for text in trial.scenario.thresholds)
+    thresholds = (
+        parse_scenario_threshold(trial.scenario, text) for text in trial.scenario.thresholds
+    )
     return any(each.metric == "latency" and fnmatchcase(workload, each.name) for each in thresholds)

@@ -10,16 +10,16 @@ from functools import cached_property
 import numpy as np
 import numpy.typing as npt
 
-from netsim.analysis.advice.bottlenecks import find_candidates
+from netsim.analysis.advice.bottlenecks import find_bottleneck_candidates
 from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate, TrialMeasurements
 from netsim.analysis.advice.steady_state import count_requests
 from netsim.results.records.resource_table import ResourceTable
 from netsim.scenario.schema.root import Scenario
 
 # Resources count toward the sampling noise if they reach this fraction of the highest utilization.
-MIN_RELATIVE_UTILIZATION = 0.7
+MIN_FRACTION_OF_HIGHEST_UTILIZATION = 0.7
 # The median absolute deviation of a normal distribution, in standard deviations.
-NORMAL_MAD = 0.6745
+NORMAL_MEDIAN_ABSOLUTE_DEVIATION = 0.6745
 
 
 @dataclass
@@ -27,40 +27,48 @@ class Trial(TrialMeasurements):
     """The measurements of a scenario variant and its bottleneck candidates.
 
     Attributes:
-        has_ramp: Whether the load rose or fell during the runs.
+        has_load_ramp: Whether the load rose or fell during the runs.
     """
 
-    has_ramp: bool = False
+    has_load_ramp: bool = False
 
     @cached_property
-    def candidates(self) -> list[BottleneckCandidate]:
+    def bottleneck_candidates(self) -> list[BottleneckCandidate]:
         """The resources that could limit the load, by decreasing utilization."""
-        return find_candidates(self)
+        return find_bottleneck_candidates(self)
 
-    def find_saturated(self, min_utilization: float) -> BottleneckCandidate | None:
-        """Return the busiest candidate with at least this measured utilization, if there is one."""
-        measured = (each for each in self.candidates if not each.is_calculated)
+    def find_saturated_resource(self, min_utilization: float) -> BottleneckCandidate | None:
+        """Return the busiest resource whose measured utilization reaches the minimum, or None."""
+        measured = (
+            each for each in self.bottleneck_candidates if not each.has_calculated_utilization
+        )
         return next((each for each in measured if each.utilization >= min_utilization), None)
 
-    def find_scaled_candidates(self, overload: float) -> list[BottleneckCandidate]:
-        """Return the candidates with changes sized for `overload` times the maximum load."""
+    def find_bottlenecks_sized_for_overload(self, overload: float) -> list[BottleneckCandidate]:
+        """Return the bottleneck candidates, with their proposed fixes sized for an overload.
+
+        `overload` is the current load divided by the maximum load.
+        """
         scaled = copy(self)
-        scaled.overload = overload
-        return find_candidates(scaled)
+        scaled.load_to_capacity_ratio = overload
+        return find_bottleneck_candidates(scaled)
 
     def with_thresholds_of(self, scenario: Scenario) -> Trial:
-        """Return this trial for a scenario that differs only in its thresholds."""
+        """Return a copy that keeps the measurements but uses the thresholds of `scenario`.
+
+        Apart from its thresholds, `scenario` must equal the one that was simulated.
+        """
         trial = copy(self)  # Unlike dataclasses.replace, this keeps the cached properties.
         trial.scenario = scenario
         return trial
 
     @property
     def max_utilization(self) -> float:
-        """The highest utilization of any candidate, or 0 if there is none."""
-        return max((candidate.utilization for candidate in self.candidates), default=0.0)
+        """The highest utilization of any bottleneck candidate, or 0 if there is none."""
+        return max((candidate.utilization for candidate in self.bottleneck_candidates), default=0.0)
 
     @cached_property
-    def relative_standard_error(self) -> float:
+    def utilization_relative_standard_error(self) -> float:
         """The sampling noise in the utilization of the busiest resources in the first run.
 
         It is estimated from time slices, and is at least that of a Poisson count of the requests.
@@ -68,22 +76,22 @@ class Trial(TrialMeasurements):
         table = ResourceTable.from_records(self.records[0].resources)
         busy_ps, servers = table.get_counter("busy_ps"), table.get_counter("servers")
         rows_by_group: dict[tuple[str, str], list[int]] = {}
-        for row in np.flatnonzero(table.has_slices & (busy_ps > 0)).tolist():
+        for row in np.flatnonzero(table.has_time_slices & (busy_ps > 0)).tolist():
             rows_by_group.setdefault((table.nodes[row], table.kinds[row]), []).append(row)
         groups = list(rows_by_group.values())
         busy_per_server = [float(busy_ps[rows].sum() / servers[rows].sum()) for rows in groups]
-        cutoff = MIN_RELATIVE_UTILIZATION * max(busy_per_server, default=0.0)
+        cutoff = MIN_FRACTION_OF_HIGHEST_UTILIZATION * max(busy_per_server, default=0.0)
         errors = [1 / math.sqrt(max(1, count_requests(self.records[0])))]
         for rows, busy in zip(groups, busy_per_server, strict=True):
             if busy >= cutoff:
                 slices = table.busy_by_slice_ps[rows].sum(axis=0).astype(np.float64)
-                is_sloped = self.has_ramp and len(slices) > 2
+                is_sloped = self.has_load_ramp and len(slices) > 2
                 deviation = _estimate_detrended_std(slices) if is_sloped else float(slices.std())
                 errors.append(deviation / float(slices.mean()) / math.sqrt(len(slices)))
         return max(errors)
 
     @cached_property
-    def served_fraction(self) -> float:
+    def min_served_load_fraction(self) -> float:
         """Throughput divided by offered load, for the workload where that ratio is lowest."""
         fractions = [
             workload.throughput_per_s.value / workload.offered_per_s.value
@@ -95,4 +103,6 @@ class Trial(TrialMeasurements):
 
 def _estimate_detrended_std(slices: npt.NDArray[np.float64]) -> float:
     """Estimate the standard deviation around a piecewise linear trend from second differences."""
-    return float(np.median(np.abs(np.diff(slices, 2))) / NORMAL_MAD / math.sqrt(6))
+    return float(
+        np.median(np.abs(np.diff(slices, 2))) / NORMAL_MEDIAN_ABSOLUTE_DEVIATION / math.sqrt(6)
+    )

@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 from collections.abc import Callable, Sequence
 
-from netsim.analysis.advice.bisection import MAX_CHECKPOINTS
+from netsim.analysis.advice.bisection import MAX_CHECKS_PER_POINT
 from netsim.analysis.advice.objectives import Objectives
 from netsim.analysis.advice.sustainability import TrialOutcome, evaluate_trial
 from netsim.analysis.advice.trial import Trial
@@ -19,23 +19,26 @@ from netsim.simulation.runner.executor import WorkerPool
 from netsim.simulation.runner.run import SimulationJob, check_engine, get_simulator, simulate_batch
 
 # The number of runs at the first checkpoint of a plan.
-MIN_RUNS = 5
+MIN_RUNS_BEFORE_FIRST_CHECK = 5
 # All runs of a scenario are repeated for a recommendation only if that takes a few seconds.
-MAX_REPEATED_RUNS = 10
-MAX_REPEATED_EVENTS = 2.5e6
+MAX_RUNS_FOR_CHEAP_RERUN = 10
+MAX_EVENTS_FOR_CHEAP_RERUN = 2.5e6
 
 
-def plan_checkpoints(min_runs: int, max_runs: int) -> list[int]:
-    """Return up to `MAX_CHECKPOINTS` run counts, growing geometrically from minimum to maximum."""
+def plan_run_counts_to_check(min_runs: int, max_runs: int) -> list[int]:
+    """Return the numbers of runs after which a trial's thresholds are checked.
+
+    They grow geometrically from `min_runs` to `max_runs`.
+    """
     min_runs = min(min_runs, max_runs)
-    ratio = (max_runs / min_runs) ** (1 / (MAX_CHECKPOINTS - 1))
-    return sorted({max(min_runs, round(min_runs * ratio**k)) for k in range(MAX_CHECKPOINTS)})
+    ratio = (max_runs / min_runs) ** (1 / (MAX_CHECKS_PER_POINT - 1))
+    return sorted({max(min_runs, round(min_runs * ratio**k)) for k in range(MAX_CHECKS_PER_POINT)})
 
 
 def is_cheap_to_repeat(records: Sequence[RunRecord]) -> bool:
     """Return whether simulating the same runs for a variant takes only a few seconds."""
     events = sum(record.events for record in records)
-    return len(records) <= MAX_REPEATED_RUNS and events <= MAX_REPEATED_EVENTS
+    return len(records) <= MAX_RUNS_FOR_CHEAP_RERUN and events <= MAX_EVENTS_FOR_CHEAP_RERUN
 
 
 class TrialRunner:
@@ -81,12 +84,12 @@ class TrialRunner:
         self._pool.close()
 
     @property
-    def is_over_budget(self) -> bool:
+    def is_over_event_budget(self) -> bool:
         """Whether the trials have used up `event_budget`."""
         return self.events > self.event_budget
 
     def evaluate(self, scenario: Scenario, objectives: Objectives) -> TrialOutcome:
-        """Add runs of a scenario without faults until it passes, fails or reaches the maximum.
+        """Simulate a scenario without faults, adding runs until it clearly passes or fails.
 
         Args:
             scenario: The variant, with the thresholds of `objectives`.
@@ -106,11 +109,11 @@ class TrialRunner:
         outcome = TrialOutcome("inconclusive")
         for total in self.checkpoints:
             batch = simulate_batch(job, range(len(records), total), self._pool, self.stop)
-            self._count_runs(batch)
+            self._update_run_and_event_counts(batch)
             records = [*records, *batch]
             if len(records) < total:  # The batch was interrupted.
                 break
-            trial = Trial(scenario, model, records, brief=not use_intervals)
+            trial = Trial(scenario, model, records, skip_resource_intervals=not use_intervals)
             outcome = evaluate_trial(trial, objectives, use_intervals=use_intervals)
             if outcome.status != "inconclusive" or outcome.reason is not None:
                 break
@@ -139,10 +142,10 @@ class TrialRunner:
         """
         simulate = get_simulator(engine, cache)
         record = simulate(scenario, build_model(scenario), self.seed, run_index, None, self.stop)
-        self._count_runs([record])
+        self._update_run_and_event_counts([record])
         return record if record.complete else None
 
-    def _count_runs(self, records: Sequence[RunRecord]) -> None:
+    def _update_run_and_event_counts(self, records: Sequence[RunRecord]) -> None:
         self.runs += len(records)
         self.events += sum(record.events for record in records)
         if self._on_trial is not None:

@@ -7,10 +7,10 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple, get_args
 
-from netsim.analysis.compare.input_diff import list_engine_changes, list_input_changes
+from netsim.analysis.compare.input_diff import list_docker_engine_changes, list_input_changes
 from netsim.analysis.compare.result import (
-    MIN_EFFECT,
-    NOTABLE_EFFECT,
+    MIN_RELATIVE_CHANGE,
+    NOTABLE_RELATIVE_CHANGE,
     SIGNIFICANCE_LEVEL,
     ChangeVerdict,
     ComparisonData,
@@ -20,14 +20,14 @@ from netsim.analysis.compare.result import (
 from netsim.core.errors import ResultError
 from netsim.core.messages import Message, message
 from netsim.core.metrics import COMPARED_METRICS
-from netsim.core.stats.compare import Samples, adjust_p_values_holm, compare_means
+from netsim.core.stats.compare import PerRunValues, adjust_p_values_holm, compare_means
 from netsim.results.result import ResultData
 
 #: Metrics that are listed near the top even if they did not change.
-HEADLINE_SUFFIXES = (".latency.p99", ".errors", ".throughput", ".completion_rate")
+HEADLINE_METRIC_SUFFIXES = (".latency.p99", ".errors", ".throughput", ".completion_rate")
 #: These follow the load. If the load differs, the completion rate is judged in their place.
 _LOAD_DEPENDENT_METRICS = ("throughput", "goodput")
-_FAILOVER_TIMES = (
+_FAILOVER_TIME_FIELDS = (
     "exit_detected_s",
     "gossip_removed_s",
     "node_down_s",
@@ -38,18 +38,18 @@ _FAILOVER_TIMES = (
     "outage_s",
 )
 #: Nodes and resources below this utilization in both results are left out.
-_MIN_UTILIZATION = 0.01
+_MIN_UTILIZATION_TO_COMPARE = 0.01
 
 
-class _SamplePair(NamedTuple):
-    """The value of a metric in each run of both results."""
+class _MetricSamplePair(NamedTuple):
+    """One metric's per-run values in each of the two results that are being compared."""
 
     metric: str
     unit: str
-    a: Samples
-    b: Samples
+    samples_a: PerRunValues
+    samples_b: PerRunValues
     higher_is_worse: bool = True
-    is_judged: bool = True
+    can_be_regression: bool = True
 
 
 def compare_results(
@@ -73,11 +73,17 @@ def compare_results(
     name_a, name_b = names or (a.name, b.name)
     paired = a.manifest.seed == b.manifest.seed
     inputs = list_input_changes(a, b)
-    pairs = [*_pair_workloads(a, b, inputs), *_pair_failovers(a, b), *_pair_utilization(a, b)]
+    pairs = [
+        *_pair_workload_samples(a, b, inputs),
+        *_pair_failover_samples(a, b),
+        *_pair_utilization_samples(a, b),
+    ]
     # Separate corrections keep thousands of resources from weakening the tests that matter.
     differences = [
-        *_test_metrics([pair for pair in pairs if pair.is_judged], paired=paired),
-        *_test_metrics([pair for pair in pairs if not pair.is_judged], paired=paired),
+        *_run_significance_tests([pair for pair in pairs if pair.can_be_regression], paired=paired),
+        *_run_significance_tests(
+            [pair for pair in pairs if not pair.can_be_regression], paired=paired
+        ),
     ]
     if not differences:
         raise ResultError(f"cannot compare {name_a} and {name_b}: they have no metric in common")
@@ -87,36 +93,40 @@ def compare_results(
         paired=paired,
         runs=(a.manifest.runs, b.manifest.runs),
         notes=tuple(_list_caveats(a, b)),
-        upgrade=list_engine_changes(a, b),
+        upgrade=list_docker_engine_changes(a, b),
         inputs=inputs,
-        differences=tuple(sorted(differences, key=_rank_change)),
+        differences=tuple(sorted(differences, key=_get_change_sort_key)),
         results=(a, b),
     )
 
 
-def _pair_workloads(
+def _pair_workload_samples(
     a: ResultData, b: ResultData, inputs: Sequence[InputChange]
-) -> Iterator[_SamplePair]:
+) -> Iterator[_MetricSamplePair]:
     for workload in a.workload_metrics:
         load_paths = (f"load.{workload}.", "--load.")
         has_other_load = any(f"{item.path}.".startswith(load_paths) for item in inputs)
         for metric in COMPARED_METRICS.values():
             path = f"workloads.{workload}.{metric.path}"
             if path in a.samples and path in b.samples:
-                yield _SamplePair(
+                yield _MetricSamplePair(
                     f"{workload}.{metric.name}",
                     metric.unit,
                     a.samples[path],
                     b.samples[path],
                     metric.higher_is_worse,
-                    is_judged=not (has_other_load and metric.name in _LOAD_DEPENDENT_METRICS),
+                    can_be_regression=not (
+                        has_other_load and metric.name in _LOAD_DEPENDENT_METRICS
+                    ),
                 )
         if has_other_load and workload in b.workload_metrics:
             rates = _list_completion_rates(a, workload), _list_completion_rates(b, workload)
-            yield _SamplePair(f"{workload}.completion_rate", "share", *rates, higher_is_worse=False)
+            yield _MetricSamplePair(
+                f"{workload}.completion_rate", "share", *rates, higher_is_worse=False
+            )
 
 
-def _list_completion_rates(result: ResultData, workload: str) -> Samples:
+def _list_completion_rates(result: ResultData, workload: str) -> PerRunValues:
     """Return the throughput of each run as a fraction of its offered load."""
     completed, offered = (
         result.samples.get(f"workloads.{workload}.{name}", ())
@@ -128,45 +138,55 @@ def _list_completion_rates(result: ResultData, workload: str) -> Samples:
     ]
 
 
-def _pair_failovers(a: ResultData, b: ResultData) -> Iterator[_SamplePair]:
-    """Pair the faults that have the same position and label in both scenarios."""
+def _pair_failover_samples(a: ResultData, b: ResultData) -> Iterator[_MetricSamplePair]:
+    """Pair up the recovery times of the faults that two compared results have in common.
+
+    Two faults match if they have the same position and label in both scenarios.
+    """
     for index, (first, second) in enumerate(zip(a.failovers, b.failovers, strict=False)):
-        for field in _FAILOVER_TIMES:
+        for field in _FAILOVER_TIME_FIELDS:
             time_a, time_b = getattr(first, field), getattr(second, field)
             if first.fault == second.fault and time_a is not None and time_b is not None:
                 metric = f"failover.{field.removesuffix('_s')}" + (f"[{index}]" if index else "")
-                yield _SamplePair(metric, "s", time_a.samples, time_b.samples)
+                yield _MetricSamplePair(metric, "s", time_a.samples, time_b.samples)
 
 
-def _pair_utilization(a: ResultData, b: ResultData) -> Iterator[_SamplePair]:
-    """Pair the utilization of nodes and resources. Only the mean CPU of a node group is judged."""
+def _pair_utilization_samples(a: ResultData, b: ResultData) -> Iterator[_MetricSamplePair]:
+    """Pair up the utilization samples of the nodes and resources in two compared results.
+
+    Of these, only the mean CPU utilization of a node group can count as a regression.
+    """
     groups = {setup.group for setup in a.setup.nodes}
     cpu_paths_by_group = defaultdict(list)
     for path in filter(b.samples.__contains__, a.samples):
         section, _, rest = path.partition(".")
         name, _, metric = rest.rpartition(".")
         if section == "nodes" or (section, metric) == ("resources", "utilization"):
-            yield _SamplePair(path, "share", a.samples[path], b.samples[path], is_judged=False)
+            yield _MetricSamplePair(
+                path, "share", a.samples[path], b.samples[path], can_be_regression=False
+            )
         if (section, metric) == ("nodes", "cpu") and (group := name.rpartition("-")[0]) in groups:
             cpu_paths_by_group[group].append(path)
     for group, paths in cpu_paths_by_group.items():
         means = _average_by_run(a, paths), _average_by_run(b, paths)
-        yield _SamplePair(f"nodes.{group}-*.cpu", "share", *means)
+        yield _MetricSamplePair(f"nodes.{group}-*.cpu", "share", *means)
 
 
-def _average_by_run(result: ResultData, paths: Sequence[str]) -> Samples:
+def _average_by_run(result: ResultData, paths: Sequence[str]) -> PerRunValues:
     runs = zip(*(result.samples[path] for path in paths), strict=True)
     return [math.fsum(value or 0.0 for value in run) / len(run) for run in runs]
 
 
-def _test_metrics(pairs: Sequence[_SamplePair], *, paired: bool) -> Iterator[MetricChange]:
+def _run_significance_tests(
+    pairs: Sequence[_MetricSamplePair], *, paired: bool
+) -> Iterator[MetricChange]:
     """Test a family of metrics, with Holm's correction for multiple comparisons."""
     tests = []
     for pair in pairs:
-        test = compare_means(pair.a, pair.b, paired=paired)
+        test = compare_means(pair.samples_a, pair.samples_b, paired=paired)
         means = [mean for mean in (test.baseline_mean, test.candidate_mean) if mean is not None]
-        is_utilization = not pair.is_judged and pair.unit == "share"
-        if means and not (is_utilization and max(means) < _MIN_UTILIZATION):
+        is_utilization = not pair.can_be_regression and pair.unit == "share"
+        if means and not (is_utilization and max(means) < _MIN_UTILIZATION_TO_COMPARE):
             tests.append((pair, test))
     adjusted = iter(
         adjust_p_values_holm([test.p_value for _, test in tests if test.p_value is not None])
@@ -181,28 +201,39 @@ def _test_metrics(pairs: Sequence[_SamplePair], *, paired: bool) -> Iterator[Met
             relative=test.relative,
             p_adjusted=None if test.p_value is None else next(adjusted),
             higher_is_worse=pair.higher_is_worse,
-            is_judged=pair.is_judged,
+            can_be_regression=pair.can_be_regression,
         )
-        yield metric.model_copy(update={"verdict": _judge_change(metric)})
+        yield metric.model_copy(update={"verdict": _classify_metric_change(metric)})
 
 
-def _judge_change(metric: MetricChange) -> ChangeVerdict:
+def _classify_metric_change(metric: MetricChange) -> ChangeVerdict:
     is_significant = metric.p_adjusted is not None and metric.p_adjusted < SIGNIFICANCE_LEVEL
-    if is_significant and metric.effect_size > MIN_EFFECT:
-        return "changed" if not metric.is_judged else "worse" if metric.is_adverse else "better"
+    if is_significant and metric.effect_size > MIN_RELATIVE_CHANGE:
+        return (
+            "changed"
+            if not metric.can_be_regression
+            else "worse"
+            if metric.is_adverse
+            else "better"
+        )
     low, high = metric.relative.low, metric.relative.high
-    is_negligible = low is not None and high is not None and max(-low, high) <= MIN_EFFECT
+    is_negligible = low is not None and high is not None and max(-low, high) <= MIN_RELATIVE_CHANGE
     return "same" if is_negligible else "unclear"
 
 
 def is_minor_change(metric: MetricChange) -> bool:
     """Return whether a metric hardly moved and is not one of the headline metrics."""
-    is_small = metric.verdict == "unclear" and metric.effect_size < NOTABLE_EFFECT
-    return (is_small or metric.verdict == "same") and not metric.metric.endswith(HEADLINE_SUFFIXES)
+    is_small = metric.verdict == "unclear" and metric.effect_size < NOTABLE_RELATIVE_CHANGE
+    return (is_small or metric.verdict == "same") and not metric.metric.endswith(
+        HEADLINE_METRIC_SUFFIXES
+    )
 
 
-def _rank_change(metric: MetricChange) -> tuple[bool, int, int, float, str]:
-    """Sort workloads before failovers before utilization, and minor changes last."""
+def _get_change_sort_key(metric: MetricChange) -> tuple[bool, int, int, float, str]:
+    """Return the sort key of a metric change: workloads, failovers, then utilization.
+
+    Minor changes sort last.
+    """
     section = {"failover": 1, "nodes": 2, "resources": 2}.get(metric.metric.partition(".")[0], 0)
     severity = get_args(ChangeVerdict).index(metric.verdict)
     return is_minor_change(metric), section, severity, -metric.effect_size, metric.metric

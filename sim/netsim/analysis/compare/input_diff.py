@@ -15,10 +15,10 @@ from netsim.scenario.engine_versions import load_engine_behaviors
 from netsim.scenario.problems import PathTuple, format_key_path
 
 #: Keys that do not affect a simulation.
-_IGNORED_KEYS = ("name", "description")
+_IGNORED_SCENARIO_KEYS = ("name", "description")
 #: The sections that are listed first.
-_SECTION_ORDER = {"load": 0, "services": 1, "nodes": 2}
-MAX_ENGINE_CHANGES = 3
+_SORT_RANK_BY_SCENARIO_SECTION = {"load": 0, "services": 1, "nodes": 2}
+MAX_DOCKER_CHANGES_LISTED = 3
 
 
 def list_input_changes(a: ResultData, b: ResultData) -> tuple[InputChange, ...]:
@@ -26,18 +26,24 @@ def list_input_changes(a: ResultData, b: ResultData) -> tuple[InputChange, ...]:
     changes = _diff_values(_collect_inputs(a), _collect_inputs(b), ())
     return tuple(
         InputChange(path=format_key_path(path), a=_to_yaml_line(old), b=_to_yaml_line(new))
-        for path, old, new in sorted(changes, key=lambda change: _rank_section(change[0][0]))
+        for path, old, new in sorted(
+            changes, key=lambda change: _get_section_sort_key(change[0][0])
+        )
     )
 
 
-def _rank_section(key: str | int) -> int:
+def _get_section_sort_key(key: str | int) -> int:
     is_option = str(key).startswith("--") or key == "netsim version"
-    return _SECTION_ORDER.get(str(key), len(_SECTION_ORDER) + is_option)
+    return _SORT_RANK_BY_SCENARIO_SECTION.get(
+        str(key), len(_SORT_RANK_BY_SCENARIO_SECTION) + is_option
+    )
 
 
 def _collect_inputs(result: ResultData) -> dict[str, Any]:
     manifest = result.manifest
-    return {key: value for key, value in result.inputs.items() if key not in _IGNORED_KEYS} | {
+    return {
+        key: value for key, value in result.inputs.items() if key not in _IGNORED_SCENARIO_KEYS
+    } | {
         "--load": (manifest.command and manifest.command.load) or "1x",
         "--engine": manifest.engine,
         "--seed": manifest.seed,
@@ -47,7 +53,11 @@ def _collect_inputs(result: ResultData) -> dict[str, Any]:
 
 
 def _diff_values(a: Any, b: Any, path: PathTuple) -> Iterator[tuple[PathTuple, Any, Any]]:
-    """Descend into mappings and equally long lists of mappings. Compare other values as a whole."""
+    """Recursively find the keys whose values differ between two scenario fragments.
+
+    Mappings and equally long lists of mappings are compared item by item. All other values are
+    compared as a whole.
+    """
     are_aligned_lists = isinstance(a, list) and isinstance(b, list) and len(a) == len(b)
     if isinstance(a, dict) and isinstance(b, dict):
         for key in a | b:
@@ -68,11 +78,11 @@ def _to_yaml_line(value: Any) -> str | None:
     return text.removesuffix("...\n").strip()
 
 
-def list_engine_changes(a: ResultData, b: ResultData) -> tuple[Message, ...]:
+def list_docker_engine_changes(a: ResultData, b: ResultData) -> tuple[Message, ...]:
     """List the most important effects of a Docker Engine upgrade on these scenarios.
 
     Returns:
-        Up to `MAX_ENGINE_CHANGES` messages. Empty if both results use the same releases.
+        Up to `MAX_DOCKER_CHANGES_LISTED` messages. Empty if both results use the same releases.
     """
     old, new = a.setup.docker, b.setup.docker
     if old.releases == new.releases:
@@ -80,7 +90,9 @@ def list_engine_changes(a: ResultData, b: ResultData) -> tuple[Message, ...]:
     changes = []
     for name, fact in load_engine_behaviors().items():
         before, after = (
-            _group_by_value({group: fact.get_step(v).text for group, v in side.releases.items()})
+            _describe_value_by_node_group(
+                {group: fact.get_step(v).text for group, v in side.releases.items()}
+            )
             for side in (old, new)
         )
         if before != after and name in (*old.relevant_differences, *new.relevant_differences):
@@ -90,13 +102,13 @@ def list_engine_changes(a: ResultData, b: ResultData) -> tuple[Message, ...]:
                     subject=fact.subject,
                     before=before,
                     after=after,
-                    old_releases=_group_by_value(old.releases),
+                    old_releases=_describe_value_by_node_group(old.releases),
                 )
             )
-    return tuple(changes[:MAX_ENGINE_CHANGES]) or (message("analysis.no_engine_change"),)
+    return tuple(changes[:MAX_DOCKER_CHANGES_LISTED]) or (message("analysis.no_engine_change"),)
 
 
-def _group_by_value(value_by_group: Mapping[str, str]) -> Message:
+def _describe_value_by_node_group(value_by_group: Mapping[str, str]) -> Message:
     """Describe a property that may differ between node groups."""
     groups = defaultdict(list)
     for group, value in value_by_group.items():

@@ -15,9 +15,9 @@ from netsim.results.result import ResultData
 #: The significance level, which applies to all metrics of a comparison together.
 SIGNIFICANCE_LEVEL = 0.01
 #: Relative changes up to this size count as no change, even if they are significant.
-MIN_EFFECT = 0.01
+MIN_RELATIVE_CHANGE = 0.01
 #: Relative changes of at least this size are pointed out even if they are not significant.
-NOTABLE_EFFECT = 0.1
+NOTABLE_RELATIVE_CHANGE = 0.1
 
 #: In the order of importance.
 ChangeVerdict = Literal["worse", "better", "changed", "unclear", "same"]
@@ -42,10 +42,10 @@ class MetricChange(AnalysisModel):
         difference: `b - a` with its 95% confidence interval.
         relative: The difference as a fraction of `a`. It is unknown if `a` is 0.
         p_adjusted: The two-sided p-value after Holm's correction. None with a single run.
-        verdict: "worse" or "better" ("changed" unless `is_judged`) if the change is significant
+        verdict: "worse" or "better" ("changed" unless `can_be_regression`) if the change is significant
             and larger than 1%; "same" if its whole interval is within 1%; otherwise "unclear".
         higher_is_worse: Whether an increase is a regression.
-        is_judged: Whether the metric can be a regression. The utilization of a single node or
+        can_be_regression: Whether the metric can be a regression. The utilization of a single node or
             resource cannot, because it moves whenever tasks are placed differently.
     """
 
@@ -58,7 +58,7 @@ class MetricChange(AnalysisModel):
     p_adjusted: RoundedFloat | None = None
     verdict: ChangeVerdict = "unclear"
     higher_is_worse: bool = Field(default=True, exclude=True)
-    is_judged: bool = Field(default=True, exclude=True)
+    can_be_regression: bool = Field(default=True, exclude=True)
 
     @property
     def effect_size(self) -> float:
@@ -75,8 +75,8 @@ class MetricChange(AnalysisModel):
     @property
     def is_possible_regression(self) -> bool:
         """Whether the metric looks notably worse, but the runs are too few to be sure."""
-        is_unclear = self.is_judged and self.verdict == "unclear"
-        return is_unclear and self.is_adverse and self.effect_size >= NOTABLE_EFFECT
+        is_unclear = self.can_be_regression and self.verdict == "unclear"
+        return is_unclear and self.is_adverse and self.effect_size >= NOTABLE_RELATIVE_CHANGE
 
 
 class ComparisonData(AnalysisModel):
@@ -102,7 +102,7 @@ class ComparisonData(AnalysisModel):
     paired: bool
     runs: tuple[int, int]
     level: float = SIGNIFICANCE_LEVEL
-    effect: float = MIN_EFFECT
+    effect: float = MIN_RELATIVE_CHANGE
     notes: tuple[Message, ...]
     upgrade: tuple[Message, ...]
     inputs: tuple[InputChange, ...]

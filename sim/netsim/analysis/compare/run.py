@@ -33,10 +33,12 @@ def compare(
 ) -> ComparisonData:
     """Compare two results or scenarios. `netsim.compare` documents the arguments."""
     changes = Overrides.coerce(overrides)
-    names = _get_name(a), " ".join([_get_name(b), *changes.describe()])
-    first, second = _load_side(a, Overrides()), _load_side(b, changes)
+    names = _get_input_name(a), " ".join([_get_input_name(b), *changes.describe()])
+    first, second = _load_comparison_input(a, Overrides()), _load_comparison_input(b, changes)
     if isinstance(second, ResultData) and changes != Overrides():
-        raise ResultError(f"--set and --add need a scenario, but {_get_name(b)} is a saved result")
+        raise ResultError(
+            f"--set and --add need a scenario, but {_get_input_name(b)} is a saved result"
+        )
     scenarios = [side for side in (first, second) if isinstance(side, Scenario)]
     callbacks = progress or ProgressCallbacks()
 
@@ -68,11 +70,11 @@ def compare(
     return comparison.model_copy(update={"warnings": tuple(warnings)})
 
 
-def _get_name(side: ComparisonInput) -> str:
+def _get_input_name(side: ComparisonInput) -> str:
     return side.name if isinstance(side, (ResultData, Scenario)) else os.fspath(side)
 
 
-def _load_side(side: ComparisonInput, overrides: Overrides) -> ResultData | Scenario:
+def _load_comparison_input(side: ComparisonInput, overrides: Overrides) -> ResultData | Scenario:
     if isinstance(side, (ResultData, Scenario)):
         return side
     path = Path(side)

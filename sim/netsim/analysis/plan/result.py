@@ -15,7 +15,7 @@ PlanStatus = Literal["found", "impossible", "pass", "fail", "inconclusive"]
 
 
 class PlanQuestion(AnalysisModel):
-    """The question that a plan answers.
+    """What `netsim plan` was asked for: a maximum load, a minimum node count or redundancy.
 
     Attributes:
         max_load: Name of the workload whose maximum load was searched for.
@@ -111,7 +111,10 @@ class PlanPrice(AnalysisModel):
 
 
 class PlanManifest(AnalysisModel):
-    """How a search was run. `runs` and `events` are totals over all points."""
+    """The settings and the cost of a `netsim plan` search.
+
+    `runs` and `events` are totals over all loads or node counts that were evaluated.
+    """
 
     seed: int
     engine: str
@@ -161,5 +164,5 @@ class PlanData(AnalysisModel):
     @computed_field  # type: ignore[prop-decorator]
     @property
     def monotone(self) -> bool:
-        """Whether the points are consistent with one boundary between passing and failing."""
+        """Whether no load or node count failed although a more demanding one passed."""
         return not self.contradictions

@@ -9,11 +9,20 @@ from collections import Counter
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 
-from netsim.analysis.advice.bisection import SearchResult, SearchSample, SearchSpace, find_boundary
+from netsim.analysis.advice.bisection import (
+    SearchResult,
+    SearchSample,
+    SearchSpace,
+    find_pass_fail_boundary,
+)
 from netsim.analysis.advice.objectives import Objectives, parse_objectives
-from netsim.analysis.advice.steady_state import TrialLength, to_steady_state
+from netsim.analysis.advice.steady_state import TrialDurationPolicy, to_steady_state
 from netsim.analysis.advice.sustainability import TrialOutcome
-from netsim.analysis.advice.trial_runner import MIN_RUNS, TrialRunner, plan_checkpoints
+from netsim.analysis.advice.trial_runner import (
+    MIN_RUNS_BEFORE_FIRST_CHECK,
+    TrialRunner,
+    plan_run_counts_to_check,
+)
 from netsim.analysis.loading import load
 from netsim.analysis.plan.result import (
     GrowthForecast,
@@ -26,8 +35,8 @@ from netsim.analysis.plan.result import (
     PlanSummary,
 )
 from netsim.analysis.plan.variants import (
-    find_fatal_loss,
-    list_failure_sets,
+    explain_unrecoverable_node_loss,
+    list_failed_node_combinations,
     remove_nodes,
     renumber_nodes,
 )
@@ -46,12 +55,12 @@ from netsim.simulation.runner.run import catch_first_ctrl_c, resolve_engine
 
 # The search stays within these factors of the scenario's load and node count.
 MAX_LOAD_FACTOR = 1024
-MAX_NODE_FACTOR = 64
+MAX_NODE_COUNT_FACTOR = 64
 MAX_SEARCH_POINTS = 40
 #: At every load, a run has as many requests as the scenario itself, but at least this many.
 MIN_REQUESTS_PER_RUN = 5000.0
 #: Ordered from best to worst.
-_STATUS_ORDER = ("pass", "inconclusive", "fail")
+_STATUSES_BEST_FIRST = ("pass", "inconclusive", "fail")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -95,15 +104,18 @@ def plan(
         raise EngineError("--growth requires --max-load WORKLOAD")
     engine, base = resolve_engine(search.engine), Overrides.coerce(overrides)
     original = load(file, base)
-    _check_name("workload", question.max_load, original.load)
-    _check_name("node group", question.min_nodes, original.nodes)
+    _require_known_name("workload", question.max_load, original.load)
+    _require_known_name("node group", question.min_nodes, original.nodes)
     objectives = parse_objectives(original, thresholds, question.max_load)
-    base = base.with_values({"thresholds": objectives.texts})
+    base = base.with_values({"thresholds": objectives.threshold_texts})
     scenario = objectives.apply_to(original)
     if engine == "fast":
         precompile_engine(progress.on_compile, scenario)
     seed = scenario.seed if search.seed is None else search.seed
-    run_counts, started_at_s = plan_checkpoints(MIN_RUNS, search.max_runs), time.perf_counter()
+    run_counts, started_at_s = (
+        plan_run_counts_to_check(MIN_RUNS_BEFORE_FIRST_CHECK, search.max_runs),
+        time.perf_counter(),
+    )
     with (
         catch_first_ctrl_c() as interrupt,
         TrialRunner(engine, seed, run_counts, execution.jobs, interrupt.is_set) as runner,
@@ -123,15 +135,15 @@ def plan(
     return PlanData(
         scenario=ScenarioIdentity(name=scenario.name, sha256=scenario.sha256),
         question=question,
-        thresholds=tuple(objectives.texts),
-        implicit_thresholds=objectives.implied_count,
+        thresholds=tuple(objectives.threshold_texts),
+        implicit_thresholds=objectives.implicit_threshold_count,
         status="inconclusive" if is_interrupted else planner.status,
         summary=summary,
-        limited_by=planner.limited_by,
+        limited_by=planner.limiting_point,
         growth=growth and forecast_growth(summary, *growth),
         price=_estimate_price(scenario, question, summary),
-        contradictions=tuple(planner.contradictions),
-        points=tuple(sorted(planner.points, key=lambda point: point.at or 0.0)),
+        contradictions=tuple(planner.non_monotonic_pairs),
+        points=tuple(sorted(planner.evaluated_points, key=lambda point: point.at or 0.0)),
         notes=tuple(planner.notes),
         warnings=original.warnings,
         hostnames=get_hostnames(scenario),
@@ -149,16 +161,16 @@ def plan(
 
 @dataclass
 class _Planner:
-    """Runs one search and collects its points and conclusions."""
+    """Runs a `netsim plan` search and collects the evaluated loads or node counts."""
 
     runner: TrialRunner
     objectives: Objectives
-    n_plus: int
+    tolerated_node_failures: int
     options: SearchOptions
     status: PlanStatus = "inconclusive"
-    limited_by: PlanPoint | None = None
-    points: list[PlanPoint] = field(default_factory=list)
-    contradictions: list[tuple[float, float]] = field(default_factory=list)
+    limiting_point: PlanPoint | None = None
+    evaluated_points: list[PlanPoint] = field(default_factory=list)
+    non_monotonic_pairs: list[tuple[float, float]] = field(default_factory=list)
     notes: list[Message] = field(default_factory=list)
 
     def find_max_load(self, scenario: Scenario, name: str) -> PlanSummary:
@@ -168,7 +180,7 @@ class _Planner:
         if workload.rate is not None:
             current = max(rate for _, rate in workload.rate.points)
             low, high = current / MAX_LOAD_FACTOR, min(current * MAX_LOAD_FACTOR, 1e9)
-            length = TrialLength.from_rates(steady_scenario, MIN_REQUESTS_PER_RUN)
+            length = TrialDurationPolicy.from_rates(steady_scenario, MIN_REQUESTS_PER_RUN)
         elif workload.users is not None:
             current, low, high = workload.users, 1.0, 1e6
         else:
@@ -179,26 +191,30 @@ class _Planner:
         def evaluate(value: float) -> SearchSample:
             variant = scale_load(steady_scenario, value / current, {name})
             variant = variant if length is None else length.set_duration(variant, value / current)
-            outcome = self._evaluate(value, lambda: variant)
-            return outcome.to_sample(outcome.predict_capacity(value))
+            outcome = self._evaluate_point(value, lambda: variant)
+            return outcome.to_search_sample(outcome.predict_capacity(value))
 
         is_closed_loop = workload.rate is None
         edge = self._bisect(
             evaluate,
             SearchSpace(
-                low, high, larger_is_worse=True, is_integer=is_closed_loop, tolerance=tolerance
+                low,
+                high,
+                larger_is_worse=True,
+                is_integer=is_closed_loop,
+                relative_tolerance=tolerance,
             ),
             current,
         )
-        if edge.ending == "all_pass":
+        if edge.end_reason == "all_pass":
             self.notes.append(message("analysis.search_range_exhausted"))
         return PlanSummary(
             unit="users" if is_closed_loop else "/s",
             current=current,
             # An interpolated load was never simulated and might fail in a longer run.
-            value=None if edge.value is None else edge.passing,
-            low=edge.passing,
-            high=edge.failing,
+            value=None if edge.boundary_estimate is None else edge.passing_bound,
+            low=edge.passing_bound,
+            high=edge.failing_bound,
         )
 
     def find_min_nodes(
@@ -209,58 +225,74 @@ class _Planner:
 
         def evaluate(count: float) -> SearchSample:
             override = {f"nodes.{group}.count": round(count)}
-            return self._evaluate(count, lambda: reload(override)).to_sample()
+            return self._evaluate_point(count, lambda: reload(override)).to_search_sample()
 
         space = SearchSpace(
             1,
-            min(current * MAX_NODE_FACTOR, 10_000),
+            min(current * MAX_NODE_COUNT_FACTOR, 10_000),
             larger_is_worse=False,
             is_integer=True,
-            tolerance=0.0,
+            relative_tolerance=0.0,
         )
         edge = self._bisect(evaluate, space, current)
-        if edge.ending == "all_pass" and not edge.contradictions:
+        if edge.end_reason == "all_pass" and not edge.non_monotonic_pairs:
             self.status = "found"
-        if edge.ending == "all_fail":
+        if edge.end_reason == "all_fail":
             # The largest sizes exceed limits such as the subnet size. The largest one that could
             # be simulated shows the problem that more nodes do not solve.
-            simulated = [point for point in self.points if point.runs]
-            self.limited_by = max(simulated, key=lambda p: p.at or 0.0, default=self.limited_by)
-        low = None if edge.passing is None else (edge.failing or 0) + 1
+            simulated = [point for point in self.evaluated_points if point.runs]
+            self.limiting_point = max(
+                simulated, key=lambda p: p.at or 0.0, default=self.limiting_point
+            )
+        low = None if edge.passing_bound is None else (edge.failing_bound or 0) + 1
         return PlanSummary(
-            unit="nodes", current=current, value=edge.passing, low=low, high=edge.passing
+            unit="nodes",
+            current=current,
+            value=edge.passing_bound,
+            low=low,
+            high=edge.passing_bound,
         )
 
     def check_redundancy(self, scenario: Scenario) -> PlanSummary:
         """Evaluate the scenario as it is, with every set of `n_plus` nodes down."""
-        self._evaluate(None, lambda: scenario)
-        self.limited_by = self.points[0]
-        self.status = self.limited_by.status
+        self._evaluate_point(None, lambda: scenario)
+        self.limiting_point = self.evaluated_points[0]
+        self.status = self.limiting_point.status
         return PlanSummary(unit="nodes")
 
     def _bisect(
         self, evaluate: Callable[[float], SearchSample], space: SearchSpace, start: float
     ) -> SearchResult:
         """Find the boundary between passing and failing points, and set the status."""
-        edge = find_boundary(evaluate, space, start, MAX_SEARCH_POINTS, self.runner.stop)
-        self.contradictions = edge.contradictions
-        self.limited_by = next((point for point in self.points if point.at == edge.failing), None)
-        if edge.ending == "all_fail":
+        edge = find_pass_fail_boundary(evaluate, space, start, MAX_SEARCH_POINTS, self.runner.stop)
+        self.non_monotonic_pairs = edge.non_monotonic_pairs
+        self.limiting_point = next(
+            (point for point in self.evaluated_points if point.at == edge.failing_bound), None
+        )
+        if edge.end_reason == "all_fail":
             self.status = "impossible"
-        elif edge.contradictions:
-            passes_at, fails_at = edge.contradictions[0]
+        elif edge.non_monotonic_pairs:
+            passes_at, fails_at = edge.non_monotonic_pairs[0]
             self.notes.append(message("analysis.not_monotone", passes=passes_at, fails=fails_at))
-        elif edge.ending == "found":
+        elif edge.end_reason == "found":
             self.status = "found"
-        if edge.ending == "wide" and edge.failing is not None and edge.passing is not None:
+        if (
+            edge.end_reason == "wide"
+            and edge.failing_bound is not None
+            and edge.passing_bound is not None
+        ):
             self.notes.append(message("analysis.too_few_runs", runs=self.options.max_runs))
-        reasons = (point.reason for point in self.points if point.status == "inconclusive")
+        reasons = (
+            point.reason for point in self.evaluated_points if point.status == "inconclusive"
+        )
         if reason := next(filter(None, reasons), None):
             self.notes.append(message("analysis.undecided_point", reason=reason))
         return edge
 
-    def _evaluate(self, at: float | None, build_variant: Callable[[], Scenario]) -> TrialOutcome:
-        """Evaluate one point and record its worst outcome across the sets of failed nodes."""
+    def _evaluate_point(
+        self, at: float | None, build_variant: Callable[[], Scenario]
+    ) -> TrialOutcome:
+        """Simulate one load or node count with each set of failed nodes, and record the worst."""
         try:
             scenario = build_variant()
         except ScenarioError as error:
@@ -268,11 +300,18 @@ class _Planner:
             self._add_point(at, rejected, (), {})
             return rejected
         outcomes = {}
-        for nodes_down in [(), *(list_failure_sets(scenario, self.n_plus) if self.n_plus else ())]:
-            outcomes[nodes_down] = self._simulate_without(scenario, nodes_down)
+        for nodes_down in [
+            (),
+            *(
+                list_failed_node_combinations(scenario, self.tolerated_node_failures)
+                if self.tolerated_node_failures
+                else ()
+            ),
+        ]:
+            outcomes[nodes_down] = self._simulate_without_nodes(scenario, nodes_down)
             if outcomes[nodes_down].status == "fail" or self.runner.stop():
                 break
-        nodes_down = max(outcomes, key=lambda nodes: _rank_severity(outcomes[nodes]))
+        nodes_down = max(outcomes, key=lambda nodes: _get_severity_sort_key(outcomes[nodes]))
         hostnames, new_names = get_hostnames(scenario), renumber_nodes(scenario, nodes_down)
         renumbered = {new: hostnames.get(old, old) for old, new in new_names.items() if old != new}
         self._add_point(at, outcomes[nodes_down], nodes_down, renumbered)
@@ -285,7 +324,10 @@ class _Planner:
         nodes_down: tuple[str, ...],
         hostnames: dict[str, str],
     ) -> None:
-        metrics, worst = outcome.trial.metrics if outcome.trial else None, outcome.worst_index
+        metrics, worst = (
+            outcome.trial.metrics if outcome.trial else None,
+            outcome.worst_threshold_index,
+        )
         workloads = metrics.workloads.values() if metrics else ()
         point = PlanPoint(
             at=at,
@@ -300,13 +342,15 @@ class _Planner:
             errors=sum((Counter(workload.errors) for workload in workloads), Counter[str]()),
             hostnames=hostnames,
         )
-        self.points.append(point)
+        self.evaluated_points.append(point)
         if self.options.on_point is not None:
             self.options.on_point(point)
 
-    def _simulate_without(self, scenario: Scenario, nodes_down: tuple[str, ...]) -> TrialOutcome:
+    def _simulate_without_nodes(
+        self, scenario: Scenario, nodes_down: tuple[str, ...]
+    ) -> TrialOutcome:
         if nodes_down:
-            if reason := find_fatal_loss(scenario, nodes_down):
+            if reason := explain_unrecoverable_node_loss(scenario, nodes_down):
                 return TrialOutcome("fail", reason=reason)
             scenario = remove_nodes(scenario, nodes_down)
         try:
@@ -318,12 +362,12 @@ class _Planner:
         return self.runner.evaluate(scenario, self.objectives)
 
 
-def _rank_severity(outcome: TrialOutcome) -> tuple[int, float]:
-    distance = -math.inf if outcome.distance is None else outcome.distance
-    return _STATUS_ORDER.index(outcome.status), distance
+def _get_severity_sort_key(outcome: TrialOutcome) -> tuple[int, float]:
+    distance = -math.inf if outcome.log_ratio_to_limit is None else outcome.log_ratio_to_limit
+    return _STATUSES_BEST_FIRST.index(outcome.status), distance
 
 
-def _check_name(kind: str, name: str | None, valid_names: Collection[str]) -> None:
+def _require_known_name(kind: str, name: str | None, valid_names: Collection[str]) -> None:
     if name is not None and name not in valid_names:
         hint = suggest_valid_names(name, valid_names, f"{kind}s")
         raise EngineError(f'the scenario has no {kind} "{name}"' + (f"; {hint}" if hint else ""))
@@ -348,7 +392,7 @@ def _estimate_price(
 
 
 def forecast_growth(summary: PlanSummary, rate: float, period: str) -> GrowthForecast:
-    """Count the periods until the current load, compounding at `rate`, reaches the maximum."""
+    """Return how many periods a load that grows by `rate` per period takes to hit the maximum."""
     value, low, high = (
         None
         if load is None or not summary.current

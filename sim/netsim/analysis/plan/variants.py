@@ -11,17 +11,17 @@ from netsim.core.messages import Message, message
 from netsim.scenario.schema.root import Scenario
 
 #: The maximum number of different sets of failed nodes. Each one is simulated at every point.
-MAX_FAILURE_SETS = 500
+MAX_FAILED_NODE_COMBINATIONS = 500
 
 
-def list_failure_sets(scenario: Scenario, size: int) -> list[tuple[str, ...]]:
+def list_failed_node_combinations(scenario: Scenario, size: int) -> list[tuple[str, ...]]:
     """List the sets of `size` nodes that can fail, with one representative for equivalent sets.
 
     Nodes are equivalent if they have the same group and labels, and the scenario does not refer
     to them by name.
 
     Raises:
-        EngineError: No node would be left, or there are more than `MAX_FAILURE_SETS` sets.
+        EngineError: No node would be left, or there are more than `MAX_FAILED_NODE_COMBINATIONS` sets.
     """
     node_count = sum(spec.count for spec in scenario.nodes.values())
     if size >= node_count:
@@ -42,9 +42,9 @@ def list_failure_sets(scenario: Scenario, size: int) -> list[tuple[str, ...]]:
         )
         if len(names) == size:
             failure_sets.append(names)
-        if len(failure_sets) > MAX_FAILURE_SETS:
+        if len(failure_sets) > MAX_FAILED_NODE_COMBINATIONS:
             raise EngineError(
-                f"--n-plus {size} gives more than {MAX_FAILURE_SETS} different sets of failed "
+                f"--n-plus {size} gives more than {MAX_FAILED_NODE_COMBINATIONS} different sets of failed "
                 "nodes; use a smaller number"
             )
     return failure_sets
@@ -60,7 +60,9 @@ def _list_referenced_nodes(scenario: Scenario) -> set[str]:
     return names
 
 
-def find_fatal_loss(scenario: Scenario, nodes_down: Collection[str]) -> Message | None:
+def explain_unrecoverable_node_loss(
+    scenario: Scenario, nodes_down: Collection[str]
+) -> Message | None:
     """Return why the swarm cannot recover from losing these nodes, or None if it may recover."""
     managers = [
         name
@@ -96,7 +98,7 @@ def remove_nodes(scenario: Scenario, nodes_down: Collection[str]) -> Scenario:
 
     Args:
         scenario: The scenario with all nodes.
-        nodes_down: Names of nodes for which `find_fatal_loss` returns None.
+        nodes_down: Names of nodes for which `explain_unrecoverable_node_loss` returns None.
     """
     groups, new_names = {}, renumber_nodes(scenario, nodes_down)
     for group, spec in scenario.nodes.items():
@@ -114,7 +116,9 @@ def remove_nodes(scenario: Scenario, nodes_down: Collection[str]) -> Scenario:
     new_names |= dict.fromkeys(nodes_down, "-")  # No node has this name.
     services = {}
     for name, service in scenario.services.items():
-        constraints = tuple(_rename_node(text, new_names) for text in service.placement.constraints)
+        constraints = tuple(
+            _rename_node_in_constraint(text, new_names) for text in service.placement.constraints
+        )
         placement = service.placement.model_copy(update={"constraints": constraints})
         services[name] = service.model_copy(update={"placement": placement})
     return scenario.model_copy(
@@ -130,7 +134,7 @@ def remove_nodes(scenario: Scenario, nodes_down: Collection[str]) -> Scenario:
     )
 
 
-def _rename_node(constraint: str, new_names: Mapping[str, str]) -> str:
+def _rename_node_in_constraint(constraint: str, new_names: Mapping[str, str]) -> str:
     """Update the node name in a `node.hostname` placement constraint."""
     comparison, _, name = constraint.rpartition(" ")
     is_on_hostname = comparison.startswith("node.hostname ")

@@ -12,16 +12,16 @@ from netsim.core.errors import NetsimError
 from netsim.scenario.overrides import to_yaml_text
 from netsim.scenario.problems import format_yaml_value, suggest_valid_names
 
-DESIGNS = ("grid", "lhs", "sobol")
+SAMPLING_DESIGNS = ("grid", "lhs", "sobol")
 #: A sweep with more points is almost certainly a mistake.
-MAX_POINTS = 100_000
-DEFAULT_STEPS = 5
-_RANGE_KEYS = ("from", "to", "steps", "log")
+MAX_SWEEP_POINTS = 100_000
+DEFAULT_RANGE_STEPS = 5
+_RANGE_YAML_KEYS = ("from", "to", "steps", "log")
 
 
 @dataclass(frozen=True, slots=True)
 class ListAxis:
-    """An explicit list of values, each as YAML text."""
+    """The values of one sweep parameter, given as an explicit list of YAML texts."""
 
     values: tuple[str, ...]
 
@@ -36,7 +36,7 @@ class ListAxis:
 
 @dataclass(frozen=True, slots=True)
 class RangeAxis:
-    """A range of values that includes both ends.
+    """The values of one sweep parameter, given as a range that includes both ends.
 
     Attributes:
         low: The lower end, in `unit`.
@@ -100,10 +100,10 @@ def parse_axis(value: object) -> Axis:
             f"expected a list of values or {{from: LOW, to: HIGH}}, got {format_yaml_value(value)}"
         )
     for key in value:
-        if key not in _RANGE_KEYS:
+        if key not in _RANGE_YAML_KEYS:
             raise AxisError(
                 f"a range has no key {format_yaml_value(key)}",
-                suggest_valid_names(key, _RANGE_KEYS, "keys"),
+                suggest_valid_names(key, _RANGE_YAML_KEYS, "keys"),
             )
     low, unit = _parse_range_end(value, "from")
     high, high_unit = _parse_range_end(value, "to")
@@ -111,10 +111,10 @@ def parse_axis(value: object) -> Axis:
         raise AxisError(
             f'"from" and "to" must use the same unit, got {value["from"]} and {value["to"]}'
         )
-    steps, is_logarithmic = value.get("steps", DEFAULT_STEPS), value.get("log", False)
-    if type(steps) is not int or not 1 <= steps <= MAX_POINTS:
+    steps, is_logarithmic = value.get("steps", DEFAULT_RANGE_STEPS), value.get("log", False)
+    if type(steps) is not int or not 1 <= steps <= MAX_SWEEP_POINTS:
         raise AxisError(
-            f'"steps" must be an integer from 1 to {MAX_POINTS}, got {format_yaml_value(steps)}'
+            f'"steps" must be an integer from 1 to {MAX_SWEEP_POINTS}, got {format_yaml_value(steps)}'
         )
     if not isinstance(is_logarithmic, bool):
         raise AxisError(f'"log" must be true or false, got {format_yaml_value(is_logarithmic)}')
@@ -135,8 +135,8 @@ def _parse_range_end(range_keys: Mapping[str, object], key: str) -> tuple[float,
     return end
 
 
-def get_point(axes: Mapping[str, Axis], positions: Iterable[float]) -> dict[str, str]:
-    """Map a point of the unit cube, with one coordinate per axis, to a value for each path."""
+def get_axis_values_at(axes: Mapping[str, Axis], positions: Iterable[float]) -> dict[str, str]:
+    """Convert one position from 0 to 1 for each sweep parameter into that parameter's value."""
     return {
         path: axis.get_value(float(position))
         for (path, axis), position in zip(axes.items(), positions, strict=True)
@@ -144,14 +144,14 @@ def get_point(axes: Mapping[str, Axis], positions: Iterable[float]) -> dict[str,
 
 
 def drop_duplicate_points(points: Iterable[dict[str, str]]) -> list[dict[str, str]]:
-    """Keep the first occurrence of each point."""
+    """Remove repeated combinations of parameter values, keeping the first of each."""
     return list({tuple(point.values()): point for point in points}.values())
 
 
 def generate_points(
     axes: Mapping[str, Axis], design: str, count: int, seed: int
 ) -> list[dict[str, str]]:
-    """Generate the distinct points of a design.
+    """Generate the distinct parameter combinations of a grid, Latin hypercube or Sobol design.
 
     Args:
         axes: The axis of each varied path.
@@ -172,4 +172,4 @@ def generate_points(
     else:
         # A Sobol sequence is balanced only if its length is a power of two.
         samples = qmc.Sobol(len(axes), rng=seed).random(1 << (count - 1).bit_length())[:count]
-    return drop_duplicate_points(get_point(axes, sample) for sample in samples)
+    return drop_duplicate_points(get_axis_values_at(axes, sample) for sample in samples)

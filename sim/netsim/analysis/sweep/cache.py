@@ -15,12 +15,12 @@ from netsim.scenario.schema.root import Scenario
 
 
 def get_cache_directory() -> Path:
-    """Return the directory of the cached points."""
+    """Return the directory in which the results of simulated sweep points are cached."""
     return Path(get_cache_root()) / "points"
 
 
 @cache
-def _hash_package() -> str:
+def _hash_netsim_code_and_data() -> str:
     """Hash netsim's code and data, because a change to either can change the results."""
     digest = hashlib.blake2b(digest_size=16)
     root = Path(str(files("netsim")))
@@ -30,13 +30,18 @@ def _hash_package() -> str:
 
 
 def get_cache_file(scenario: Scenario, seed: int, runs: int, engine: str) -> Path:
-    """Return the file for a point. Its name also covers the host profiles and netsim's code."""
+    """Return the path of the file that caches the results of one sweep point.
+
+    The file name is a hash of the arguments, the host profiles and netsim's code.
+    """
     digest = hashlib.blake2b(scenario.model_dump_json(by_alias=True).encode(), digest_size=20)
     directory = Path(scenario.source).parent if scenario.source else Path()
     for profile in sorted({group.profile for group in scenario.nodes.values()}):
         if profile.endswith((".yaml", ".yml")) and (directory / profile).is_file():
             digest.update(profile.encode() + b"\0" + (directory / profile).read_bytes())
-    digest.update(f"{seed} {runs} {engine} {_hash_package()} {scenario.ignores_limits}".encode())
+    digest.update(
+        f"{seed} {runs} {engine} {_hash_netsim_code_and_data()} {scenario.ignores_limits}".encode()
+    )
     key = digest.hexdigest()
     return get_cache_directory() / key[:2] / f"{key}.json"
 
@@ -50,7 +55,7 @@ def read_cached_point(file: Path) -> SweepPoint | None:
 
 
 def write_cached_point(file: Path, point: SweepPoint) -> None:
-    """Store a point. An unwritable cache is ignored, because it only saves time."""
+    """Write a sweep point's results to its cache file, ignoring errors such as a full disk."""
     with suppress(OSError):
         file.parent.mkdir(parents=True, exist_ok=True)
         replace_files({str(file): point.model_dump_json().encode()})

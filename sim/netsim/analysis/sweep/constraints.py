@@ -16,7 +16,7 @@ from typing import Any
 from netsim.analysis.sweep.quantity import to_base_unit
 from netsim.core.errors import NetsimError
 
-_OPERATORS: dict[type[ast.AST], Callable[..., Any]] = {
+_OPERATOR_BY_AST_NODE: dict[type[ast.AST], Callable[..., Any]] = {
     ast.Add: operator.add,
     ast.Sub: operator.sub,
     ast.Mult: operator.mul,
@@ -32,8 +32,15 @@ _OPERATORS: dict[type[ast.AST], Callable[..., Any]] = {
     ast.And: all,
     ast.Or: any,
 }
-_ALLOWED_NODES = (ast.BoolOp, ast.UnaryOp, ast.BinOp, ast.Compare, ast.Load, *_OPERATORS)
-_QUANTITY = re.compile(r"(?<![\w.])\d+(?:\.\d+)?(?:[A-Za-z]+(?:/[a-z]+)?|/[a-z]+|%)")
+_ALLOWED_AST_NODES = (
+    ast.BoolOp,
+    ast.UnaryOp,
+    ast.BinOp,
+    ast.Compare,
+    ast.Load,
+    *_OPERATOR_BY_AST_NODE,
+)
+_QUANTITY_PATTERN = re.compile(r"(?<![\w.])\d+(?:\.\d+)?(?:[A-Za-z]+(?:/[a-z]+)?|/[a-z]+|%)")
 
 
 class ConstraintError(NetsimError, ValueError):
@@ -66,12 +73,16 @@ class SweepConstraint:
             pattern = rf"(?<![\w.-]){re.escape(path)}(?![\w.-])"
             expression = re.sub(pattern, variable.ljust(len(path)), expression)
         try:
-            self._tree = ast.parse(_QUANTITY.sub(self._strip_unit, expression), mode="eval").body
+            self._tree = ast.parse(
+                _QUANTITY_PATTERN.sub(self._strip_unit, expression), mode="eval"
+            ).body
         except SyntaxError as error:
             # The offset is 0 if the text ends too early.
             column = min(error.offset or len(text) + 1, len(text) + 1)
-            raise ConstraintError(f"syntax error at {self._get_token(column)}", column) from None
-        self._check_allowed(self._tree)
+            raise ConstraintError(
+                f"syntax error at {self._get_token_at_column(column)}", column
+            ) from None
+        self._check_syntax_is_allowed(self._tree)
         if not isinstance(self._tree, (ast.Compare, ast.BoolOp, ast.UnaryOp)):
             raise ConstraintError(f"expected a comparison, got {text.strip()}", 1)
 
@@ -91,23 +102,23 @@ class SweepConstraint:
             raise ConstraintError(f"unknown unit in {quantity[0]}", self.text.find(quantity[0]) + 1)
         return f"({number!r})"
 
-    def _get_token(self, column: int) -> str:
+    def _get_token_at_column(self, column: int) -> str:
         return next(iter(self.text[column - 1 :].split()), "the end of the constraint")
 
-    def _check_allowed(self, node: ast.AST) -> None:
+    def _check_syntax_is_allowed(self, node: ast.AST) -> None:
         if not (
-            isinstance(node, _ALLOWED_NODES)
+            isinstance(node, _ALLOWED_AST_NODES)
             or (isinstance(node, ast.Constant) and isinstance(node.value, (int, float)))
             or (isinstance(node, ast.Name) and node.id in self._path_by_variable)
         ):
             column = getattr(node, "col_offset", 0) + 1
             raise ConstraintError(
-                f"cannot use {self._get_token(column)}: a constraint may contain only numbers, "
+                f"cannot use {self._get_token_at_column(column)}: a constraint may contain only numbers, "
                 'paths listed under "vary", + - * / and comparisons',
                 column,
             )
         for child in ast.iter_child_nodes(node):
-            self._check_allowed(child)
+            self._check_syntax_is_allowed(child)
 
     def _evaluate(self, node: ast.AST, values: Mapping[str, str]) -> Any:
         if isinstance(node, ast.Constant):
@@ -123,9 +134,9 @@ class SweepConstraint:
         ]
         if isinstance(node, ast.Compare):
             return all(
-                _OPERATORS[type(op)](left, right)
+                _OPERATOR_BY_AST_NODE[type(op)](left, right)
                 for op, left, right in zip(node.ops, operands, operands[1:], strict=False)
             )
         assert isinstance(node, (ast.BoolOp, ast.UnaryOp, ast.BinOp))
-        apply = _OPERATORS[type(node.op)]
+        apply = _OPERATOR_BY_AST_NODE[type(node.op)]
         return apply(operands) if isinstance(node, ast.BoolOp) else apply(*operands)

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from typing import Any
 
-from netsim.analysis.sweep.axes import DEFAULT_STEPS, DESIGNS, MAX_POINTS
+from netsim.analysis.sweep.axes import DEFAULT_RANGE_STEPS, MAX_SWEEP_POINTS, SAMPLING_DESIGNS
 from netsim.analysis.sweep.spec import MAX_RUNS, MAX_SEED
 from netsim.scenario.json_schema import JSON_SCHEMA_DRAFT_URL
 
 
-def _build_object(properties: dict[str, Any], *required: str) -> dict[str, Any]:
+def _build_object_schema(properties: dict[str, Any], *required: str) -> dict[str, Any]:
     return {
         "type": "object",
         "properties": properties,
@@ -18,7 +18,7 @@ def _build_object(properties: dict[str, Any], *required: str) -> dict[str, Any]:
     }
 
 
-def _build_integer(minimum: int, maximum: int, description: str) -> dict[str, Any]:
+def _build_integer_schema(minimum: int, maximum: int, description: str) -> dict[str, Any]:
     return {"type": "integer", "minimum": minimum, "maximum": maximum, "description": description}
 
 
@@ -28,8 +28,10 @@ def build_sweep_schema() -> dict[str, Any]:
     range_keys = {
         "from": scalar | {"description": "Lower end of the range, such as 2, 100/s or 2ms."},
         "to": scalar | {"description": "Upper end of the range (inclusive), in the same unit."},
-        "steps": _build_integer(
-            1, MAX_POINTS, f"Number of values in a grid design. Default: {DEFAULT_STEPS}."
+        "steps": _build_integer_schema(
+            1,
+            MAX_SWEEP_POINTS,
+            f"Number of values in a grid design. Default: {DEFAULT_RANGE_STEPS}.",
         ),
         "log": {"type": "boolean", "description": "Space the values logarithmically."},
     }
@@ -43,16 +45,21 @@ def build_sweep_schema() -> dict[str, Any]:
             "minProperties": 1,
             "description": "Scenario paths (as for --set), each with a list of values or a range.",
             "additionalProperties": {
-                "anyOf": [{"type": "array", "minItems": 1}, _build_object(range_keys, "from", "to")]
+                "anyOf": [
+                    {"type": "array", "minItems": 1},
+                    _build_object_schema(range_keys, "from", "to"),
+                ]
             },
         },
         "design": {
-            "enum": list(DESIGNS),
+            "enum": list(SAMPLING_DESIGNS),
             "description": "How to choose points: grid (all combinations, the default), "
             "lhs (Latin hypercube sample) or sobol (Sobol sequence).",
         },
-        "points": _build_integer(1, MAX_POINTS, "Number of points to sample with lhs or sobol."),
-        "seed": _build_integer(
+        "points": _build_integer_schema(
+            1, MAX_SWEEP_POINTS, "Number of points to sample with lhs or sobol."
+        ),
+        "seed": _build_integer_schema(
             0, MAX_SEED, "Random seed for sampling points. It does not affect the simulation."
         ),
         "where": {
@@ -60,7 +67,11 @@ def build_sweep_schema() -> dict[str, Any]:
             "description": "Conditions that a point must satisfy to be simulated, such as "
             "services.web.replicas * 2 >= services.db.replicas.",
         },
-        "runs": _build_integer(1, MAX_RUNS, "Runs per point. Default: the scenario's setting."),
+        "runs": _build_integer_schema(
+            1, MAX_RUNS, "Runs per point. Default: the scenario's setting."
+        ),
     }
-    root = _build_object({"sweep": _build_object(sweep_keys, "scenario", "vary")}, "sweep")
+    root = _build_object_schema(
+        {"sweep": _build_object_schema(sweep_keys, "scenario", "vary")}, "sweep"
+    )
     return {"$schema": JSON_SCHEMA_DRAFT_URL, "title": "netsim sweep", **root}

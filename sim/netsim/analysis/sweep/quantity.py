@@ -8,9 +8,9 @@ from contextlib import suppress
 from netsim.core import units
 from netsim.core.time_units import PS_PER_S
 
-_NUMBER_AND_UNIT = re.compile(r"\s*([-+]?(?:\d+\.?\d*|\.\d+)(?:[eE][-+]?\d+)?)\s*(.*?)\s*")
+_NUMBER_AND_UNIT_PATTERN = re.compile(r"\s*([-+]?(?:\d+\.?\d*|\.\d+)(?:[eE][-+]?\d+)?)\s*(.*?)\s*")
 # Each parser with the divisor that converts its result to the base unit.
-_PARSERS = (
+_UNIT_PARSERS_AND_DIVISORS = (
     (units.parse_duration, PS_PER_S),
     (units.parse_bit_rate, 1),
     (units.parse_size, 1),
@@ -26,7 +26,7 @@ def split_quantity(value: object) -> tuple[float, str] | None:
         return None
     if isinstance(value, (int, float)):
         return float(value), ""
-    match = _NUMBER_AND_UNIT.fullmatch(value) if isinstance(value, str) else None
+    match = _NUMBER_AND_UNIT_PATTERN.fullmatch(value) if isinstance(value, str) else None
     return (float(match[1]), match[2]) if match else None
 
 
@@ -46,7 +46,7 @@ def to_base_unit(value: object) -> float | None:
     number, unit = parts
     if not unit:
         return number
-    for parse, divisor in _PARSERS:
+    for parse, divisor in _UNIT_PARSERS_AND_DIVISORS:
         with suppress(units.UnitError):
             return float(parse(value)) / divisor
     return None

@@ -58,7 +58,7 @@ class SweepPoint(AnalysisModel):
 
 
 class ParameterEffect(AnalysisModel):
-    """The influence of one varied path on a metric.
+    """How strongly one varied scenario key influences a metric in a sensitivity analysis.
 
     Attributes:
         path: The varied path.
@@ -81,7 +81,7 @@ class ParameterEffect(AnalysisModel):
 
 
 class SensitivityRanking(AnalysisModel):
-    """The varied paths, ranked by their influence on one metric.
+    """The scenario keys that a sweep varies, ranked by their influence on one metric.
 
     Attributes:
         method: "morris" or "sobol".

@@ -11,10 +11,14 @@ from typing import NamedTuple
 from netsim.analysis.loading import load
 from netsim.analysis.rejections import describe_invalid_scenario
 from netsim.analysis.run import Execution, ProgressCallbacks
-from netsim.analysis.sweep.axes import drop_duplicate_points, get_point
+from netsim.analysis.sweep.axes import drop_duplicate_points, get_axis_values_at
 from netsim.analysis.sweep.cache import get_cache_file, read_cached_point, write_cached_point
 from netsim.analysis.sweep.result import SweepData, SweepPoint
-from netsim.analysis.sweep.sensitivity import Sensitivity, rank_paths, sample_unit_cube
+from netsim.analysis.sweep.sensitivity import (
+    Sensitivity,
+    rank_parameters_by_influence,
+    sample_unit_cube,
+)
 from netsim.analysis.sweep.spec import SweepSpec, read_sweep_file
 from netsim.analysis.sweep.worker import simulate_point
 from netsim.core.errors import EngineError
@@ -31,7 +35,7 @@ from netsim.simulation.runner.executor import (
 from netsim.simulation.runner.run import catch_first_ctrl_c, resolve_engine
 
 
-class _PointTask(NamedTuple):
+class _PointSimulationArgs(NamedTuple):
     """The arguments of `simulate_point`."""
 
     point: SweepPoint
@@ -62,7 +66,7 @@ def sweep(
         raise EngineError('--sensitivity samples all combinations of values; remove "where"')
     else:
         positions = sample_unit_cube(list(spec.axes), sensitivity, spec.seed)
-        design = drop_duplicate_points(get_point(spec.axes, row) for row in positions)
+        design = drop_duplicate_points(get_axis_values_at(spec.axes, row) for row in positions)
 
     points = [SweepPoint(point=index, values=values) for index, values in enumerate(design)]
     tasks, cache_files = {}, {}
@@ -79,7 +83,7 @@ def sweep(
             update = {"point": index, "values": point.values, "cached": True}
             points[index] = stored.model_copy(update=update)
         else:
-            tasks[index] = _PointTask(point, scenario, *settings, engine)
+            tasks[index] = _PointSimulationArgs(point, scenario, *settings, engine)
 
     with catch_first_ctrl_c() as interrupt:
         finished = _simulate_points(tasks, execution or Execution(), interrupt.is_set)
@@ -99,12 +103,15 @@ def sweep(
     )
     if sensitivity is None or result.interrupted:
         return result
-    ranking = rank_paths(spec, sensitivity, positions, result)
+    ranking = rank_parameters_by_influence(spec, sensitivity, positions, result)
     return result.model_copy(update={"sensitivity": ranking})
 
 
 def _check_override_paths(spec: SweepSpec, overrides: Overrides) -> None:
-    """Reject overrides with unknown paths. Other problems may not apply to every point."""
+    """Raise an error if an override names a scenario key that does not exist.
+
+    Other validation problems are ignored here, because they may affect only some sweep points.
+    """
     try:
         load(spec.scenario, overrides)
     except ScenarioError as error:
@@ -113,9 +120,12 @@ def _check_override_paths(spec: SweepSpec, overrides: Overrides) -> None:
 
 
 def _simulate_points(
-    tasks: Mapping[int, _PointTask], execution: Execution, should_stop: Callable[[], bool]
+    tasks: Mapping[int, _PointSimulationArgs], execution: Execution, should_stop: Callable[[], bool]
 ) -> Iterator[SweepPoint]:
-    """Yield the points as they finish. A point that keeps killing its worker gets an error."""
+    """Simulate sweep points and yield each one as it finishes.
+
+    A point whose worker process crashes repeatedly is yielded with an error status.
+    """
     if execution.dask_address is None and execution.jobs == 1:
         for task in tasks.values():
             point = simulate_point(*task)

@@ -16,20 +16,20 @@ from typing import Any
 
 import numpy as np
 
-from netsim.analysis.sweep.axes import get_point
+from netsim.analysis.sweep.axes import get_axis_values_at
 from netsim.analysis.sweep.result import ParameterEffect, SensitivityRanking, SweepData
 from netsim.analysis.sweep.spec import SweepSpec
-from netsim.analysis.sweep.summaries import P99_SUFFIX
+from netsim.analysis.sweep.summaries import P99_METRIC_SUFFIX
 from netsim.core.arrays import Floats
 from netsim.core.errors import EngineError
 from netsim.core.extras import require_extra
 from netsim.scenario.problems import suggest_valid_names
 
-DEFAULT_SAMPLES = {"morris": 10, "sobol": 64}
-MORRIS_LEVELS = 4
+DEFAULT_SAMPLE_COUNT_BY_METHOD = {"morris": 10, "sobol": 64}
+MORRIS_GRID_LEVELS = 4
 BOOTSTRAP_RESAMPLES = 1000
 #: The keys of SALib's output for each field of `ParameterEffect`.
-_SALIB_KEYS = {
+_SALIB_OUTPUT_KEYS_BY_METHOD = {
     "morris": {"effect": "mu_star", "effect_half_width": "mu_star_conf", "sigma": "sigma"},
     "sobol": {
         "effect": "ST",
@@ -57,13 +57,13 @@ class Sensitivity:
 
 
 def sample_unit_cube(paths: Sequence[str], request: Sensitivity, seed: int) -> Floats:
-    """Generate the points that a method needs, with one row per point and one column per path.
+    """Generate Morris or Sobol samples from 0 to 1, with a column for each varied scenario key.
 
     Raises:
         EngineError: The method or the number of samples is invalid.
         MissingExtraError: SALib is not installed.
     """
-    if request.method not in DEFAULT_SAMPLES:
+    if request.method not in DEFAULT_SAMPLE_COUNT_BY_METHOD:
         raise EngineError(f'unknown sensitivity method "{request.method}": use morris or sobol')
     samples = _get_sample_count(request)
     if samples < 2 or (request.method == "sobol" and samples.bit_count() != 1):
@@ -72,16 +72,16 @@ def sample_unit_cube(paths: Sequence[str], request: Sensitivity, seed: int) -> F
     require_extra("sensitivity", "--sensitivity")
     from SALib.sample import morris, sobol
 
-    problem = _define_problem(paths)
+    problem = _build_salib_problem(paths)
     if request.method == "morris":
-        return np.asarray(morris.sample(problem, samples, num_levels=MORRIS_LEVELS, seed=seed))
+        return np.asarray(morris.sample(problem, samples, num_levels=MORRIS_GRID_LEVELS, seed=seed))
     return np.asarray(sobol.sample(problem, samples, calc_second_order=False, seed=seed))
 
 
-def estimate_effects(
+def estimate_parameter_effects(
     paths: Sequence[str], method: str, positions: Floats, values: Floats, seed: int
 ) -> tuple[ParameterEffect, ...]:
-    """Estimate the effect of each path, largest first.
+    """Estimate how strongly each varied scenario key influences a metric, largest effect first.
 
     Args:
         paths: The varied paths.
@@ -92,7 +92,7 @@ def estimate_effects(
     """
     from SALib.analyze import morris, sobol
 
-    keys, problem = _SALIB_KEYS[method], _define_problem(paths)
+    keys, problem = _SALIB_OUTPUT_KEYS_BY_METHOD[method], _build_salib_problem(paths)
     bootstrap = {"num_resamples": BOOTSTRAP_RESAMPLES, "seed": seed}
     # SALib warns about resamples without variance and about its own use of pandas.
     with warnings.catch_warnings(action="ignore"):
@@ -100,7 +100,7 @@ def estimate_effects(
             indices = dict.fromkeys(keys.values(), [0.0] * len(paths))
         elif method == "morris":
             indices = morris.analyze(
-                problem, positions, values, num_levels=MORRIS_LEVELS, **bootstrap
+                problem, positions, values, num_levels=MORRIS_GRID_LEVELS, **bootstrap
             )
         else:
             indices = sobol.analyze(problem, values, calc_second_order=False, **bootstrap)
@@ -111,16 +111,18 @@ def estimate_effects(
     return tuple(sorted(effects, key=lambda effect: -effect.effect))
 
 
-def rank_paths(
+def rank_parameters_by_influence(
     spec: SweepSpec, request: Sensitivity, positions: Floats, sweep: SweepData
 ) -> SensitivityRanking:
-    """Rank the varied paths of a completed sweep over the points from `sample_unit_cube`.
+    """Rank the scenario keys that a completed sweep varied by their influence on a metric.
 
     Raises:
         EngineError: The metric does not exist, or some point has no value for it.
     """
     names = [name for name in sweep.metric_names if not name.endswith((".low", ".high"))]
-    metric = request.metric or next((name for name in names if name.endswith(P99_SUFFIX)), None)
+    metric = request.metric or next(
+        (name for name in names if name.endswith(P99_METRIC_SUFFIX)), None
+    )
     if metric is None or metric not in sweep.metric_names:
         problem = f'unknown metric "{metric}"' if metric else "the results have no p99 latency"
         hint = (
@@ -137,19 +139,26 @@ def rank_paths(
             "without --sensitivity to see why"
         )
     values = np.array(
-        [value_by_point[tuple(get_point(spec.axes, row).values())] for row in positions], np.float64
+        [value_by_point[tuple(get_axis_values_at(spec.axes, row).values())] for row in positions],
+        np.float64,
     )
     return SensitivityRanking(
         method=request.method,
         metric=metric,
         samples=_get_sample_count(request),
-        fields=estimate_effects(list(spec.axes), request.method, positions, values, spec.seed),
+        fields=estimate_parameter_effects(
+            list(spec.axes), request.method, positions, values, spec.seed
+        ),
     )
 
 
 def _get_sample_count(request: Sensitivity) -> int:
-    return DEFAULT_SAMPLES[request.method] if request.samples is None else request.samples
+    return (
+        DEFAULT_SAMPLE_COUNT_BY_METHOD[request.method]
+        if request.samples is None
+        else request.samples
+    )
 
 
-def _define_problem(paths: Sequence[str]) -> dict[str, Any]:
+def _build_salib_problem(paths: Sequence[str]) -> dict[str, Any]:
     return {"num_vars": len(paths), "names": list(paths), "bounds": [[0.0, 1.0]] * len(paths)}

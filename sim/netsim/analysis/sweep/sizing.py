@@ -9,7 +9,7 @@ from netsim.analysis.sweep.result import PRICE_METRIC, SweepData, SweepPoint
 from netsim.scenario.renamed_keys import rename_deprecated_keys_in_path
 
 #: Workload keys that set the demand. All other keys are choices, like the node count.
-DEMAND_KEYS = (
+LOAD_DEFINING_WORKLOAD_KEYS = (
     "rate",
     "users",
     "think_time",
@@ -34,7 +34,7 @@ def find_cheapest_points(sweep: SweepData) -> list[SweepPoint | None]:
         One entry per load in the order of the design, which is None if no point passes at that
         load. The list is empty if the points have no cost.
     """
-    demand_paths = [path for path in sweep.varied if _is_demand_path(path)]
+    demand_paths = [path for path in sweep.varied if _is_load_defining_key(path)]
     choice_paths = [path for path in sweep.varied if path not in demand_paths]
     costs, points_by_load = {}, defaultdict(list)
     for point in sweep.simulated_points:
@@ -51,6 +51,6 @@ def find_cheapest_points(sweep: SweepData) -> list[SweepPoint | None]:
     ]
 
 
-def _is_demand_path(path: str) -> bool:
+def _is_load_defining_key(path: str) -> bool:
     keys = rename_deprecated_keys_in_path(path).split(".")
-    return keys[0] == "load" and len(keys) > 2 and keys[2] in DEMAND_KEYS
+    return keys[0] == "load" and len(keys) > 2 and keys[2] in LOAD_DEFINING_WORKLOAD_KEYS

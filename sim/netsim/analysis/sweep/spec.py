@@ -10,8 +10,8 @@ from typing import Any
 
 from netsim.analysis.loading import load
 from netsim.analysis.sweep.axes import (
-    DESIGNS,
-    MAX_POINTS,
+    MAX_SWEEP_POINTS,
+    SAMPLING_DESIGNS,
     Axis,
     AxisError,
     generate_points,
@@ -32,7 +32,7 @@ from netsim.scenario.problems import (
 from netsim.scenario.renamed_keys import rename_deprecated_keys_in_path
 from netsim.scenario.yaml_tree import YamlNode, decode_text, parse_yaml, read_text
 
-SWEEP_KEYS = ("scenario", "vary", "design", "points", "seed", "where", "runs")
+SWEEP_FILE_KEYS = ("scenario", "vary", "design", "points", "seed", "where", "runs")
 #: Old keys and their replacements. They keep working, with a warning.
 RENAMED_SWEEP_KEYS = {"replications": "runs"}
 MAX_RUNS = 10_000
@@ -101,7 +101,7 @@ class _SweepReader:
         root = self._tree.to_python()
         if not isinstance(root, dict) or not isinstance(root.get("sweep"), dict):
             help = "a sweep file has the form sweep: {scenario: FILE, vary: {PATH: VALUES}}"
-            self._report((), "MISSING", 'this file has no "sweep" section', help)
+            self._report_problem((), "MISSING", 'this file has no "sweep" section', help)
             return None
         for key in root.keys() - {"sweep"}:
             location = self._tree.get_position((key,), of_key=True)
@@ -111,11 +111,11 @@ class _SweepReader:
         runs_key = "runs"
         for key in self._settings:
             if key in RENAMED_SWEEP_KEYS and RENAMED_SWEEP_KEYS[key] not in self._settings:
-                self._warn_renamed((key,), key, RENAMED_SWEEP_KEYS[key])
+                self._warn_about_renamed_key((key,), key, RENAMED_SWEEP_KEYS[key])
                 runs_key = key
-            elif key not in SWEEP_KEYS:
-                hint = suggest_valid_names(key, SWEEP_KEYS, "keys")
-                self._report(
+            elif key not in SWEEP_FILE_KEYS:
+                hint = suggest_valid_names(key, SWEEP_FILE_KEYS, "keys")
+                self._report_problem(
                     (key,),
                     "UNKNOWN_KEY",
                     f"unknown key {format_yaml_value(key)}",
@@ -123,12 +123,14 @@ class _SweepReader:
                     of_key=True,
                 )
         axes = self._read_axes()
-        design, sample_count = self._read_design(axes)
+        design, sample_count = self._read_sampling_design(axes)
         seed = self._read_integer("seed", 0, MAX_SEED)
         runs = self._read_integer(runs_key, 1, MAX_RUNS)
         constraints = self._read_constraints(axes)
         if not isinstance(self._settings.get("scenario"), str):
-            self._report(("scenario",), "MISSING", "the path of a scenario file is required")
+            self._report_problem(
+                ("scenario",), "MISSING", "the path of a scenario file is required"
+            )
             return None
         scenario = directory / self._settings["scenario"]
         self._check_scenario(scenario, axes)
@@ -137,7 +139,7 @@ class _SweepReader:
             scenario, axes, design, sample_count, seed, constraints, runs, tuple(self._warnings)
         )
 
-    def _report(
+    def _report_problem(
         self,
         path: PathTuple,
         code: str,
@@ -147,14 +149,14 @@ class _SweepReader:
         of_key: bool = False,
         column_offset: int = 0,
     ) -> None:
-        """Add a problem at a path below `sweep`."""
+        """Record a validation problem at a key path within the file's `sweep` section."""
         path = ("sweep", *path)
         file, line, column = self._tree.get_position(path, of_key=of_key)
         self._problems.append(
             Problem(file, line, column + column_offset, code, format_key_path(path), text, help)
         )
 
-    def _warn_renamed(self, path: PathTuple, old: str, new: str) -> None:
+    def _warn_about_renamed_key(self, path: PathTuple, old: str, new: str) -> None:
         file, line, _ = self._tree.get_position(("sweep", *path), of_key=True)
         self._warnings.append(message("scenario.renamed", file=file, line=line, old=old, new=new))
 
@@ -163,7 +165,7 @@ class _SweepReader:
         if value is None or (type(value) is int and low <= value <= high):
             return value
         text = f"expected an integer from {low} to {high}, got {format_yaml_value(value)}"
-        self._report((key,), "OUT_OF_RANGE", text)
+        self._report_problem((key,), "OUT_OF_RANGE", text)
         return None
 
     def _read_axes(self) -> dict[str, Axis]:
@@ -171,36 +173,40 @@ class _SweepReader:
         if not isinstance(varied, dict) or not varied:
             text = f"expected scenario paths with their values, got {format_yaml_value(varied)}"
             help = "for example, vary: {services.web.replicas: [2, 4, 8]}"
-            self._report(("vary",), "WRONG_TYPE", text, help)
+            self._report_problem(("vary",), "WRONG_TYPE", text, help)
             return {}
         axes = {}
         for path, values in varied.items():
             if rename_deprecated_keys_in_path(path) != path:
-                self._warn_renamed(("vary", path), path, rename_deprecated_keys_in_path(path))
+                self._warn_about_renamed_key(
+                    ("vary", path), path, rename_deprecated_keys_in_path(path)
+                )
             try:
                 axes[path] = parse_axis(convert_float_releases_at_path(path, values))
             except AxisError as error:
-                self._report(("vary", path), "BAD_VALUE", str(error), error.help)
+                self._report_problem(("vary", path), "BAD_VALUE", str(error), error.help)
         return axes
 
-    def _read_design(self, axes: dict[str, Axis]) -> tuple[str, int]:
-        """Return the design and its number of samples."""
+    def _read_sampling_design(self, axes: dict[str, Axis]) -> tuple[str, int]:
+        """Return the sweep's sampling design (grid, lhs or sobol) and its number of samples."""
         design = self._settings.get("design", "grid")
-        sample_count = self._read_integer("points", 1, MAX_POINTS)
+        sample_count = self._read_integer("points", 1, MAX_SWEEP_POINTS)
         grid_size = math.prod(len(axis.list_grid_values()) for axis in axes.values())
-        if design not in DESIGNS:
+        if design not in SAMPLING_DESIGNS:
             text = f"expected grid, lhs or sobol, got {format_yaml_value(design)}"
-            self._report(("design",), "BAD_VALUE", text)
+            self._report_problem(("design",), "BAD_VALUE", text)
         elif design != "grid" and self._settings.get("points") is None:
             help = 'add the number of points to sample, such as "points: 50"'
-            self._report((), "MISSING", f'the {design} design requires "points"', help)
+            self._report_problem((), "MISSING", f'the {design} design requires "points"', help)
         elif design == "grid" and "points" in self._settings:
             text = 'a grid simulates all combinations, so "points" has no effect'
             help = 'remove "points", or add "design: lhs"'
-            self._report(("points",), "BAD_VALUE", text, help, of_key=True)
-        elif design == "grid" and grid_size > MAX_POINTS:
-            text = f"the grid has {grid_size:,} points, but the maximum is {MAX_POINTS:,}"
-            self._report(("vary",), "TOO_LARGE", text, 'sample it with "design: lhs" and "points"')
+            self._report_problem(("points",), "BAD_VALUE", text, help, of_key=True)
+        elif design == "grid" and grid_size > MAX_SWEEP_POINTS:
+            text = f"the grid has {grid_size:,} points, but the maximum is {MAX_SWEEP_POINTS:,}"
+            self._report_problem(
+                ("vary",), "TOO_LARGE", text, 'sample it with "design: lhs" and "points"'
+            )
         return str(design), sample_count or 0
 
     def _read_constraints(self, axes: dict[str, Axis]) -> list[SweepConstraint]:
@@ -208,7 +214,7 @@ class _SweepReader:
         texts = [where] if isinstance(where, str) else where
         if not isinstance(texts, list) or not all(isinstance(text, str) for text in texts):
             text = f"expected a condition or a list of conditions, got {format_yaml_value(where)}"
-            self._report(("where",), "WRONG_TYPE", text)
+            self._report_problem(("where",), "WRONG_TYPE", text)
             return []
         constraints = []
         for index, text in enumerate(texts):
@@ -216,11 +222,11 @@ class _SweepReader:
                 constraints.append(SweepConstraint(text, axes))
             except ConstraintError as error:
                 path: PathTuple = ("where",) if isinstance(where, str) else ("where", index)
-                self._report(path, "BAD_VALUE", str(error), column_offset=error.column - 1)
+                self._report_problem(path, "BAD_VALUE", str(error), column_offset=error.column - 1)
         return constraints
 
     def _check_scenario(self, scenario: Path, axes: dict[str, Axis]) -> None:
-        """Report the scenario's own problems, or else the varied paths that it does not have."""
+        """Validate the base scenario and, if it is valid, check that the varied keys exist."""
         try:
             self._warnings += load(scenario).warnings
         except ScenarioError as error:
@@ -233,4 +239,4 @@ class _SweepReader:
                 # A sweep can only vary existing values, so the hint about --add does not apply.
                 help = (problem.help or "").partition("--add ")[0].strip() or None
                 path = ("vary", problem.path)
-                self._report(path, problem.code, problem.message, help, of_key=True)
+                self._report_problem(path, problem.code, problem.message, help, of_key=True)

@@ -12,9 +12,9 @@ from netsim.analysis.sweep.quantity import to_base_unit
 from netsim.analysis.sweep.result import PRICE_METRIC, UTILIZATION_METRIC, SweepData, SweepPoint
 from netsim.scenario.renamed_keys import rename_deprecated_keys_in_path
 
-P99_SUFFIX = ".latency.p99"
-_KEY_METRIC_SUFFIXES = (P99_SUFFIX, ".throughput", ".errors", UTILIZATION_METRIC)
-_UNIT_BY_SUFFIX = {
+P99_METRIC_SUFFIX = ".latency.p99"
+_KEY_METRIC_SUFFIXES = (P99_METRIC_SUFFIX, ".throughput", ".errors", UTILIZATION_METRIC)
+_UNIT_BY_METRIC_SUFFIX = {
     ".reached": "share",
     ".outage": "s",
     ".throughput": "/s",
@@ -24,14 +24,14 @@ _UNIT_BY_SUFFIX = {
     ".goodput": "bit/s",
 }
 # Charts become unreadable beyond these sizes.
-MAX_AXIS_VALUES = 50
-MAX_CURVES = 6
+MAX_CHART_AXIS_VALUES = 50
+MAX_LOAD_CURVES = 6
 MAX_HEATMAPS = 3
 
 
 @dataclass(frozen=True, slots=True)
-class MetricResponse:
-    """The mean, minimum and maximum of a metric for each value of one varied path."""
+class MetricByParameterValue:
+    """The mean, minimum and maximum of a metric for each value of one sweep parameter."""
 
     path: str
     metric: str
@@ -74,7 +74,10 @@ class SweepLoadCurve:
 
 @dataclass(frozen=True, slots=True)
 class SweepHeatmap:
-    """The mean of a metric over two varied paths. `rows[y][x]` is None for a missing pair."""
+    """The mean of a metric for each combination of the values of two sweep parameters.
+
+    `rows[y][x]` is None if that combination has no result.
+    """
 
     x_path: str
     y_path: str
@@ -86,7 +89,10 @@ class SweepHeatmap:
 
 @dataclass(frozen=True, slots=True)
 class ParetoCandidate:
-    """A point in a trade-off. It is optimal if no other point dominates it."""
+    """A sweep point in the trade-off between latency and price or throughput.
+
+    It is optimal if no other point is better in one respect and at least as good in the other.
+    """
 
     point: SweepPoint
     x: float
@@ -106,7 +112,7 @@ class ParetoFront:
 def get_metric_unit(metric: str) -> str:
     """Return the unit of a metric path as `format_quantity` expects it, or "" if it has none."""
     is_time = ".latency." in metric or metric.startswith("failover.")
-    units = (unit for suffix, unit in _UNIT_BY_SUFFIX.items() if metric.endswith(suffix))
+    units = (unit for suffix, unit in _UNIT_BY_METRIC_SUFFIX.items() if metric.endswith(suffix))
     return next(units, "s" if is_time else "")
 
 
@@ -123,7 +129,9 @@ def _sort_distinct(values: Iterable[str]) -> list[str]:
     )
 
 
-def _group_metric(sweep: SweepData, metric: str, *paths: str) -> dict[tuple[str, ...], list[float]]:
+def _group_metric_by_parameters(
+    sweep: SweepData, metric: str, *paths: str
+) -> dict[tuple[str, ...], list[float]]:
     """Group the known values of a metric by the values of the given paths."""
     groups = defaultdict(list)
     for point in sweep.points:
@@ -132,23 +140,26 @@ def _group_metric(sweep: SweepData, metric: str, *paths: str) -> dict[tuple[str,
     return groups
 
 
-def build_responses(sweep: SweepData) -> list[MetricResponse]:
-    """Summarize each key metric by each varied path that has at most `MAX_AXIS_VALUES` values."""
+def summarize_metrics_by_parameter(sweep: SweepData) -> list[MetricByParameterValue]:
+    """Summarize how latency, throughput, errors and utilization vary with each sweep parameter.
+
+    Parameters with more than `MAX_CHART_AXIS_VALUES` values are left out.
+    """
     responses = []
     for metric in list_key_metrics(sweep):
         for path in sweep.varied:
-            groups = _group_metric(sweep, metric, path)
-            if 0 < len(groups) <= MAX_AXIS_VALUES:
+            groups = _group_metric_by_parameters(sweep, metric, path)
+            if 0 < len(groups) <= MAX_CHART_AXIS_VALUES:
                 values = _sort_distinct(value for (value,) in groups)
                 statistics = ([f(groups[value,]) for value in values] for f in (fmean, min, max))
-                responses.append(MetricResponse(path, metric, values, *statistics))
+                responses.append(MetricByParameterValue(path, metric, values, *statistics))
     return responses
 
 
 def build_load_curves(sweep: SweepData) -> list[SweepLoadCurve]:
     """Build a curve wherever at least three points differ only in the load of one workload.
 
-    A workload that would get more than `MAX_CURVES` curves gets none.
+    A workload that would get more than `MAX_LOAD_CURVES` curves gets none.
     """
     curves = []
     changing = [path for path in sweep.varied if len({p.values[path] for p in sweep.points}) > 1]
@@ -166,7 +177,7 @@ def build_load_curves(sweep: SweepData) -> list[SweepLoadCurve]:
             for fixed, points in groups.items()
             if len(points) >= 3
         ]
-        if len(candidates) <= MAX_CURVES:
+        if len(candidates) <= MAX_LOAD_CURVES:
             curves += candidates
     return curves
 
@@ -189,7 +200,7 @@ def _build_load_curve(
 
 
 def build_heatmaps(sweep: SweepData) -> list[SweepHeatmap]:
-    """Tabulate the first key metric over up to `MAX_HEATMAPS` pairs of varied paths."""
+    """Build heatmaps of the sweep's main metric, usually p99 latency, over pairs of parameters."""
     heatmaps = []
     points = sweep.simulated_points
     for metric in list_key_metrics(sweep)[:1]:
@@ -197,24 +208,27 @@ def build_heatmaps(sweep: SweepData) -> list[SweepHeatmap]:
             xs, ys = (_sort_distinct(p.values[path] for p in points) for path in (x_path, y_path))
             # Sampled designs rarely repeat a value and would leave most cells empty.
             is_dense = len(xs) * len(ys) <= 4 * len(points)
-            if is_dense and all(1 < len(values) <= MAX_AXIS_VALUES for values in (xs, ys)):
-                cells = _group_metric(sweep, metric, x_path, y_path)
+            if is_dense and all(1 < len(values) <= MAX_CHART_AXIS_VALUES for values in (xs, ys)):
+                cells = _group_metric_by_parameters(sweep, metric, x_path, y_path)
                 rows = [[fmean(cells[x, y]) if (x, y) in cells else None for x in xs] for y in ys]
                 heatmaps.append(SweepHeatmap(x_path, y_path, metric, xs, ys, rows))
     return heatmaps[:MAX_HEATMAPS]
 
 
 def build_pareto_front(sweep: SweepData) -> ParetoFront | None:
-    """Compare the first p99 metric with the price or, if that never varies, the throughput.
+    """Find the sweep points with the best trade-off between p99 latency and price or throughput.
 
     Returns:
         None if the sweep has no p99, or if neither price nor throughput varies.
     """
-    latency = next((name for name in sweep.metric_names if name.endswith(P99_SUFFIX)), None)
+    latency = next((name for name in sweep.metric_names if name.endswith(P99_METRIC_SUFFIX)), None)
     if latency is None:
         return None
     # With the sign applied, lower is better on both axes.
-    for x_metric, sign in ((PRICE_METRIC, 1), (latency.replace(P99_SUFFIX, ".throughput"), -1)):
+    for x_metric, sign in (
+        (PRICE_METRIC, 1),
+        (latency.replace(P99_METRIC_SUFFIX, ".throughput"), -1),
+    ):
         known = [
             (point, x, y)
             for point in sweep.points
@@ -224,12 +238,12 @@ def build_pareto_front(sweep: SweepData) -> ParetoFront | None:
         if len({x for _, x, _ in known}) > 1:
             costs = [(sign * x, y) for _, x, y in known]
             candidates = [
-                ParetoCandidate(point, x, y, not _is_dominated((sign * x, y), costs))
+                ParetoCandidate(point, x, y, not _is_pareto_dominated((sign * x, y), costs))
                 for point, x, y in known
             ]
             return ParetoFront(x_metric, latency, candidates)
     return None
 
 
-def _is_dominated(cost: tuple[float, float], others: Iterable[tuple[float, float]]) -> bool:
+def _is_pareto_dominated(cost: tuple[float, float], others: Iterable[tuple[float, float]]) -> bool:
     return any(other != cost and other[0] <= cost[0] and other[1] <= cost[1] for other in others)

@@ -6,8 +6,8 @@ from collections.abc import Mapping
 
 import numpy as np
 
-from netsim.analysis.advice.backlog import MAX_BACKLOG_GROWTH, measure_growth
-from netsim.analysis.advice.sustainability import FAILING_ERROR_RATE
+from netsim.analysis.advice.backlog import MAX_BACKLOG_GROWTH_FRACTION, measure_backlog_growth
+from netsim.analysis.advice.sustainability import MIN_ERROR_RATE_FOR_FAILURE
 from netsim.analysis.rejections import find_blocking_limit
 from netsim.analysis.run import run
 from netsim.analysis.sweep.result import PRICE_METRIC, MetricValues, SweepPoint
@@ -21,7 +21,7 @@ from netsim.results.schema.workloads import WorkloadMetrics
 from netsim.scenario.schema.root import Scenario
 
 #: Sweeps name metrics as thresholds do. This maps the paths in a result to those names.
-_METRIC_NAMES = {metric.path: metric.name for metric in WORKLOAD_METRICS.values()} | {
+_METRIC_NAME_BY_RESULT_PATH = {metric.path: metric.name for metric in WORKLOAD_METRICS.values()} | {
     "offered_per_s": "offered",
     "recovered_s": "recovery_time",
 }
@@ -30,7 +30,10 @@ _METRIC_NAMES = {metric.path: metric.name for metric in WORKLOAD_METRICS.values(
 def simulate_point(
     point: SweepPoint, scenario: Scenario, seed: int, runs: int, engine: str
 ) -> SweepPoint:
-    """Return the point with its results, or unchanged after Ctrl-C. Never raise an exception."""
+    """Simulate one sweep point and return it with its results or its error, without raising.
+
+    After Ctrl-C, the point is returned unchanged.
+    """
     try:
         if limit := find_blocking_limit(scenario):
             return point.model_copy(update={"status": "limit", "reason": limit})
@@ -53,12 +56,15 @@ def simulate_point(
 
 
 def _is_load_sustained(scenario: Scenario, result: ResultData) -> bool | None:
-    """Check for errors and backlogs. Return None if faults or operations may explain them."""
+    """Return whether the load was served without many errors or a growing request backlog.
+
+    Return None if the scenario's faults or operations may explain the errors or the backlog.
+    """
     if scenario.has_task_changes or not scenario.load:
         return None
     limits_errors = any(".errors" in text or ".failed" in text for text in scenario.thresholds)
     return not any(
-        (not limits_errors and (workload.error_rate.value or 0.0) >= FAILING_ERROR_RATE)
+        (not limits_errors and (workload.error_rate.value or 0.0) >= MIN_ERROR_RATE_FOR_FAILURE)
         or (scenario.load[name].bulk is None and workload.sent and not workload.completed)
         or _has_growing_backlog(scenario, name, result)
         for name, workload in result.workload_metrics.items()
@@ -66,7 +72,10 @@ def _is_load_sustained(scenario: Scenario, result: ResultData) -> bool | None:
 
 
 def _has_growing_backlog(scenario: Scenario, workload: str, result: ResultData) -> bool:
-    """Test for a backlog. Only a workload with a constant open-loop rate can show one."""
+    """Return whether a workload's unanswered requests pile up over time.
+
+    This can be detected only for a workload with a constant open-loop request rate.
+    """
     rate = scenario.load[workload].rate
     rows = [row for row in result.series if row.workload == workload]
     if rate is None or len(rate.points) > 1 or len(rows) < 2:
@@ -74,13 +83,15 @@ def _has_growing_backlog(scenario: Scenario, workload: str, result: ResultData) 
     slice_s = rows[1].t_s - rows[0].t_s
     started = np.array([row.started_per_s for row in rows]) * slice_s
     ended = np.array([row.completed_per_s + row.failed_per_s for row in rows]) * slice_s
-    return measure_growth(started, ended, result.manifest.runs) > MAX_BACKLOG_GROWTH
+    return (
+        measure_backlog_growth(started, ended, result.manifest.runs) > MAX_BACKLOG_GROWTH_FRACTION
+    )
 
 
 def _collect_metrics(result: ResultData) -> MetricValues:
     metrics: MetricValues = {}
     for name, workload in result.workload_metrics.items():
-        metrics |= _flatten_workload(name, workload)
+        metrics |= _flatten_workload_metrics(name, workload)
     metrics["bottleneck.resource"] = result.bottleneck.resource
     metrics |= flatten_estimates("bottleneck", dict(result.bottleneck))
     for number, failover in enumerate(result.failovers, 1):
@@ -92,12 +103,12 @@ def _collect_metrics(result: ResultData) -> MetricValues:
     return metrics
 
 
-def _flatten_workload(prefix: str, workload: WorkloadMetrics) -> MetricValues:
+def _flatten_workload_metrics(prefix: str, workload: WorkloadMetrics) -> MetricValues:
     metrics = flatten_estimates(prefix, workload.get_estimates())
     for count in ("sent", "completed", "failed"):
         metrics[f"{prefix}.{count}"] = getattr(workload, count)
     for name, route in workload.routes.items():
-        metrics |= _flatten_workload(f"{prefix}.routes.{name}", route)
+        metrics |= _flatten_workload_metrics(f"{prefix}.routes.{name}", route)
     return metrics
 
 
@@ -115,7 +126,7 @@ def flatten_estimates(
     metrics: MetricValues = {}
     for path, estimate in fields.items():
         if isinstance(estimate, Estimate):
-            name = f"{prefix}.{_METRIC_NAMES.get(path, path.removesuffix('_s'))}"
+            name = f"{prefix}.{_METRIC_NAME_BY_RESULT_PATH.get(path, path.removesuffix('_s'))}"
             metrics[name] = round_for_output(estimate.value)
             metrics |= {
                 f"{name}.low": round_for_output(estimate.low),

@@ -32,14 +32,14 @@ BUNDLED_CODE_DIR = str(Path(__file__).with_name("code"))
 @cache
 def describe_platform() -> str:
     """Describe the OS, the CPU level and the object header sizes that the code relies on."""
-    from netsim.core.jit.llvm import get_cpu_level
+    from netsim.core.jit.llvm import get_cpu_feature_level
 
-    cpu = f"{platform.machine()} {get_cpu_level()}"
+    cpu = f"{platform.machine()} {get_cpu_feature_level()}"
     return f"{platform.system()} {cpu} {object.__basicsize__} {tuple.__basicsize__}"
 
 
 @cache
-def _scan_source(module: str) -> tuple[bytes, frozenset[str]]:
+def _hash_source_and_list_imports(module: str) -> tuple[bytes, frozenset[str]]:
     """Return a hash of a module's source and data files, and the modules that it imports.
 
     Only top-level imports of netsim or of the module's own package count.
@@ -65,14 +65,14 @@ def _scan_source(module: str) -> tuple[bytes, frozenset[str]]:
 
 
 @cache
-def hash_module_closure(module: str) -> str:
+def hash_module_and_imports(module: str) -> str:
     """Return a hash of a module and all modules that it imports, directly or indirectly."""
     hashes: dict[str, bytes] = {}
     pending = [module]
     while pending:
         name = pending.pop()
         if name not in hashes:
-            hashes[name], imports = _scan_source(name)
+            hashes[name], imports = _hash_source_and_list_imports(name)
             pending += imports
     combined = hashlib.blake2b(digest_size=16)
     for name in sorted(hashes):
@@ -81,7 +81,7 @@ def hash_module_closure(module: str) -> str:
 
 
 def _get_cache_path(function: FunctionType, key: str, directory: str) -> str:
-    identity = f"{hash_module_closure(function.__module__)} {key} {describe_platform()}"
+    identity = f"{hash_module_and_imports(function.__module__)} {key} {describe_platform()}"
     name = hashlib.blake2b(identity.encode(), digest_size=16).hexdigest()
     return os.path.join(directory, f"{function.__name__}-{name}")
 
@@ -99,7 +99,9 @@ def load_cached_code(function: FunctionType, key: str, cache_dir: str | None) ->
     return None
 
 
-def store_code(function: FunctionType, key: str, cache_dir: str | None, object_code: bytes) -> None:
+def store_cached_code(
+    function: FunctionType, key: str, cache_dir: str | None, object_code: bytes
+) -> None:
     """Write a function's object code to the cache. Errors such as a full disk are ignored."""
     if cache_dir is not None:
         checksum = hashlib.blake2b(object_code, digest_size=_CHECKSUM_BYTES).digest()

@@ -17,12 +17,12 @@ import numpy as np
 
 from netsim.core.cache_dir import get_cache_dir
 from netsim.core.jit import types as jit_types
-from netsim.core.jit.code_cache import load_cached_code, store_code
+from netsim.core.jit.code_cache import load_cached_code, store_cached_code
 from netsim.core.jit.expressions import FLOOR_DIVMOD_IR, ExpressionEmitter, register_intrinsic
 from netsim.core.jit.python_binding import (
     DTYPES_BY_LLVM_TYPE,
     ENTRY_SYMBOL,
-    TYPE_MISMATCH,
+    TYPE_MISMATCH_SENTINEL,
     emit_python_entry,
     make_builtin_function,
 )
@@ -33,7 +33,7 @@ from netsim.core.jit.types import FLOAT, INT, UINT, VOID, CompileError, IrValue,
 CODE_CACHE_DIR = get_cache_dir("code")
 
 #: The JIT type of an argument, by its Python class. Named tuple classes are added on first use.
-_TYPE_BY_CLASS: dict[type, JitType] = {
+_JIT_TYPE_BY_PYTHON_CLASS: dict[type, JitType] = {
     int: INT,
     bool: INT,
     float: FLOAT,
@@ -42,7 +42,7 @@ _TYPE_BY_CLASS: dict[type, JitType] = {
     np.float64: FLOAT,
 }
 #: Array types by dtype character and dimensions. Looking up `dtype.name` would take microseconds.
-_ARRAY_TYPES = {
+_ARRAY_TYPE_BY_DTYPE_AND_NDIM = {
     (np.dtype(dtype).char, dimensions): jit_types.get_array_type(item, dimensions)
     for item, types in DTYPES_BY_LLVM_TYPE.items()
     for dtype in types
@@ -53,7 +53,7 @@ _ARRAY_TYPES = {
 def _infer_type(value: Any) -> JitType:
     """Return the JIT type of an array, a row or a named tuple."""
     if isinstance(value, np.ndarray):
-        array_type = _ARRAY_TYPES.get((value.dtype.char, value.ndim))
+        array_type = _ARRAY_TYPE_BY_DTYPE_AND_NDIM.get((value.dtype.char, value.ndim))
         if array_type is None or not value.flags.c_contiguous:
             raise TypeError(
                 f"this {value.dtype} array has an unsupported dtype or is not contiguous"
@@ -65,8 +65,10 @@ def _infer_type(value: Any) -> JitType:
         fields = tuple(
             (name, _infer_field_type(item)) for name, item in zip(value._fields, value, strict=True)
         )
-        _TYPE_BY_CLASS[type(value)] = jit_types.NamedTupleType(type(value).__name__, "ptr", fields)
-        return _TYPE_BY_CLASS[type(value)]
+        _JIT_TYPE_BY_PYTHON_CLASS[type(value)] = jit_types.NamedTupleType(
+            type(value).__name__, "ptr", fields
+        )
+        return _JIT_TYPE_BY_PYTHON_CLASS[type(value)]
     raise TypeError(f"compiled functions do not accept a {type(value).__name__}")
 
 
@@ -86,7 +88,7 @@ class CompiledFunction:
         update_wrapper(self, function)
         # Keyed by the JIT types and classes of the arguments.
         self._specializations: dict[Any, Callable[..., Any]] = {}
-        self._latest: Callable[..., Any] = lambda *args: TYPE_MISMATCH
+        self._latest: Callable[..., Any] = lambda *args: TYPE_MISMATCH_SENTINEL
 
     def __call__(self, *args: Any, **kwargs: Any) -> Any:
         """Call the most recent specialization, which checks the argument types itself."""
@@ -95,9 +97,11 @@ class CompiledFunction:
             bound.apply_defaults()
             args = tuple(bound.arguments.values())
         result = self._latest(*args)
-        if result is not TYPE_MISMATCH:
+        if result is not TYPE_MISMATCH_SENTINEL:
             return result
-        arg_types = tuple([_TYPE_BY_CLASS.get(type(item)) or _infer_type(item) for item in args])
+        arg_types = tuple(
+            [_JIT_TYPE_BY_PYTHON_CLASS.get(type(item)) or _infer_type(item) for item in args]
+        )
         signature = arg_types, tuple(map(type, args))
         if signature not in self._specializations:
             job = CompileJob(self, arg_types, emit_python_entry)
@@ -107,7 +111,10 @@ class CompiledFunction:
 
 
 def emit_native_entry(function: TranslatedFunction, arg_types: tuple[JitType, ...]) -> str:
-    """Return the IR of a wrapper for `call_at`. It returns 0 if the function returns nothing."""
+    """Return the LLVM IR of a wrapper through which other compiled code calls a function.
+
+    The wrapper is called with `call_at`. It returns 0 if the function has no return value.
+    """
     body = ExpressionEmitter({}, set())
     args = [IrValue(kind, f"%a{n}") for n, kind in enumerate(arg_types)]
     result = body.emit_call(function.name, function.return_type, args)
@@ -168,7 +175,7 @@ class CompileJob(NamedTuple):
 
     def write_cache(self, object_code: bytes) -> None:
         """Store the object code for later processes."""
-        store_code(self.function.__wrapped__, self.cache_key, CODE_CACHE_DIR, object_code)
+        store_cached_code(self.function.__wrapped__, self.cache_key, CODE_CACHE_DIR, object_code)
 
     def generate_ir(self) -> str:
         """Translate the function to an LLVM module.
@@ -181,14 +188,14 @@ class CompileJob(NamedTuple):
 
 
 #: Object code from `compile_ahead`. It is kept in memory because the disk cache may be unavailable.
-_precompiled: dict[CompileJob, bytes] = {}
+_object_code_by_job: dict[CompileJob, bytes] = {}
 
 
 def load_or_compile(job: CompileJob) -> int:
     """Load a job's machine code, compiling it if it is not cached, and return its address."""
     from netsim.core.jit.llvm import compile_ir, load_object_code
 
-    object_code = _precompiled.get(job) or job.read_cache()
+    object_code = _object_code_by_job.get(job) or job.read_cache()
     if object_code is None:
         object_code = compile_ir(job.generate_ir())
         job.write_cache(object_code)
@@ -196,7 +203,7 @@ def load_or_compile(job: CompileJob) -> int:
 
 
 #: LLVM takes about this many times as long to compile IR as we take to generate it.
-LLVM_TIME_FACTOR = 25
+COMPILE_TO_IR_GENERATION_TIME_RATIO = 25
 
 
 def compile_ahead(
@@ -209,20 +216,27 @@ def compile_ahead(
         on_progress: Receives the fraction that is done and the estimated seconds left. It is not
             called if everything is cached.
     """
-    from netsim.core.jit.llvm import compile_in_parallel, partition_by_core
+    from netsim.core.jit.llvm import compile_in_parallel, partition_modules_across_cores
 
-    missing = [job for job in jobs if job not in _precompiled and job.read_cache() is None]
+    missing = [job for job in jobs if job not in _object_code_by_job and job.read_cache() is None]
     if not missing:
         return
     start_s = time.perf_counter()
     modules = [job.generate_ir() for job in missing]
     done_chars, total_chars = 0, sum(map(len, modules))
-    busiest_chars = max(sum(len(modules[k]) for k in group) for group in partition_by_core(modules))
-    expected_s = LLVM_TIME_FACTOR * (time.perf_counter() - start_s) * busiest_chars / total_chars
+    busiest_chars = max(
+        sum(len(modules[k]) for k in group) for group in partition_modules_across_cores(modules)
+    )
+    expected_s = (
+        COMPILE_TO_IR_GENERATION_TIME_RATIO
+        * (time.perf_counter() - start_s)
+        * busiest_chars
+        / total_chars
+    )
     if on_progress is not None:
         on_progress(0.0, expected_s)
     for index, object_code in compile_in_parallel(modules):
-        _precompiled[missing[index]] = object_code
+        _object_code_by_job[missing[index]] = object_code
         missing[index].write_cache(object_code)
         done_chars += len(modules[index])
         if on_progress is not None:
@@ -238,13 +252,20 @@ def entry_point(function: Callable[..., Any]) -> Any:
 
 
 def always_inline(function: Callable[..., Any]) -> Callable[..., Any]:
-    """Inline a function into its callers. Use it if passing the arguments is the main cost."""
+    """Mark a compiled function to be inlined into all its callers.
+
+    Use this for functions whose main cost is passing the arguments.
+    """
     function.always_inline = True  # type: ignore[attr-defined]
     return function
 
 
 def wraps_at_64_bits(function: Callable[..., Any]) -> Callable[..., Any]:
-    """Mark a function that relies on 64-bit overflow. The interpreter runs it compiled."""
+    """Mark a function that relies on 64-bit integer overflow.
+
+    Python integers do not overflow, so the function runs as machine code even when the code around
+    it is interpreted.
+    """
     function.wraps_at_64_bits = True  # type: ignore[attr-defined]
     return function
 
@@ -299,7 +320,7 @@ def call_at(address: int, memory: Any, a: Any, b: Any, c: Any) -> Any:
 
 
 @register_intrinsic(call_at)
-def _emit_call_at(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
+def _emit_indirect_call(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
     function = body.emit(f"inttoptr i64 {body.to_int(args[0]).text} to ptr")
     operands = ", ".join(f"i64 {body.to_int(arg).text}" for arg in args[2:])
     return IrValue(INT, body.emit(f"call i64 {function}(ptr {args[1].text}, {operands})"))
@@ -324,14 +345,14 @@ def prefetch(row: Any, lines: int) -> None:
 
 
 #: The maximum for one `prefetch`. LLVM removes the branches if the count is a constant.
-MAX_PREFETCH_LINES = 8
+MAX_PREFETCH_CACHE_LINES = 8
 
 
 @register_intrinsic(prefetch)
 def _emit_prefetch(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
     body.declare("llvm.prefetch.p0", "void", "ptr", "i32", "i32", "i32")
     end = f"prefetched.{body.next_id()}"
-    for line in range(args[1].known or MAX_PREFETCH_LINES):
+    for line in range(args[1].known or MAX_PREFETCH_CACHE_LINES):
         address = body.emit(f"getelementptr i8, ptr {args[0].text}, i64 {64 * line}")
         body.lines.append(f"call void @llvm.prefetch.p0(ptr {address}, i32 0, i32 2, i32 1)")
         has_more = body.emit(f"icmp sgt i64 {args[1].text}, {line + 1}")

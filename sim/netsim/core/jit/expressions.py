@@ -30,10 +30,10 @@ from netsim.core.jit.types import (
 
 #: Emits inline instructions in place of a call, given the values of the arguments.
 IntrinsicEmitter = Callable[["ExpressionEmitter", list[IrValue]], IrValue]
-INTRINSICS: dict[Any, IntrinsicEmitter] = {}
+INTRINSIC_EMITTER_BY_FUNCTION: dict[Any, IntrinsicEmitter] = {}
 
 #: The operators for constant folding.
-_PYTHON_OPERATORS: dict[type, Any] = {
+_CONSTANT_FOLDING_OPERATORS: dict[type, Any] = {
     ast.Add: operator.add,
     ast.Sub: operator.sub,
     ast.Mult: operator.mul,
@@ -51,7 +51,7 @@ _PYTHON_OPERATORS: dict[type, Any] = {
     ast.Invert: operator.invert,
     ast.Not: operator.not_,
 }
-_INT_INSTRUCTIONS: dict[type, str] = {
+_LLVM_INT_INSTRUCTION_BY_OPERATOR: dict[type, str] = {
     ast.Add: "add",
     ast.Sub: "sub",
     ast.Mult: "mul",
@@ -60,10 +60,15 @@ _INT_INSTRUCTIONS: dict[type, str] = {
     ast.BitOr: "or",
     ast.BitXor: "xor",
 }
-_FLOAT_INSTRUCTIONS = {ast.Add: "fadd", ast.Sub: "fsub", ast.Mult: "fmul", ast.Div: "fdiv"}
+_LLVM_FLOAT_INSTRUCTION_BY_OPERATOR = {
+    ast.Add: "fadd",
+    ast.Sub: "fsub",
+    ast.Mult: "fmul",
+    ast.Div: "fdiv",
+}
 #: Array element types that are sign-extended to 64 bits when loaded.
 _NARROW_INT_TYPES = ("i32", "i8")
-_COMPARE_PREDICATES = {
+_LLVM_PREDICATE_BY_COMPARISON = {
     ast.Eq: "eq",
     ast.NotEq: "ne",
     ast.Lt: "lt",
@@ -144,7 +149,10 @@ class ExpressionEmitter:
         return register
 
     def cast(self, value: IrValue, kind: JitType) -> IrValue:
-        """Convert a value to another type, if that loses nothing but precision."""
+        """Emit a conversion of a value to another JIT type, such as from int to float.
+
+        Only conversions that lose nothing but precision are allowed.
+        """
         if value.kind == kind:
             return value
         if isinstance(value.kind, jit_types.TupleType) and isinstance(kind, jit_types.TupleType):
@@ -283,7 +291,10 @@ class ExpressionEmitter:
         raise CompileError(f"{kind.name} has no attribute {node.attr}")
 
     def emit_field_pointer(self, value: IrValue, name: str) -> IrValue:
-        """Return a pointer to a row's field. For a nested row, it is typed as that row."""
+        """Emit a pointer to a named field of a `Row` struct.
+
+        If the field is a nested row, the pointer has the type of that row.
+        """
         if not isinstance(value.kind, jit_types.RecordType) or name not in value.kind.row.FIELDS:
             raise CompileError(f"{value.kind.name} has no field {name}")
         offset, field_type = value.kind.row.FIELDS[name]
@@ -367,7 +378,10 @@ class ExpressionEmitter:
         return self.load(pointer)
 
     def match_table(self, node: ast.expr) -> tuple[IrValue, int, Any] | None:
-        """Match a table such as `run.skbs`. Return the root row, its offset and its class."""
+        """Recognize an expression that names a `Table` field, such as `run.skbs`.
+
+        Return the row that owns the table, the offset of the table's header and the table's class.
+        """
         if not isinstance(node, ast.Attribute) or not isinstance(node.value, ast.Name):
             return None
         root = self.variables.get(node.value.id)
@@ -383,7 +397,7 @@ class ExpressionEmitter:
     def emit_table_item(
         self, root: IrValue, header_offset: int, table: Any, row_index: IrValue
     ) -> IrValue:
-        """Return the row, or the plain integer, at an index of a table."""
+        """Emit the IR for `table[index]`, which is a row or, in a `Table[int]`, an integer."""
         address = self.emit(f"getelementptr inbounds i64, ptr {root.text}, i64 {header_offset}")
         first, index = self.emit(f"load i64, ptr {address}"), self.to_int(row_index).text
         cell = self.emit(f"add i64 {first}, {self.emit(f'mul i64 {index}, {table.ITEM_WIDTH}')}")
@@ -455,17 +469,22 @@ class ExpressionEmitter:
     def emit_binary_op(self, op: type, a: IrValue, b: IrValue) -> IrValue:
         """Apply an arithmetic or bitwise operator, folding it if both operands are constants."""
         if a.known is not None and b.known is not None and UINT not in (a.kind, b.kind):
-            return make_constant(_PYTHON_OPERATORS[op](a.known, b.known))
+            return make_constant(_CONSTANT_FOLDING_OPERATORS[op](a.known, b.known))
         if op is ast.Pow:
             self.declare("llvm.pow.f64", "double", "double", "double")
             return self.call_float_function("llvm.pow.f64", [a, b])
         if op is ast.Div or FLOAT in (a.kind, b.kind):
-            if op not in _FLOAT_INSTRUCTIONS:
+            if op not in _LLVM_FLOAT_INSTRUCTION_BY_OPERATOR:
                 raise CompileError(f"{op.__name__} is not supported for floats")
             x, y = self.cast(a, FLOAT), self.cast(b, FLOAT)
-            return IrValue(FLOAT, self.emit(f"{_FLOAT_INSTRUCTIONS[op]} double {x.text}, {y.text}"))
+            return IrValue(
+                FLOAT,
+                self.emit(f"{_LLVM_FLOAT_INSTRUCTION_BY_OPERATOR[op]} double {x.text}, {y.text}"),
+            )
         if a.kind == b.kind == BOOL and op in (ast.BitAnd, ast.BitOr, ast.BitXor):
-            return IrValue(BOOL, self.emit(f"{_INT_INSTRUCTIONS[op]} i1 {a.text}, {b.text}"))
+            return IrValue(
+                BOOL, self.emit(f"{_LLVM_INT_INSTRUCTION_BY_OPERATOR[op]} i1 {a.text}, {b.text}")
+            )
         if UINT in (a.kind, b.kind) and a.kind != b.kind:
             raise CompileError("cannot mix signed and unsigned integers")
         kind = UINT if a.kind == UINT else INT
@@ -481,10 +500,12 @@ class ExpressionEmitter:
             return IrValue(
                 kind, self.emit(f"extractvalue {{i64, i64}} {pair}, {int(op is ast.Mod)}")
             )
-        return IrValue(kind, self.emit(f"{_INT_INSTRUCTIONS[op]} i64 {x.text}, {y.text}"))
+        return IrValue(
+            kind, self.emit(f"{_LLVM_INT_INSTRUCTION_BY_OPERATOR[op]} i64 {x.text}, {y.text}")
+        )
 
     def emit_bit_length(self, number: IrValue) -> IrValue:
-        """Emit `int.bit_length`."""
+        """Emit the LLVM instructions that compute Python's `int.bit_length()` of a number."""
         self.declare("llvm.ctlz.i64", "i64", "i64", "i1")
         zeros = self.emit(
             f"call i64 @llvm.ctlz.i64(i64 {_emit_abs(self, [self.to_int(number)]).text}, i1 false)"
@@ -494,7 +515,7 @@ class ExpressionEmitter:
     def _emit_unaryop(self, node: ast.UnaryOp) -> IrValue:
         value, op = self.emit_expression(node.operand), type(node.op)
         if value.known is not None:
-            return make_constant(_PYTHON_OPERATORS[op](value.known))
+            return make_constant(_CONSTANT_FOLDING_OPERATORS[op](value.known))
         if op is ast.Not:
             return IrValue(BOOL, self.emit(f"xor i1 {self.to_bool(value)}, true"))
         if op is ast.USub:
@@ -512,9 +533,9 @@ class ExpressionEmitter:
             for element in self.unpack_tuple(b):
                 result = self.emit(f"or i1 {result}, {self.emit_comparison(ast.Eq, a, element)}")
             return result if op is ast.In else self.emit(f"xor i1 {result}, true")
-        if op not in _COMPARE_PREDICATES:
+        if op not in _LLVM_PREDICATE_BY_COMPARISON:
             raise CompileError(f"{op.__name__} is not supported")
-        name = _COMPARE_PREDICATES[op]
+        name = _LLVM_PREDICATE_BY_COMPARISON[op]
         if FLOAT in (a.kind, b.kind):
             x, y = self.cast(a, FLOAT), self.cast(b, FLOAT)
             return self.emit(f"fcmp {'u' if name == 'ne' else 'o'}{name} double {x.text}, {y.text}")
@@ -548,7 +569,7 @@ def register_intrinsic(*functions: Any) -> Callable[[IntrinsicEmitter], Intrinsi
 
     def register(emitter: IntrinsicEmitter) -> IntrinsicEmitter:
         for function in functions:
-            INTRINSICS[function] = emitter
+            INTRINSIC_EMITTER_BY_FUNCTION[function] = emitter
         return emitter
 
     return register
@@ -569,7 +590,10 @@ def _make_min_max_emitter(op: type) -> IntrinsicEmitter:
     return emitter
 
 
-INTRINSICS[min], INTRINSICS[max] = _make_min_max_emitter(ast.Lt), _make_min_max_emitter(ast.Gt)
+INTRINSIC_EMITTER_BY_FUNCTION[min], INTRINSIC_EMITTER_BY_FUNCTION[max] = (
+    _make_min_max_emitter(ast.Lt),
+    _make_min_max_emitter(ast.Gt),
+)
 
 
 def _register_math_function(function: Any, name: str) -> None:
@@ -577,7 +601,7 @@ def _register_math_function(function: Any, name: str) -> None:
         body.declare(name, "double", "double")
         return body.call_float_function(name, args)
 
-    INTRINSICS[function] = emitter
+    INTRINSIC_EMITTER_BY_FUNCTION[function] = emitter
 
 
 for _function, _name in {
@@ -602,21 +626,21 @@ def _emit_abs(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
 
 
 @register_intrinsic(int, np.int64)
-def _emit_int(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
+def _emit_int_conversion(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
     if args[0].kind == FLOAT:
         return IrValue(INT, body.emit(f"fptosi double {args[0].text} to i64"))
     return body.to_int(args[0])
 
 
 @register_intrinsic(np.uint64)
-def _emit_uint(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
+def _emit_uint_conversion(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
     if args[0].kind == FLOAT:
         raise CompileError("cannot convert a float to an unsigned integer")
     return IrValue(UINT, body.to_int(args[0]).text)
 
 
 @register_intrinsic(float, np.float64)
-def _emit_float(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
+def _emit_float_conversion(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
     return body.cast(args[0], FLOAT)
 
 

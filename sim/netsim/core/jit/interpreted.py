@@ -20,10 +20,10 @@ from netsim.core.jit.statements import get_python_source_function
 _UINT64_MASK = (1 << 64) - 1
 
 #: Receives the interpreted version of a function, and returns the function to call in its place.
-FunctionHook = Callable[[Callable[..., Any]], Callable[..., Any]]
+InterpretedFunctionWrapper = Callable[[Callable[..., Any]], Callable[..., Any]]
 
 
-class _WrappingNumpy:
+class _NumpyWithIntegerOverflow:
     """Stands in for `numpy`, with integer conversions that wrap as they do in compiled code."""
 
     @staticmethod
@@ -46,13 +46,13 @@ class Interpreter:
         hooks: Wrappers for selected functions, to observe or replace them wherever they are called.
     """
 
-    def __init__(self, hooks: Mapping[Any, FunctionHook] | None = None) -> None:
+    def __init__(self, hooks: Mapping[Any, InterpretedFunctionWrapper] | None = None) -> None:
         self.hooks = hooks or {}
         self._globals: dict[int, dict[str, Any]] = {}  # Keyed by the `id` of the original globals.
         #: The interpreted replacement of each function or module, by the original's `id`.
         self._replacements: dict[int, Any] = {
             id(compiled.call_at): self._call_at,
-            id(np): _WrappingNumpy(),
+            id(np): _NumpyWithIntegerOverflow(),
         }
 
     def __call__(self, value: Any) -> Any:
@@ -60,7 +60,7 @@ class Interpreter:
         if id(value) in self._replacements:
             return self._replacements[id(value)]
         if isinstance(value, ModuleType) and value.__name__.startswith("netsim."):
-            return _InterpretedModule(self, value)
+            return _InterpretedModuleProxy(self, value)
         source = get_python_source_function(value)
         if source is None or source.__closure__:
             return value
@@ -82,12 +82,15 @@ class Interpreter:
         return replacement
 
     def address(self, unit: compiled.LazyUnit) -> int:
-        """Return a fake address by which `call_at` finds a unit, without compiling it."""
+        """Return a placeholder address for a lazily compiled function, without compiling it.
+
+        The interpreted `call_at` uses this address to find the function and run it as Python.
+        """
         compiled.LazyUnit.by_address[-id(unit)] = unit
         return -id(unit)
 
     def _call_at(self, address: int, memory: memoryview, a: int, b: int, c: int) -> int:
-        """Interpret the unit at this address, or call it natively if it is not one of ours."""
+        """Call the function at an address: as Python for a placeholder address, else natively."""
         unit = compiled.LazyUnit.by_address.get(int(address))
         if unit is not None:
             return int(self(unit.code)(memory, a, b, c) or 0)
@@ -96,7 +99,7 @@ class Interpreter:
         return int(function(np.frombuffer(memory, np.int64, 1).ctypes.data, a, b, c))
 
 
-class _InterpretedModule:
+class _InterpretedModuleProxy:
     """A proxy for a module that returns interpreted versions of its functions."""
 
     def __init__(self, interpreter: Interpreter, module: ModuleType) -> None:

@@ -24,18 +24,21 @@ from llvmlite import binding as llvm
 
 @cache
 def get_target_machine() -> Any:
-    """Return the LLVM target. It is a generic CPU level, so that a wheel can ship the code."""
+    """Return the LLVM target machine for which code is compiled.
+
+    It targets a generic CPU level instead of this exact CPU, so that a wheel can ship the code.
+    """
     llvm.initialize_native_target()
     llvm.initialize_native_asmprinter()
     llvm.initialize_native_asmparser()
     target = llvm.Target.from_triple(llvm.get_process_triple())
     return target.create_target_machine(
-        cpu=get_cpu_level(), opt=2, reloc="pic", codemodel="small", jit=True
+        cpu=get_cpu_feature_level(), opt=2, reloc="pic", codemodel="small", jit=True
     )
 
 
 @cache
-def get_cpu_level() -> str:
+def get_cpu_feature_level() -> str:
     """Return `x86-64-v3` if this CPU supports it, or else "" for the architecture's baseline."""
     features = llvm.get_host_cpu_features()
     v3_features = ("avx2", "bmi", "bmi2", "f16c", "fma", "lzcnt", "movbe")
@@ -73,16 +76,16 @@ def load_object_code(code: bytes, name: str) -> int:
     library = (
         llvm.JITLibraryBuilder().add_object_img(code).add_current_process().export_symbol(name)
     )
-    linked = library.link(_get_linker(), f"{next(_library_ids)}")
+    linked = library.link(_get_linker(), f"{next(_jit_library_id_counter)}")
     address = int(linked[name])
     linked.detach()  # Keep the code loaded.
     return address
 
 
-_library_ids = itertools.count()
+_jit_library_id_counter = itertools.count()
 
 
-def partition_by_core(modules: Sequence[str]) -> list[list[int]]:
+def partition_modules_across_cores(modules: Sequence[str]) -> list[list[int]]:
     """Split the indices of IR modules into one group for each core, of similar total size."""
     # Not imported at the top, because helper processes may not have netsim on their path.
     from netsim.core.process_pool import count_usable_cores
@@ -98,7 +101,7 @@ def compile_in_parallel(modules: Sequence[str]) -> Iterator[tuple[int, bytes]]:
 
     If a helper process dies, its remaining modules are left out.
     """
-    groups = partition_by_core(modules)
+    groups = partition_modules_across_cores(modules)
     helpers = [_start_compiler_process() for _ in groups] if len(groups) > 1 else []
     if None in helpers or not helpers:
         yield from ((index, compile_ir(ir)) for index, ir in enumerate(modules))
@@ -107,7 +110,9 @@ def compile_in_parallel(modules: Sequence[str]) -> Iterator[tuple[int, bytes]]:
     try:
         for helper, group in zip(helpers, groups, strict=True):
             threading.Thread(
-                target=_collect_results, args=(helper, group, modules, results), daemon=True
+                target=_collect_compiled_modules,
+                args=(helper, group, modules, results),
+                daemon=True,
             ).start()
         running = len(groups)
         while running:
@@ -126,7 +131,10 @@ def compile_in_parallel(modules: Sequence[str]) -> Iterator[tuple[int, bytes]]:
 
 
 def _start_compiler_process() -> Any:
-    """Start a helper in its own process group, away from Ctrl-C. Return None on failure."""
+    """Start a subprocess that compiles LLVM modules, or return None if that fails.
+
+    The subprocess has its own process group, so that Ctrl-C does not reach it.
+    """
     pipe, command = subprocess.PIPE, [sys.executable, "-P", __file__]
     try:
         return subprocess.Popen(
@@ -136,28 +144,31 @@ def _start_compiler_process() -> Any:
         return None
 
 
-def _collect_results(
+def _collect_compiled_modules(
     helper: Any, group: Sequence[int], modules: Sequence[str], results: queue.Queue[Any]
 ) -> None:
-    """Send a helper its modules and queue its results, followed by None."""
+    """Send LLVM modules to a compiler subprocess and put its object code on a queue.
+
+    A final None on the queue marks the end of the results.
+    """
     try:
         helper.stdin.write(len(group).to_bytes(8, "little"))
         for index in group:
-            _write_frame(helper.stdin, modules[index].encode())
+            _write_length_prefixed(helper.stdin, modules[index].encode())
         helper.stdin.flush()
         for index in group:
-            results.put((index, _read_frame(helper.stdout)))
+            results.put((index, _read_length_prefixed(helper.stdout)))
     except (OSError, EOFError):
         pass
     finally:
         results.put(None)
 
 
-def _write_frame(file: BinaryIO, content: bytes) -> None:
+def _write_length_prefixed(file: BinaryIO, content: bytes) -> None:
     file.write(len(content).to_bytes(8, "little") + content)
 
 
-def _read_frame(file: BinaryIO) -> bytes:
+def _read_length_prefixed(file: BinaryIO) -> bytes:
     size = file.read(8)
     content = file.read(int.from_bytes(size, "little")) if len(size) == 8 else b""
     if not content:
@@ -171,12 +182,15 @@ def _exit_on_eof(file: BinaryIO) -> None:
 
 
 def main() -> None:
-    """Compile the modules on standard input. Exit early if the parent closes it."""
+    """Run a compiler subprocess, which reads LLVM modules from standard input.
+
+    It exits early if the parent process closes the pipe.
+    """
     count = int.from_bytes(sys.stdin.buffer.read(8), "little")
-    modules = [_read_frame(sys.stdin.buffer).decode() for _ in range(count)]
+    modules = [_read_length_prefixed(sys.stdin.buffer).decode() for _ in range(count)]
     threading.Thread(target=_exit_on_eof, args=(sys.stdin.buffer,), daemon=True).start()
     for ir in modules:
-        _write_frame(sys.stdout.buffer, compile_ir(ir))
+        _write_length_prefixed(sys.stdout.buffer, compile_ir(ir))
         sys.stdout.buffer.flush()
     os._exit(0)  # A normal exit would wait for the lock that the reading thread holds.
 

@@ -19,7 +19,7 @@ from netsim.core.jit.types import BOOL, FLOAT, INT, UINT, VOID, CompileError, Ir
 
 ENTRY_SYMBOL = "entry"
 #: The wrapper returns this if the arguments do not have the types that it was compiled for.
-TYPE_MISMATCH = object()
+TYPE_MISMATCH_SENTINEL = object()
 #: The NumPy types that each LLVM element type accepts.
 DTYPES_BY_LLVM_TYPE = {
     "i64": (np.int64,),
@@ -28,12 +28,12 @@ DTYPES_BY_LLVM_TYPE = {
     "double": (np.float64,),
 }
 #: The CPython API functions that convert objects to numbers, and numbers to objects.
-_UNBOX_FUNCTIONS = {
+_CPYTHON_UNBOX_FUNCTION_BY_TYPE = {
     INT: "PyLong_AsUnsignedLongLongMask",
     UINT: "PyLong_AsUnsignedLongLongMask",
     FLOAT: "PyFloat_AsDouble",
 }
-_BOX_FUNCTIONS = {
+_CPYTHON_BOX_FUNCTION_BY_TYPE = {
     INT: "PyLong_FromLongLong",
     UINT: "PyLong_FromUnsignedLongLong",
     FLOAT: "PyFloat_FromDouble",
@@ -56,7 +56,10 @@ METH_FASTCALL = 0x80
 
 
 def make_builtin_function(address: int, args: Sequence[Any]) -> Callable[..., Any]:
-    """Wrap the code from `emit_python_entry` at an address, for arguments like `args`."""
+    """Create a Python built-in function that calls the compiled wrapper at `address`.
+
+    The wrapper comes from `emit_python_entry` and accepts arguments of the same types as `args`.
+    """
     method = _PyMethodDef(b"compiled", address, METH_FASTCALL, None)
     # Leak the struct. Python reads it when it frees the function, possibly during shutdown.
     ctypes.pythonapi.Py_IncRef(ctypes.py_object(method))
@@ -66,14 +69,14 @@ def make_builtin_function(address: int, args: Sequence[Any]) -> Callable[..., An
         (ctypes.c_void_p, ctypes.py_object, ctypes.c_void_p),
     )
     function: Callable[..., Any] = make(
-        ctypes.byref(method), (TYPE_MISMATCH, None, *map(type, args)), None
+        ctypes.byref(method), (TYPE_MISMATCH_SENTINEL, None, *map(type, args)), None
     )
     return function
 
 
 def emit_python_entry(function: TranslatedFunction, arg_types: tuple[JitType, ...]) -> str:
     """Return the IR of a `METH_FASTCALL` wrapper that checks, unboxes and boxes values."""
-    if function.return_type not in (*_BOX_FUNCTIONS, VOID):
+    if function.return_type not in (*_CPYTHON_BOX_FUNCTION_BY_TYPE, VOID):
         raise CompileError(f"{function.name} cannot return {function.return_type.name} to Python")
     body = ExpressionEmitter({}, set())
     # `self` is the tuple that `make_builtin_function` binds to the function.
@@ -81,7 +84,9 @@ def emit_python_entry(function: TranslatedFunction, arg_types: tuple[JitType, ..
         body.load_pointer_at("%self", tuple.__basicsize__ + 8 * index)
         for index in range(2 + len(arg_types))
     )
-    _emit_guard(body, [body.emit(f"icmp eq i64 %count, {len(arg_types)}")], "count_ok")
+    _emit_argument_type_guard(
+        body, [body.emit(f"icmp eq i64 %count, {len(arg_types)}")], "count_ok"
+    )
     objects = [
         body.emit(f"load ptr, ptr {body.emit(f'getelementptr ptr, ptr %args, i64 {k}')}")
         for k in range(len(arg_types))
@@ -90,13 +95,13 @@ def emit_python_entry(function: TranslatedFunction, arg_types: tuple[JitType, ..
         body.emit(f"icmp eq ptr {body.load_pointer_at(obj, object.__basicsize__ - 8)}, {expected}")
         for obj, expected in zip(objects, types, strict=True)
     ]
-    _emit_guard(body, matches, "types")
+    _emit_argument_type_guard(body, matches, "types")
     arrays = [
         (obj, kind)
         for obj, kind in zip(objects, arg_types, strict=True)
         if isinstance(kind, jit_types.ArrayType)
     ]
-    _emit_guard(
+    _emit_argument_type_guard(
         body,
         [text for obj, kind in arrays for text in _emit_array_checks(body, obj, kind)],
         "arrays",
@@ -110,8 +115,8 @@ def emit_python_entry(function: TranslatedFunction, arg_types: tuple[JitType, ..
         body.lines.append(f"call void @Py_IncRef(ptr {none})\nret ptr {none}")
     else:
         number = body.to_int(result) if result.kind == BOOL else result
-        body.declare(_BOX_FUNCTIONS[result.kind], "ptr", number.kind.llvm)
-        box = f"call ptr @{_BOX_FUNCTIONS[result.kind]}({number.kind.llvm} {number.text})"
+        body.declare(_CPYTHON_BOX_FUNCTION_BY_TYPE[result.kind], "ptr", number.kind.llvm)
+        box = f"call ptr @{_CPYTHON_BOX_FUNCTION_BY_TYPE[result.kind]}({number.kind.llvm} {number.text})"
         body.lines.append(f"ret ptr {body.emit(box)}")
     body.declare("Py_IncRef", "void", "ptr")
     body.lines.append(f"mismatch:\ncall void @Py_IncRef(ptr {mismatch})\nret ptr {mismatch}")
@@ -122,8 +127,10 @@ def emit_python_entry(function: TranslatedFunction, arg_types: tuple[JitType, ..
     return "\n".join([*sorted(body.declarations), text])
 
 
-def _emit_guard(body: ExpressionEmitter, conditions: Sequence[str], label: str) -> None:
-    """Continue at a new label if all conditions hold. Otherwise return `TYPE_MISMATCH`."""
+def _emit_argument_type_guard(
+    body: ExpressionEmitter, conditions: Sequence[str], label: str
+) -> None:
+    """Continue at a new label if all conditions hold. Otherwise return `TYPE_MISMATCH_SENTINEL`."""
     all_true = "true"
     for obj in conditions:
         all_true = body.emit(f"and i1 {all_true}, {obj}")
@@ -155,7 +162,9 @@ def _emit_array_checks(body: ExpressionEmitter, array: str, kind: jit_types.Arra
 
 def _emit_unbox(body: ExpressionEmitter, obj: str, kind: JitType) -> IrValue:
     """Convert a Python argument to a value of the given type."""
-    if kind not in _UNBOX_FUNCTIONS:
+    if kind not in _CPYTHON_UNBOX_FUNCTION_BY_TYPE:
         return body.unbox_object(obj, kind)
-    body.declare(_UNBOX_FUNCTIONS[kind], kind.llvm, "ptr")
-    return IrValue(kind, body.emit(f"call {kind.llvm} @{_UNBOX_FUNCTIONS[kind]}(ptr {obj})"))
+    body.declare(_CPYTHON_UNBOX_FUNCTION_BY_TYPE[kind], kind.llvm, "ptr")
+    return IrValue(
+        kind, body.emit(f"call {kind.llvm} @{_CPYTHON_UNBOX_FUNCTION_BY_TYPE[kind]}(ptr {obj})")
+    )

@@ -23,8 +23,8 @@ from netsim.core.jit.types import INT, CompileError, IrValue
 
 #: Tables start at a cache line boundary, and so does each row unless its class opts out.
 CELLS_PER_CACHE_LINE = 8
-MAX_CACHED_VIEWS = 1 << 17  # For each row class or element type.
-_INT64_POINTER = jit_types.get_pointer_type("i64")
+MAX_CACHED_CTYPES_VIEWS = 1 << 17  # For each row class or element type.
+_INT64_POINTER_TYPE = jit_types.get_pointer_type("i64")
 #: The ID of no record, as in an empty list or a failed lookup.
 NO_ROW = -1
 #: Anything that starts at the beginning of a memory: its array, its root record or its address.
@@ -93,12 +93,15 @@ class Row:
         ]
         view_fields.append(("_rest", ctypes.c_int64 * (cls.WIDTH - used_cells)))
         cls.VIEW = type(cls.__name__, (ctypes.Structure,), {"_fields_": view_fields, "ROW": cls})
-        for name, (offset, table) in list_tables(cls).items():
-            setattr(cls.VIEW, name, _TableDescriptor(name, offset, table))
+        for name, (offset, table) in list_table_fields(cls).items():
+            setattr(cls.VIEW, name, _TableFieldDescriptor(name, offset, table))
 
     @classmethod
     def one(cls, **fields: int) -> Self:
-        """Create a standalone row whose other fields are 0. Pass it on inside a named tuple."""
+        """Create a single row outside any table, with the given fields set and all others 0.
+
+        To pass the row to compiled code, put it in a named tuple.
+        """
         return cast(Self, cls.VIEW(**fields))
 
     @classmethod
@@ -107,8 +110,8 @@ class Row:
         return np.zeros(shape, np.dtype((np.record, cls.DTYPE), metadata={"row": cls}))
 
 
-def list_tables(row_class: type[Row]) -> dict[str, tuple[int, Any]]:
-    """Return the offset in cells and the `Table` class of each table field of a row class."""
+def list_table_fields(row_class: type[Row]) -> dict[str, tuple[int, Any]]:
+    """List the `Table` fields of a row class, each with its offset in 64-bit words."""
     return {
         name: (offset, field_class)
         for name, (offset, field_class) in row_class.FIELDS.items()
@@ -134,7 +137,7 @@ class QueueEnds(Row, line=False):
 
 
 class Table(Row, Generic[_ItemT], line=False):
-    """The header of a table of rows. It is a field of the root row, the first row of the array.
+    """The header that gives the position and size of a table of rows in a shared int64 array.
 
     If the root row declares `skbs: Table[Skb]`, then `run.skbs[index]` is an `Skb`. `Table[int]`
     holds single integers, and `Table[Annotated[IntView, N]]` holds rows of N unnamed integers.
@@ -167,7 +170,7 @@ def _make_table_class(item_type: Any) -> Any:
     """Create the class `Table[item_type]`."""
     is_row = isinstance(item_type, type) and issubclass(item_type, Row)
     width = item_type.WIDTH if is_row else 1 if item_type is int else item_type
-    kind: Any = jit_types.get_record_type(item_type) if is_row else _INT64_POINTER
+    kind: Any = jit_types.get_record_type(item_type) if is_row else _INT64_POINTER_TYPE
     table_class: Any = type(
         "Table",
         (Table,),
@@ -190,7 +193,7 @@ def _make_table_class(item_type: Any) -> Any:
     return table_class
 
 
-class _TableDescriptor:
+class _TableFieldDescriptor:
     """Creates the Python view of a table on first access, and caches it on the root row's view."""
 
     def __init__(self, name: str, offset: int, kind: type[Row]) -> None:
@@ -215,14 +218,14 @@ def _emit_base_pointer(body: ExpressionEmitter, memory: IrValue) -> str:
     return memory.text
 
 
-def _make_view_cache(kind: type[ctypes.Structure]) -> Callable[[int], Any]:
+def _make_cached_view_factory(kind: type[ctypes.Structure]) -> Callable[[int], Any]:
     """Return a function that maps an address to a cached ctypes view."""
     views: dict[int, Any] = {}
 
     def get_view(address: int) -> Any:
         view = views.get(address)
         if view is None:
-            if len(views) == MAX_CACHED_VIEWS:
+            if len(views) == MAX_CACHED_CTYPES_VIEWS:
                 views.clear()
             view = views[address] = kind.from_address(address)
         return view
@@ -230,14 +233,14 @@ def _make_view_cache(kind: type[ctypes.Structure]) -> Callable[[int], Any]:
     return get_view
 
 
-def _make_number_view(ctype: Any, format_code: str, llvm_type: str) -> Callable[[int], Any]:
+def _make_number_view_factory(ctype: Any, format_code: str, llvm_type: str) -> Callable[[int], Any]:
     """Return a function that maps an address to an unbounded view of numbers of one type."""
     views: dict[int, memoryview] = {}
 
     def get_view(address: int) -> memoryview:
         view = views.get(address)
         if view is None:
-            if len(views) == MAX_CACHED_VIEWS:
+            if len(views) == MAX_CACHED_CTYPES_VIEWS:
                 views.clear()
             unbounded: Any = (ctype * (1 << 36)).from_address(address)
             view = views[address] = memoryview(unbounded).cast("B").cast(format_code)  # type: ignore[call-overload]
@@ -252,9 +255,9 @@ def _make_number_view(ctype: Any, format_code: str, llvm_type: str) -> Callable[
 
 
 #: Each of these takes an address and returns an unbounded view of the numbers that start there.
-int64_view_at = _make_number_view(ctypes.c_int64, "q", "i64")
-int32_view_at = _make_number_view(ctypes.c_int32, "i", "i32")
-float64_view_at = _make_number_view(ctypes.c_double, "d", "double")
+int64_view_at = _make_number_view_factory(ctypes.c_int64, "q", "i64")
+int32_view_at = _make_number_view_factory(ctypes.c_int32, "i", "i32")
+float64_view_at = _make_number_view_factory(ctypes.c_double, "d", "double")
 
 
 def view_rows(memory: Any, table: Table[Any], begin: int, end: int) -> Any:
@@ -279,8 +282,11 @@ def make_root_accessor(row_class: type[_RowT]) -> Callable[[RowMemory], _RowT]:
     the tables have moved.
     """
     row_kind: Any = row_class
-    view_at, record_type = _make_view_cache(row_class.VIEW), jit_types.get_record_type(row_kind)
-    header_offsets = [offset for offset, _ in list_tables(row_class).values()]
+    view_at, record_type = (
+        _make_cached_view_factory(row_class.VIEW),
+        jit_types.get_record_type(row_kind),
+    )
+    header_offsets = [offset for offset, _ in list_table_fields(row_class).values()]
     get_table_offsets = itemgetter(*header_offsets) if header_offsets else None
 
     def get_root(memory: Any) -> Any:
@@ -307,7 +313,10 @@ def make_row_accessor(
     The row starts at cell `first + width * index`. The function also works in compiled code.
     """
     row_kind: Any = row_class
-    view_at, record_type = _make_view_cache(row_class.VIEW), jit_types.get_record_type(row_kind)
+    view_at, record_type = (
+        _make_cached_view_factory(row_class.VIEW),
+        jit_types.get_record_type(row_kind),
+    )
 
     def emit_row_pointer(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
         memory = _emit_base_pointer(body, args[0])
@@ -325,17 +334,17 @@ def make_row_accessor(
 
 
 def view_ints(memory: Any) -> Any:
-    """Return an unbounded view of the cells from the start of a row or an array."""
+    """Return a view of the 64-bit integers of a row or an array, without bounds checks."""
     return int64_view_at(get_address(memory))
 
 
 def view_ints_at(memory: Any, offset: int) -> Any:
-    """Return an unbounded view of the cells from an offset, in cells, into a row or an array."""
+    """Return an unchecked int64 view that starts `offset` integers into a row or an array."""
     return int64_view_at(get_address(memory) + 8 * int(offset))
 
 
 def view_ints_after(row: Any) -> Any:
-    """Return an unbounded view of the cells that follow a row."""
+    """Return an unchecked view of the 64-bit integers that follow a row in memory."""
     return int64_view_at(ctypes.addressof(row) + ctypes.sizeof(row))
 
 
@@ -346,14 +355,14 @@ def clear_row(row: Any) -> None:
 
 @register_intrinsic(view_ints)
 def _emit_view_ints(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
-    return IrValue(_INT64_POINTER, _emit_base_pointer(body, args[0]))
+    return IrValue(_INT64_POINTER_TYPE, _emit_base_pointer(body, args[0]))
 
 
 @register_intrinsic(view_ints_at)
 def _emit_view_ints_at(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
     offset = body.to_int(args[1]).text
     return IrValue(
-        _INT64_POINTER,
+        _INT64_POINTER_TYPE,
         body.emit(f"getelementptr i64, ptr {_emit_base_pointer(body, args[0])}, i64 {offset}"),
     )
 
@@ -369,7 +378,8 @@ def _get_row_class(value: IrValue) -> type[Row]:
 def _emit_view_ints_after(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
     width = _get_row_class(args[0]).WIDTH
     return IrValue(
-        _INT64_POINTER, body.emit(f"getelementptr inbounds i64, ptr {args[0].text}, i64 {width}")
+        _INT64_POINTER_TYPE,
+        body.emit(f"getelementptr inbounds i64, ptr {args[0].text}, i64 {width}"),
     )
 
 

@@ -25,11 +25,11 @@ from types import FunctionType
 from typing import Any
 
 from netsim.core.jit import types as jit_types
-from netsim.core.jit.expressions import INTRINSICS, ExpressionEmitter
+from netsim.core.jit.expressions import INTRINSIC_EMITTER_BY_FUNCTION, ExpressionEmitter
 from netsim.core.jit.types import BOOL, INT, VOID, CompileError, IrValue, JitType, make_constant
 
 #: The functions that a `for` loop can count with, and the LLVM metadata that each adds to the loop.
-_LOOP_HINTS = {"range": "", "vector_range": ", !llvm.loop !1"}
+_LLVM_LOOP_METADATA_BY_RANGE_FUNCTION = {"range": "", "vector_range": ", !llvm.loop !1"}
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -51,14 +51,18 @@ class TranslatedFunction:
     declarations: frozenset[str]
 
 
-class _TypeWidenedError(Exception):
+class _VariableTypeWidenedError(Exception):
     """A variable needs a wider type than assumed, so the function must be translated again."""
 
 
 def get_python_source_function(value: Any) -> FunctionType | None:
     """Return the Python function behind a function or entry point, or None for anything else."""
     function = getattr(value, "__wrapped__", value)
-    return function if isinstance(function, FunctionType) and function not in INTRINSICS else None
+    return (
+        function
+        if isinstance(function, FunctionType) and function not in INTRINSIC_EMITTER_BY_FUNCTION
+        else None
+    )
 
 
 @cache
@@ -96,7 +100,7 @@ def translate_function(
             text = body.emit_function(
                 name, node, arg_types, inline=hasattr(function, "always_inline")
             )
-        except _TypeWidenedError:
+        except _VariableTypeWidenedError:
             continue
         except CompileError as error:
             if getattr(error, "__notes__", None) is None:
@@ -192,8 +196,8 @@ class FunctionEmitter(ExpressionEmitter):
         except LookupError:
             raise CompileError(f"{ast.unparse(node.func)} is not a module-level function") from None
         args = [self.emit_expression(item) for item in node.args]
-        if callable(function) and function in INTRINSICS and not node.keywords:
-            return INTRINSICS[function](self, args)
+        if callable(function) and function in INTRINSIC_EMITTER_BY_FUNCTION and not node.keywords:
+            return INTRINSIC_EMITTER_BY_FUNCTION[function](self, args)
         callee = get_python_source_function(function)
         if callee is None:
             raise CompileError(f"{ast.unparse(node.func)} cannot be compiled")
@@ -292,7 +296,11 @@ class FunctionEmitter(ExpressionEmitter):
         return self.merge_values(incoming, end_label)
 
     def jump_with_value(self, value: IrValue, end_label: str) -> tuple[IrValue, str, list[str]]:
-        """Jump to a merge block with a value. Return the value, its block and a slot for a cast."""
+        """End one branch of a conditional expression by jumping to the block where they merge.
+
+        Return the branch's value, the label of its block, and a placeholder for a cast that may be
+        needed once the common type of the branches is known.
+        """
         cast_slot: list[str] = []
         self.lines.append(cast_slot)
         source_label = self.current_label
@@ -371,7 +379,7 @@ class FunctionEmitter(ExpressionEmitter):
         unified = jit_types.unify_types(previous, kind)
         if unified != previous:
             self.variable_types[name] = unified
-            raise _TypeWidenedError
+            raise _VariableTypeWidenedError
         return unified
 
     def assign_local(self, name: str, value: IrValue) -> None:
@@ -465,7 +473,7 @@ class FunctionEmitter(ExpressionEmitter):
 
     def _emit_for(self, node: ast.For) -> None:
         hint = (
-            _LOOP_HINTS.get(ast.unparse(node.iter.func))
+            _LLVM_LOOP_METADATA_BY_RANGE_FUNCTION.get(ast.unparse(node.iter.func))
             if isinstance(node.iter, ast.Call)
             else None
         )

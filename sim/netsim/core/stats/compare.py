@@ -19,7 +19,7 @@ from netsim.core.stats.intervals import (
 REASON_ZERO_BASELINE = message("estimate.zero_baseline")
 REASON_TOO_FEW_RUNS = message("estimate.single_pair")
 
-Samples = Sequence[float | None]
+PerRunValues = Sequence[float | None]
 
 
 class MeanComparison(NamedTuple):
@@ -40,7 +40,9 @@ class MeanComparison(NamedTuple):
     p_value: float | None
 
 
-def compare_means(baseline: Samples, candidate: Samples, *, paired: bool) -> MeanComparison:
+def compare_means(
+    baseline: PerRunValues, candidate: PerRunValues, *, paired: bool
+) -> MeanComparison:
     """Compare the means of a metric in two sets of replications.
 
     The relative change is a ratio of means with a linearized variance, which approximates

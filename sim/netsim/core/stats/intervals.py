@@ -15,7 +15,7 @@ from netsim.core.messages import Message, message
 CONFIDENCE_LEVEL = 0.95
 #: The method of batch means needs this many batches. More than 30 gain little, and shorter batches
 #: are more strongly correlated (Schmeiser, Operations Research 30, 1982).
-MIN_BATCHES = 20
+MIN_BATCHES_FOR_INTERVAL = 20
 #: Autocorrelated batches are merged into this many. If those are still correlated, the run is too
 #: short for an interval.
 MERGED_BATCH_COUNT = 10
@@ -25,10 +25,10 @@ AUTOCORRELATION_ALPHA = 0.1
 #: Reasons why an estimate has no value or no interval.
 REASON_NO_DATA = message("estimate.no_data")
 REASON_SINGLE_RUN = message("estimate.single_run")
-REASON_TOO_FEW_BATCHES = message("estimate.few_batches", batches=MIN_BATCHES)
+REASON_TOO_FEW_BATCHES = message("estimate.few_batches", batches=MIN_BATCHES_FOR_INTERVAL)
 REASON_AUTOCORRELATED = message("estimate.autocorrelated")
 #: The suffix of the table column that holds each field of an estimate.
-COLUMN_SUFFIXES = {"value": "", "low": "_low", "high": "_high"}
+COLUMN_SUFFIX_BY_ESTIMATE_FIELD = {"value": "", "low": "_low", "high": "_high"}
 
 
 def round_for_output(value: float | None) -> float | None:
@@ -98,7 +98,7 @@ def estimate_mean(samples: Iterable[float | None]) -> Estimate:
     mean = math.fsum(values) / len(values)
     if len(values) == 1:
         return Estimate(mean, reason=REASON_SINGLE_RUN)
-    half_width = _half_width(values)
+    half_width = _compute_ci_half_width(values)
     return Estimate(mean, mean - half_width, mean + half_width)
 
 
@@ -110,18 +110,18 @@ def estimate_by_batch_means(value: float | None, batches: Sequence[float | None]
         batches: The same metric for consecutive parts of equal length. None marks a missing value.
 
     Returns:
-        The estimate. It has no interval if there are fewer than `MIN_BATCHES` batches, or if they
+        The estimate. It has no interval if there are fewer than `MIN_BATCHES_FOR_INTERVAL` batches, or if they
         are autocorrelated even after merging, which would make the interval too narrow.
     """
     if value is None or not math.isfinite(value):
         return Estimate(reason=REASON_NO_DATA)
     values = [float(x) for x in batches if x is not None and math.isfinite(x)]
-    if len(values) < MIN_BATCHES:
+    if len(values) < MIN_BATCHES_FOR_INTERVAL:
         return Estimate(value, reason=REASON_TOO_FEW_BATCHES)
     independent = _decorrelate_batches(values)
     if independent is None:
         return Estimate(value, reason=REASON_AUTOCORRELATED)
-    half_width = _half_width(independent)
+    half_width = _compute_ci_half_width(independent)
     return Estimate(value, value - half_width, value + half_width)
 
 
@@ -131,13 +131,16 @@ def _decorrelate_batches(batches: Sequence[float]) -> list[float] | None:
         return list(batches)
     merged = [
         math.fsum(batches[group]) / (group.stop - group.start)
-        for group in list_merge_groups(len(batches))
+        for group in list_batch_groups_to_merge(len(batches))
     ]
     return None if is_autocorrelated(merged) else merged
 
 
-def list_merge_groups(batch_count: int) -> list[slice]:
-    """Split this many batches into `MERGED_BATCH_COUNT` groups, dropping any excess first ones."""
+def list_batch_groups_to_merge(batch_count: int) -> list[slice]:
+    """Return how to merge consecutive batches into `MERGED_BATCH_COUNT` equal groups.
+
+    If the batches do not divide evenly, the earliest ones are left out.
+    """
     size = batch_count // MERGED_BATCH_COUNT
     return [
         slice(k, k + size)
@@ -198,11 +201,14 @@ def get_quantile_index(q: float, n: int) -> int:
     return min(max(math.ceil(q * n - 1e-9), 1), n) - 1
 
 
-def _half_width(values: Sequence[float]) -> float:
+def _compute_ci_half_width(values: Sequence[float]) -> float:
     _, variance = compute_mean_and_variance(values)
     return math.sqrt(variance) * t_half_width_factor(len(values))
 
 
 def t_half_width_factor(n: int) -> float:
-    """Return the half-width of the interval of a mean of n values, in standard deviations."""
+    """Return the factor that turns the standard deviation of n values into a 95% half-width.
+
+    The half-width is that of the Student's t confidence interval of their mean.
+    """
     return t_quantile((1 + CONFIDENCE_LEVEL) / 2, n - 1) / math.sqrt(n)

@@ -15,21 +15,24 @@ from netsim.core.stats.intervals import compute_mean_and_variance, t_quantile
 
 #: MSER-5 works on means of at least five observations.
 OBSERVATIONS_PER_BATCH = 5
-MIN_BATCHES = 10
+MIN_MSER_BATCHES = 10
 #: The truncated part must differ from the remainder by this many standard errors.
 #: tests/core/stats/test_mser.py measures the resulting rate of false alarms.
-MIN_Z_SCORE = 4.0
+MIN_TRANSIENT_Z_SCORE = 4.0
 #: From this many replications on, they must also agree in a one-sided t-test. With fewer, the
 #: difference must be larger instead.
-MIN_REPLICATIONS = 3
+MIN_REPLICATIONS_FOR_T_TEST = 3
 MIN_Z_SCORE_FEW_REPLICATIONS = 8.0
-T_TEST_LEVEL = 0.995
+T_TEST_CONFIDENCE_LEVEL = 0.995
 #: The truncated part must shift the overall mean by at least this fraction.
-MIN_RELATIVE_BIAS = 0.01
+MIN_RELATIVE_WARMUP_BIAS = 0.01
 
 
 def find_mser_truncation(series: Sequence[float]) -> int:
-    """Return how many leading values MSER removes, at most half of the series."""
+    """Return how many leading values to discard as warm-up, by the marginal standard error rule.
+
+    At most half of the series is discarded.
+    """
     best, cut = math.inf, 0
     n = len(series)
     for first in range(n // 2 + 1):
@@ -52,7 +55,7 @@ def detect_initial_transient(replications: Sequence[Sequence[float]]) -> int:
         The number of slices, or 0 if the series is stationary or too short to judge.
     """
     count, n = len(replications), min(map(len, replications), default=0)
-    if n < MIN_BATCHES:
+    if n < MIN_MSER_BATCHES:
         return 0
     series = [math.fsum(values) / count for values in zip(*replications, strict=True)]
     cut = find_mser_truncation(series)
@@ -60,20 +63,28 @@ def detect_initial_transient(replications: Sequence[Sequence[float]]) -> int:
         return 0
     mean = math.fsum(series[cut:]) / (n - cut)
     difference = math.fsum(series[:cut]) / cut - mean
-    if abs(difference) * cut / n <= MIN_RELATIVE_BIAS * abs(mean):
+    if abs(difference) * cut / n <= MIN_RELATIVE_WARMUP_BIAS * abs(mean):
         return 0
-    min_z_score = MIN_Z_SCORE if count >= MIN_REPLICATIONS else MIN_Z_SCORE_FEW_REPLICATIONS
+    min_z_score = (
+        MIN_TRANSIENT_Z_SCORE
+        if count >= MIN_REPLICATIONS_FOR_T_TEST
+        else MIN_Z_SCORE_FEW_REPLICATIONS
+    )
     if abs(difference) <= min_z_score * _standard_error_of_difference(series, cut):
         return 0
     return (
         cut
-        if count < MIN_REPLICATIONS or _is_consistent_across_replications(replications, cut)
+        if count < MIN_REPLICATIONS_FOR_T_TEST
+        or _is_consistent_across_replications(replications, cut)
         else 0
     )
 
 
 def _standard_error_of_difference(series: Sequence[float], cut: int) -> float:
-    """Return the standard error of the difference between the two parts, assuming AR(1) noise."""
+    """Return the standard error of the difference between the means before and after `cut`.
+
+    The noise is assumed to be first-order autoregressive, AR(1).
+    """
     remainder = series[cut:]
     mean = math.fsum(remainder) / len(remainder)
     squares = math.fsum((x - mean) ** 2 for x in remainder)
@@ -89,7 +100,10 @@ def _standard_error_of_difference(series: Sequence[float], cut: int) -> float:
 
 
 def _is_consistent_across_replications(replications: Sequence[Sequence[float]], cut: int) -> bool:
-    """Test the difference across replications, which autocorrelation cannot distort."""
+    """Return whether a t-test across replications confirms that the mean shifts at `cut`.
+
+    Replications are independent, so autocorrelation within a run cannot distort this test.
+    """
     gaps = [
         math.fsum(series[:cut]) / cut - math.fsum(series[cut:]) / (len(series) - cut)
         for series in replications
@@ -97,4 +111,6 @@ def _is_consistent_across_replications(replications: Sequence[Sequence[float]], 
     mean, variance = compute_mean_and_variance(gaps)
     if variance == 0:
         return mean != 0
-    return abs(mean) > t_quantile(T_TEST_LEVEL, len(gaps) - 1) * math.sqrt(variance / len(gaps))
+    return abs(mean) > t_quantile(T_TEST_CONFIDENCE_LEVEL, len(gaps) - 1) * math.sqrt(
+        variance / len(gaps)
+    )

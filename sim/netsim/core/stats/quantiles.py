@@ -20,7 +20,7 @@ from netsim.core.messages import Message, message
 from netsim.core.stats.intervals import (
     CONFIDENCE_LEVEL,
     MERGED_BATCH_COUNT,
-    MIN_BATCHES,
+    MIN_BATCHES_FOR_INTERVAL,
     REASON_AUTOCORRELATED,
     REASON_TOO_FEW_BATCHES,
     is_autocorrelated,
@@ -31,8 +31,8 @@ from netsim.core.stats.intervals import (
 MIN_TAIL_SAMPLES = 10
 #: For more extreme quantiles, the sample size is judged at this one. The few requests beyond them
 #: come in clusters, which makes their own estimate unreliable.
-REFERENCE_QUANTILE = 0.9
-CountMatrix = npt.NDArray[np.integer]
+MAX_QUANTILE_FOR_EFFECTIVE_SAMPLE_SIZE = 0.9
+HistogramCountMatrix = npt.NDArray[np.integer]
 
 
 def min_samples_for_quantile(p: float) -> int:
@@ -49,7 +49,9 @@ def min_samples_for_interval(p: float) -> int:
     return math.ceil(MIN_TAIL_SAMPLES / min(p, 1 - p) - 1e-6)
 
 
-def find_quantile_interval_levels(batches: CountMatrix, p: float) -> tuple[float, float] | Message:
+def find_quantile_interval_levels(
+    batches: HistogramCountMatrix, p: float
+) -> tuple[float, float] | Message:
     """Find the two quantiles of a run that bound the 95% confidence interval of its p-quantile.
 
     Args:
@@ -60,10 +62,14 @@ def find_quantile_interval_levels(batches: CountMatrix, p: float) -> tuple[float
     Returns:
         The lower and upper quantile, each from 0 to 1, or the reason why there is no interval.
     """
-    if len(batches) < MIN_BATCHES:
+    if len(batches) < MIN_BATCHES_FOR_INTERVAL:
         return REASON_TOO_FEW_BATCHES
     reference_size = _effective_sample_size(
-        batches, min(max(p, 1 - REFERENCE_QUANTILE), REFERENCE_QUANTILE)
+        batches,
+        min(
+            max(p, 1 - MAX_QUANTILE_FOR_EFFECTIVE_SAMPLE_SIZE),
+            MAX_QUANTILE_FOR_EFFECTIVE_SAMPLE_SIZE,
+        ),
     )
     effective_size = _effective_sample_size(batches, p)
     if reference_size is None or effective_size is None:
@@ -84,7 +90,7 @@ def find_quantile_interval_levels(batches: CountMatrix, p: float) -> tuple[float
     return float(low), float(high)
 
 
-def _effective_sample_size(batches: CountMatrix, p: float) -> float | None:
+def _effective_sample_size(batches: HistogramCountMatrix, p: float) -> float | None:
     """Return the equivalent number of independent requests, or None if batches are correlated."""
     counts = batches.sum(axis=1)
     n = int(counts.sum())

@@ -17,9 +17,9 @@ from netsim.core.stats.intervals import estimate_mean
 INITIAL_REPLICATIONS = 5
 #: Limits on how much the total grows from one check to the next.
 MIN_ADDED_REPLICATIONS = 2
-MAX_GROWTH_FACTOR = 4
+MAX_REPLICATION_GROWTH_FACTOR = 4
 
-Samples = Mapping[str, Sequence[float | None]]
+PerRunValuesByMetric = Mapping[str, Sequence[float | None]]
 
 
 def relative_half_width(samples: Sequence[float | None]) -> float | None:
@@ -35,7 +35,7 @@ def relative_half_width(samples: Sequence[float | None]) -> float | None:
     return (estimate.high - estimate.low) / 2 / abs(estimate.value)
 
 
-def find_least_precise(samples: Samples) -> tuple[str, float] | None:
+def find_least_precise_metric(samples: PerRunValuesByMetric) -> tuple[str, float] | None:
     """Return the name and relative half-width of the least precise metric, if there is one."""
     half_widths = {
         path: half_width
@@ -45,8 +45,8 @@ def find_least_precise(samples: Samples) -> tuple[str, float] | None:
     return max(half_widths.items(), key=lambda item: item[1]) if half_widths else None
 
 
-def plan_next_total(completed: int, half_width: float, precision: float) -> int:
-    """Return the total number of replications at the next check.
+def plan_next_replication_count(completed: int, half_width: float, precision: float) -> int:
+    """Return how many replications to complete in total before checking the precision again.
 
     Args:
         completed: The number of replications so far.
@@ -54,4 +54,6 @@ def plan_next_total(completed: int, half_width: float, precision: float) -> int:
         precision: The target relative half-width.
     """
     needed = math.ceil(completed * (half_width / precision) ** 2)
-    return max(completed + MIN_ADDED_REPLICATIONS, min(needed, MAX_GROWTH_FACTOR * completed))
+    return max(
+        completed + MIN_ADDED_REPLICATIONS, min(needed, MAX_REPLICATION_GROWTH_FACTOR * completed)
+    )

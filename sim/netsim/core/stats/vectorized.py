@@ -11,30 +11,40 @@ import numpy.typing as npt
 from netsim.core.arrays import Floats, Ints
 from netsim.core.messages import Message
 from netsim.core.stats.intervals import (
-    MIN_BATCHES,
+    MIN_BATCHES_FOR_INTERVAL,
     REASON_AUTOCORRELATED,
     REASON_NO_DATA,
     REASON_SINGLE_RUN,
     REASON_TOO_FEW_BATCHES,
     Estimate,
-    list_merge_groups,
+    list_batch_groups_to_merge,
     t_half_width_factor,
     von_neumann_critical_ratio,
 )
 
-ReasonIndices = npt.NDArray[np.int8]
+MissingReasonCodeArray = npt.NDArray[np.int8]
 #: The possible values of `Estimate.reason`, so that an array can store them as indices.
-REASONS = (None, REASON_NO_DATA, REASON_SINGLE_RUN, REASON_TOO_FEW_BATCHES, REASON_AUTOCORRELATED)
+MISSING_ESTIMATE_REASONS = (
+    None,
+    REASON_NO_DATA,
+    REASON_SINGLE_RUN,
+    REASON_TOO_FEW_BATCHES,
+    REASON_AUTOCORRELATED,
+)
 
 
 @dataclass(slots=True)
 class EstimateArray:
-    """One `Estimate` for each column. NaN means missing, and `reason` indexes `REASONS`."""
+    """Many values with confidence intervals, stored as parallel NumPy arrays.
+
+    NaN marks a missing value or bound. `reason` says why, as an index into
+    `MISSING_ESTIMATE_REASONS`.
+    """
 
     value: Floats
     low: Floats
     high: Floats
-    reason: ReasonIndices
+    reason: MissingReasonCodeArray
 
     def clip(self, minimum: float, maximum: float = math.inf) -> EstimateArray:
         """Limit the intervals to the possible range, such as 0 to 1 for a fraction."""
@@ -47,7 +57,7 @@ class EstimateArray:
             _nan_to_none(value),
             _nan_to_none(low),
             _nan_to_none(high),
-            REASONS[self.reason.item(index)],
+            MISSING_ESTIMATE_REASONS[self.reason.item(index)],
         )
 
     def select_field(self, field: str, columns: list[int]) -> list[float | None]:
@@ -65,7 +75,9 @@ def _nan_to_none(value: float) -> float | None:
 def make_unknown_estimates(count: int, reason: Message | None = None) -> EstimateArray:
     """Return this many estimates that have neither a value nor an interval."""
     missing = np.full(count, np.nan)
-    return EstimateArray(missing, missing, missing, np.full(count, REASONS.index(reason), np.int8))
+    return EstimateArray(
+        missing, missing, missing, np.full(count, MISSING_ESTIMATE_REASONS.index(reason), np.int8)
+    )
 
 
 def _compensated_sum(rows: Floats) -> Floats:
@@ -90,8 +102,14 @@ def estimate_column_means(samples: Floats) -> EstimateArray:
         columns = np.flatnonzero(counts == count)
         rows = samples[:, columns].T[known[:, columns].T].reshape(len(columns), count).T
         mean = _compensated_sum(rows) / count
-        half_width = None if count == 1 else _half_width(_sum_squared_deviations(rows, mean), count)
-        estimates = _update_columns(estimates, columns, mean, half_width, REASON_SINGLE_RUN)
+        half_width = (
+            None
+            if count == 1
+            else _compute_ci_half_widths(_sum_squared_deviations(rows, mean), count)
+        )
+        estimates = _replace_column_estimates(
+            estimates, columns, mean, half_width, REASON_SINGLE_RUN
+        )
     return estimates
 
 
@@ -99,44 +117,50 @@ def estimate_columns_by_batch_means(values: Floats, batches: Floats) -> Estimate
     """Apply `estimate_by_batch_means` to each column. Rows are batches, with none missing."""
     estimates = make_unknown_estimates(len(values), REASON_TOO_FEW_BATCHES)
     estimates.value = values.copy()
-    if len(batches) < MIN_BATCHES:
+    if len(batches) < MIN_BATCHES_FOR_INTERVAL:
         return estimates
-    estimates.reason[:] = REASONS.index(REASON_AUTOCORRELATED)
+    estimates.reason[:] = MISSING_ESTIMATE_REASONS.index(REASON_AUTOCORRELATED)
     columns, rows = np.arange(len(values)), batches
     for is_merged in (False, True):
         if is_merged:
             rows = np.array(
                 [
                     _compensated_sum(rows[group]) / len(rows[group])
-                    for group in list_merge_groups(len(rows))
+                    for group in list_batch_groups_to_merge(len(rows))
                 ]
             )
         squares = _sum_squared_deviations(rows, _compensated_sum(rows) / len(rows))
         steps = _compensated_sum(np.diff(rows, axis=0) ** 2)
         dependent = steps < squares * von_neumann_critical_ratio(len(rows))
         independent = columns[~dependent]
-        estimates = _update_columns(
+        estimates = _replace_column_estimates(
             estimates,
             independent,
             values[independent],
-            _half_width(squares[~dependent], len(rows)),
+            _compute_ci_half_widths(squares[~dependent], len(rows)),
             None,
         )
         columns, rows = columns[dependent], rows[:, dependent]
     return estimates
 
 
-def _update_columns(
+def _replace_column_estimates(
     estimates: EstimateArray,
     columns: Ints,
     mean: Floats,
     half_width: Floats | None,
     reason: Message | None,
 ) -> EstimateArray:
-    """Return a copy with these columns set. `reason` applies if they have no half-width."""
+    """Return a copy of the estimates with new means and intervals in the selected columns.
+
+    A column without a half-width gets `reason` as the explanation for its missing interval.
+    """
     value, reasons = estimates.value.copy(), estimates.reason.copy()
     low, high = estimates.low.copy(), estimates.high.copy()
-    value[columns], reasons[columns] = mean, REASONS.index(reason if half_width is None else None)
+    value[columns], reasons[columns] = (
+        mean,
+        MISSING_ESTIMATE_REASONS.index(reason if half_width is None else None),
+    )
     if half_width is not None:
         low[columns], high[columns] = mean - half_width, mean + half_width
     return EstimateArray(value, low, high, reasons)
@@ -146,6 +170,6 @@ def _sum_squared_deviations(rows: Floats, mean: Floats) -> Floats:
     return _compensated_sum((rows - mean) ** 2)
 
 
-def _half_width(squares: Floats, count: int) -> Floats:
+def _compute_ci_half_widths(squares: Floats, count: int) -> Floats:
     half_width: Floats = np.sqrt(squares / (count - 1)) * t_half_width_factor(count)
     return half_width

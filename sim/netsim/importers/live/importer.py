@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
-from netsim.core.messages import Renderer
+from netsim.core.messages import MessageRenderer
 from netsim.importers.live.api_models import RecordedSwarm
 from netsim.importers.live.as_stack import convert_swarm_to_stack, strip_stack_prefixes
 from netsim.importers.live.costs import apply_measured_cpu_times
@@ -36,7 +36,7 @@ class ImportedSwarm(ImportedStack):
     usages: tuple[dict[str, ContainerUsage], dict[str, ContainerUsage]] = ({}, {})
     missing: tuple[str, ...] = ()
 
-    def to_dict(self, render: Renderer | None = None) -> dict[str, Any]:
+    def to_dict(self, render: MessageRenderer | None = None) -> dict[str, Any]:
         """Return the data that `netsim import --format json` prints.
 
         `render` converts the message of each finding to English text.

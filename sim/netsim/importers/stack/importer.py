@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from netsim.core.messages import Renderer
+from netsim.core.messages import MessageRenderer
 from netsim.importers.stack.call_graph import StackCall, infer_calls
 from netsim.importers.stack.draft import ScenarioDraft, build_scenario_draft
 from netsim.importers.stack.finding_log import FindingLog
@@ -81,7 +81,7 @@ class ImportedStack:
             else merge_with_previous_import(parts, previous)
         )
 
-    def to_dict(self, render: Renderer | None = None) -> dict[str, Any]:
+    def to_dict(self, render: MessageRenderer | None = None) -> dict[str, Any]:
         """Return the data that `netsim import --format json` prints.
 
         `render` converts the message of each finding to English text.

@@ -9,7 +9,7 @@ from __future__ import annotations
 from dataclasses import replace
 from functools import cache
 
-from netsim.core.data_files import extract_values, load_data_table
+from netsim.core.data_files import extract_data_table_values, load_data_table
 from netsim.network.linux.host_profile import HostProfile, StageCost
 
 MILLION = 10**6
@@ -79,7 +79,7 @@ def _compute_utilization(load: float, threads: int, speed: float) -> float:
 @cache
 def load_cpu_generation_speeds() -> dict[str, float]:
     """Return the speed of each CPU generation, relative to the built-in profiles."""
-    return extract_values(load_data_table("generations.yaml"))
+    return extract_data_table_values(load_data_table("generations.yaml"))
 
 
 def scale_to_cpu_generation(profile: HostProfile, generation: str) -> HostProfile:

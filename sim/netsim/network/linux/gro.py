@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from functools import cache
 
-from netsim.core.data_files import extract_values, load_data_table
+from netsim.core.data_files import extract_data_table_values, load_data_table
 
 #: Hash slots for counting the flows that are interleaved at a transmitter.
 INTERLEAVED_FLOW_HASH_SLOTS = 64
@@ -18,7 +18,7 @@ INTERLEAVED_FLOW_HASH_SLOTS = 64
 @cache
 def load_napi_poll_budget() -> int:
     """Return the maximum number of packets in one NAPI poll."""
-    return int(extract_values(load_data_table("gro.yaml"))["poll_packets"])
+    return int(extract_data_table_values(load_data_table("gro.yaml"))["poll_packets"])
 
 
 def hash_flow_to_interleave_slot(flow_hash: int) -> int:

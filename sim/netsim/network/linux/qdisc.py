@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from functools import cache
 
-from netsim.core.data_files import extract_values, load_data_table
+from netsim.core.data_files import extract_data_table_values, load_data_table
 
 #: The qdiscs that queue each flow separately.
 FAIR_QDISCS = ("fq_codel",)
@@ -18,7 +18,7 @@ FAIR_QDISCS = ("fq_codel",)
 
 @cache
 def _load_constants() -> dict[str, int]:
-    constants: dict[str, int] = extract_values(load_data_table("qdisc.yaml"))
+    constants: dict[str, int] = extract_data_table_values(load_data_table("qdisc.yaml"))
     return constants
 
 

@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from functools import cache
 from typing import Any
 
-from netsim.core.data_files import extract_values, load_data_table
+from netsim.core.data_files import extract_data_table_values, load_data_table
 
 #: The smallest and largest value that a profile can give for each setting.
 SETTING_RANGES: dict[str, tuple[float, float]] = {
@@ -58,7 +58,7 @@ def _load_sysctls() -> Mapping[str, Mapping[str, Any]]:
 @cache
 def load_default_settings() -> Mapping[str, float]:
     """Return the kernel settings of a profile that specifies none."""
-    sysctls = extract_values(_load_sysctls())
+    sysctls = extract_data_table_values(_load_sysctls())
     return sysctls | {"version": KernelVersion(sysctls["version"])}
 
 
@@ -85,14 +85,14 @@ def change_kernel_version(kernel: Mapping[str, float], version: KernelVersion) -
 @cache
 def load_conntrack_timeouts_ps() -> Mapping[str, int]:
     """Return the conntrack and IPVS timeouts by name, such as `syn` and `time_wait`."""
-    rows = extract_values(load_data_table("conntrack.yaml")).items()
+    rows = extract_data_table_values(load_data_table("conntrack.yaml")).items()
     return {name.removesuffix("_ps"): ps for name, ps in rows if name.endswith("_ps")}
 
 
 @cache
 def load_conntrack_entry_bytes() -> int:
     """Return the memory that one conntrack entry uses."""
-    return int(extract_values(load_data_table("conntrack.yaml"))["entry_bytes"])
+    return int(extract_data_table_values(load_data_table("conntrack.yaml"))["entry_bytes"])
 
 
 def drops_syn_on_port_reuse(version: float) -> bool:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from functools import cache
 
-from netsim.core.data_files import extract_values, load_data_table
+from netsim.core.data_files import extract_data_table_values, load_data_table
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,4 +34,4 @@ class TcpConstants:
 @cache
 def load_tcp_constants() -> TcpConstants:
     """Return the built-in TCP constants."""
-    return TcpConstants(**extract_values(load_data_table("tcp.yaml")))
+    return TcpConstants(**extract_data_table_values(load_data_table("tcp.yaml")))

@@ -11,14 +11,14 @@ from __future__ import annotations
 
 from functools import cache
 
-from netsim.core.data_files import extract_values, load_data_table
+from netsim.core.data_files import extract_data_table_values, load_data_table
 from netsim.network.linux.sysctl import parse_kernel_version
 
 
 @cache
 def compute_truesize_bytes(datagram_bytes: int, *, via_nic: bool) -> int:
     """Return the memory charged for a datagram. `via_nic` is true if it came from another node."""
-    constants: dict[str, int] = extract_values(load_data_table("udp.yaml"))
+    constants: dict[str, int] = extract_data_table_values(load_data_table("udp.yaml"))
     if via_nic and datagram_bytes + constants["overhead_bytes"] <= constants["nic_max_frame_bytes"]:
         return constants["skb_bytes"] + constants["nic_buffer_bytes"]
     need = datagram_bytes + constants["overhead_bytes"] + constants["shared_info_bytes"]

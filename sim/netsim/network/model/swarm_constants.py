@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from functools import cache
 
-from netsim.core.data_files import extract_values, load_data_table
+from netsim.core.data_files import extract_data_table_values, load_data_table
 from netsim.core.time_units import PS_PER_S
 from netsim.scenario.engine_versions import get_engine_behavior_value
 
@@ -154,6 +154,6 @@ def get_dockerd_behavior(engine_version: str) -> DockerdBehavior:
 @cache
 def load_swarm_constants() -> SwarmConstants:
     """Load the control plane's constants from `data/swarm.yaml`."""
-    constants = extract_values(load_data_table("swarm.yaml"))
+    constants = extract_data_table_values(load_data_table("swarm.yaml"))
 
     return SwarmConstants(**constants)

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from functools import cache
 from typing import NamedTuple
 
-from netsim.core.data_files import extract_values, load_data_table
+from netsim.core.data_files import extract_data_table_values, load_data_table
 from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model, Task
 from netsim.network.path.reachability import Reachability
 from netsim.scenario.engine_versions import get_engine_behavior_value
@@ -53,7 +53,7 @@ def is_resolved_by_name(reachability: Reachability) -> bool:
 @cache
 def load_dns_constants() -> DnsConstants:
     """Load the DNS constants from `data/dns.yaml`."""
-    return DnsConstants(**extract_values(load_data_table("dns.yaml")))
+    return DnsConstants(**extract_data_table_values(load_data_table("dns.yaml")))
 
 
 @dataclass(frozen=True, slots=True)

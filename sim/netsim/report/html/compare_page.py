@@ -36,7 +36,7 @@ def render_comparison(comparison: ComparisonData) -> str:
             figures[f"p99 latency of {name} by component"] = charts.build_bar_chart(
                 components_s, "s"
             )
-    judged = [change for change in comparison.differences if change.is_judged]
+    judged = [change for change in comparison.differences if change.can_be_regression]
     return render_page(
         "compare.html.j2",
         figures,
@@ -58,7 +58,7 @@ def _build_change_chart(comparison: ComparisonData) -> Figure:
     changes = [
         change
         for change in comparison.differences
-        if change.is_judged and change.verdict != "same" and change.relative.value
+        if change.can_be_regression and change.verdict != "same" and change.relative.value
     ][:_MAX_CHART_BARS]
     return charts.build_deviation_chart(
         {wording.label_metric(change): change.relative for change in changes},

@@ -35,7 +35,7 @@ def render_sweep(sweep: SweepData) -> str:
     for heatmap in summaries.build_heatmaps(sweep):
         title = f"{heatmap.metric} by {heatmap.x_path} and {heatmap.y_path}"
         figures[title] = _build_heatmap(heatmap)
-    for response in summaries.build_responses(sweep):
+    for response in summaries.summarize_metrics_by_parameter(sweep):
         if len(response.values) > 1 and any(response.maximums):
             figures[f"{response.metric} by {response.path}"] = _build_response_chart(response)
     return render_page("sweep.html.j2", figures, sweep=sweep, wording=wording)
@@ -135,7 +135,7 @@ def _build_heatmap(heatmap: summaries.SweepHeatmap) -> Figure:
     )
 
 
-def _build_response_chart(response: summaries.MetricResponse) -> Figure:
+def _build_response_chart(response: summaries.MetricByParameterValue) -> Figure:
     """Plot the mean at each value of a parameter, with the range across the other parameters."""
     unit = summaries.get_metric_unit(response.metric)
     figure = charts.create_figure(

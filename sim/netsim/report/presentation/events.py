@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import shlex
 
-from netsim.core.formatting import MISSING, format_count, format_duration, format_list
+from netsim.core.formatting import MISSING_VALUE_TEXT, format_count, format_duration, format_list
 from netsim.report.messages import render
 from netsim.report.presentation.phrases import format_seconds
 from netsim.report.presentation.view import EventRow, EventsView, Tone
-from netsim.results.docker_releases import list_later_fixes
+from netsim.results.docker_releases import list_bugs_fixed_in_later_releases
 from netsim.results.result import ResultData
 from netsim.results.schema.failovers import FailoverMetrics, RecoveryState
 from netsim.results.schema.summary import NodeFailure
@@ -68,7 +68,7 @@ def describe_events(result: ResultData) -> EventsView | None:
         for cause in result.summary.causes
         if cause.code in ("undetected_node", "old_list")
     ]
-    notes += map(render, list_later_fixes(result.setup.docker))
+    notes += map(render, list_bugs_fixed_in_later_releases(result.setup.docker))
     runs = result.manifest.runs
     scope = f"mean of {runs} runs" if runs > 1 else "1 run"
     rows = [_describe_event(result, event) for event in events]
@@ -84,7 +84,7 @@ def _describe_event(result: ResultData, event: FailoverMetrics) -> EventRow:
         f"{event.fault} at {format_duration(event.at_s)}",
         text,
         _format_outage(event.outage_s.value, result.setup.duration_s - event.at_s),
-        f"{event.failed_requests:,.0f}" if result.workload_metrics else MISSING,
+        f"{event.failed_requests:,.0f}" if result.workload_metrics else MISSING_VALUE_TEXT,
         f"After {format_event(event)}, {render(event.cause.message)}." if event.cause else "",
         TEXT_AND_TONE_BY_RECOVERY_STATE[event.outcome][1],
     )

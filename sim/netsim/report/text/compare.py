@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from netsim.analysis.compare.diff import is_minor_change
 from netsim.analysis.compare.result import ComparisonData, InputChange, MetricChange
 from netsim.core.formatting import (
-    MISSING,
+    MISSING_VALUE_TEXT,
     format_change,
     format_count,
     format_list,
@@ -78,7 +78,11 @@ def render_comparison_markdown(comparison: ComparisonData) -> str:
     """Render a comparison for a pull request comment or a CI job summary."""
     word, sentence = describe_verdict(comparison)
     inputs = [
-        (change.path, shorten_value(change.a or MISSING), shorten_value(change.b or MISSING))
+        (
+            change.path,
+            shorten_value(change.a or MISSING_VALUE_TEXT),
+            shorten_value(change.b or MISSING_VALUE_TEXT),
+        )
         for change in comparison.inputs[:MAX_CHANGED_INPUTS_SHOWN]
     ]
     notes = [*map(render, comparison.upgrade), *list_notes(comparison)]
@@ -127,7 +131,7 @@ def list_notes(comparison: ComparisonData) -> list[str]:
 def label_metric(change: MetricChange) -> str:
     """Return a metric's name for people, such as `p99 latency of users`."""
     owner, _, name = change.metric.partition(".")
-    if owner == "nodes" and change.is_judged:
+    if owner == "nodes" and change.can_be_regression:
         return f"CPU usage of {name.removesuffix('-*.cpu')} nodes"
     is_workload = owner != "failover" and name in _LABEL_BY_METRIC
     return f"{_LABEL_BY_METRIC[name]} of {owner}" if is_workload else change.metric
@@ -157,7 +161,7 @@ def build_table(comparison: ComparisonData, *, verbose: bool = False) -> Formatt
 def _select_changes(comparison: ComparisonData, *, verbose: bool) -> list[MetricChange]:
     if verbose:
         return list(comparison.differences)
-    judged = (change for change in comparison.differences if change.is_judged)
+    judged = (change for change in comparison.differences if change.can_be_regression)
     return [change for change in judged if not is_minor_change(change)][:MAX_METRICS_SHOWN]
 
 
@@ -170,7 +174,7 @@ def _format_relative_change(change: MetricChange) -> str:
 def _judge_row(change: MetricChange) -> str:
     if change.is_possible_regression:
         return "INCONCLUSIVE"
-    return "FAIL" if change.verdict == "worse" else "PASS" if change.is_judged else ""
+    return "FAIL" if change.verdict == "worse" else "PASS" if change.can_be_regression else ""
 
 
 def _compare_summaries(comparison: ComparisonData) -> Iterator[tuple[str, ...]]:

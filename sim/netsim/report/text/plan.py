@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from netsim.analysis.plan.result import PlanData, PlanPoint
 from netsim.core.formatting import (
-    MISSING,
+    MISSING_VALUE_TEXT,
     format_count,
     format_duration,
     format_list,
@@ -62,7 +62,7 @@ def render_plan_text(
 def format_amount(plan: PlanData, value: float | None) -> str:
     """Format a load or node count in the unit of the plan's search."""
     if value is None:
-        return MISSING
+        return MISSING_VALUE_TEXT
     unit = plan.summary.unit
     return format_rps(value) if unit == "/s" else format_count(value, unit.removesuffix("s"))
 
@@ -185,7 +185,7 @@ def _explain_point(plan: PlanData, point: PlanPoint) -> tuple[str, str]:
             render(point.reason).removesuffix("."), plan.hostnames | point.hostnames
         ), ""
     if threshold is None:
-        return MISSING, ""
+        return MISSING_VALUE_TEXT, ""
     return threshold.text, f"measured {format_quantity(threshold.value, threshold.unit)}"
 
 

@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterator, Sequence
 from typing import NamedTuple
 
 from netsim.core.formatting import (
-    MISSING,
+    MISSING_VALUE_TEXT,
     format_bit_rate,
     format_count,
     format_duration,
@@ -233,7 +233,9 @@ def list_service_tables(result: ResultData) -> Iterator[SectionContentBlock]:
         if isinstance(service, JobMetrics):
             finished = _format_milestone(service.finished_at_s)
             counts = (format_number(each.value) for each in (service.completed, service.failed))
-            jobs.append((name, *counts, "not finished" if finished == MISSING else finished))
+            jobs.append(
+                (name, *counts, "not finished" if finished == MISSING_VALUE_TEXT else finished)
+            )
         else:
             figures = (service.replicas_mean, service.replicas_max, service.decisions)
             scaled.append((name, *(format_number(each.value) for each in figures)))
@@ -267,7 +269,7 @@ def _build_events_section(events: EventsView, limit: int | None) -> TextSection:
     blocks = _truncate_table(
         (subject, "Errors for", "Failed requests", "Result"), rows, limit, (1, 2)
     )
-    if all(row.failed_requests == MISSING for row in events.rows):  # There is no load.
+    if all(row.failed_requests == MISSING_VALUE_TEXT for row in events.rows):  # There is no load.
         blocks = _truncate_table((subject, "Result"), [row[:2] for row in events.rows], limit)
     blocks += [row.cause for row in events.rows[:limit] if row.cause]
     blocks += events.notes

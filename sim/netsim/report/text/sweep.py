@@ -13,7 +13,7 @@ from netsim.analysis.sweep.result import (
     SweepPoint,
 )
 from netsim.analysis.sweep.sizing import find_cheapest_points
-from netsim.analysis.sweep.summaries import P99_SUFFIX, get_metric_unit
+from netsim.analysis.sweep.summaries import P99_METRIC_SUFFIX, get_metric_unit
 from netsim.core.formatting import format_count, format_percent, format_quantity
 from netsim.report.messages import render
 from netsim.report.text.layout import format_section
@@ -24,7 +24,7 @@ MAX_TABLE_ROWS_SHOWN = 50
 #: Without `verbose`, the table has at most this many columns for each of `_COLUMN_TITLE_BY_METRIC_SUFFIX`.
 MAX_COLUMNS_PER_METRIC_TYPE = 2
 _COLUMN_TITLE_BY_METRIC_SUFFIX = {
-    P99_SUFFIX: "p99",
+    P99_METRIC_SUFFIX: "p99",
     ".errors": "errors",
     ".recovery_time": "recovery",
 }

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from netsim.analysis.verify import VerificationData, VerifiedMetric
 from netsim.core.formatting import (
-    MISSING,
+    MISSING_VALUE_TEXT,
     format_change,
     format_count,
     format_number,
@@ -74,7 +74,7 @@ def build_table(verification: VerificationData, *, verbose: bool = False) -> For
                 _format_value(row.model, row.unit),
                 _format_value(row.measured, row.unit),
                 format_change(round(row.error, 2)) if row.judged else "too small",
-                *([interval or MISSING] if verbose else []),
+                *([interval or MISSING_VALUE_TEXT] if verbose else []),
             )
         )
     extra = ["95% CI of the prediction"] if verbose else []

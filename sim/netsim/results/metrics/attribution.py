@@ -12,7 +12,7 @@ from netsim.results.records.latency_components import LATENCY_COMPONENTS
 from netsim.results.records.run_record import WorkloadRecord
 
 
-def attribute_latency_s(record: WorkloadRecord, quantile: float) -> dict[str, float] | None:
+def compute_latency_breakdown_s(record: WorkloadRecord, quantile: float) -> dict[str, float] | None:
     """Return the seconds that a request at a latency quantile spends in each stage.
 
     The split is the average over the requests in the histogram bucket that contains the quantile,

@@ -41,7 +41,7 @@ def compute_burst_credit(model: Model, records: Sequence[RunRecord]) -> list[Bur
                 remaining_bytes=remaining_bytes.clip(0, spec.credit_bytes),
                 exhausted_runs=len(exhausted_ps),
                 exhausted_at_s=estimate_mean(time_ps / PS_PER_S for time_ps in exhausted_ps),
-                lasts_s=_estimate_lifetime_s(name, spec.credit_bytes, records),
+                lasts_s=_estimate_credit_lifetime_s(name, spec.credit_bytes, records),
                 baseline_ratio=estimate_mean(rate / spec.baseline_bps for rate in rates_bps).clip(
                     0
                 ),
@@ -57,8 +57,13 @@ def compute_burst_credit(model: Model, records: Sequence[RunRecord]) -> list[Bur
     )
 
 
-def _estimate_lifetime_s(name: str, credit_bytes: int, records: Sequence[RunRecord]) -> Estimate:
-    """Extrapolate how long a full credit lasts. The result is empty if it ran out in any run."""
+def _estimate_credit_lifetime_s(
+    name: str, credit_bytes: int, records: Sequence[RunRecord]
+) -> Estimate:
+    """Extrapolate the seconds until a NIC would use up its full network burst credit.
+
+    The estimate is empty if the credit already ran out during a run.
+    """
     lifetimes_s = []
     for record in records:
         link = record.resources.get(name)

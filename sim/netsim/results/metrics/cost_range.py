@@ -4,25 +4,25 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
-from netsim.core.data_files import extract_values, load_data_table
+from netsim.core.data_files import extract_data_table_values, load_data_table
 from netsim.core.messages import Message, message
 from netsim.network.linux.host_profile import CONFIDENCE_LEVELS, STAGE_DESCRIPTIONS
 from netsim.network.model.entities import Model
 from netsim.results.schema.workloads import WorkloadMetrics
 
 #: The range is only reported if the stages account for at least this fraction of the median.
-MIN_NETWORK_FRACTION = 0.1
+MIN_NETWORK_FRACTION_OF_LATENCY = 0.1
 
 
-def describe_cost_ranges(
+def describe_latency_uncertainty(
     model: Model, workloads: Mapping[str, WorkloadMetrics]
 ) -> Iterator[Message]:
-    """Yield a range for each workload whose median latency depends on the stage costs.
+    """Yield how far each workload's median latency may be off due to uncertain network costs.
 
     The ends of the range assume that all stages are cheaper, or all more expensive, than the host
     profile says.
     """
-    factors = _get_uncertainty_factors(model)
+    factors = _get_stage_cost_uncertainty_factors(model)
     for name, workload in workloads.items():
         median_s = workload.latency_s["p50"].value
         stages_s = {
@@ -31,7 +31,7 @@ def describe_cost_ranges(
             if stage in factors
         }
         network_s = sum(stages_s.values())
-        if median_s and network_s >= MIN_NETWORK_FRACTION * median_s:
+        if median_s and network_s >= MIN_NETWORK_FRACTION_OF_LATENCY * median_s:
             other_s = median_s - network_s
             yield message(
                 "validity.cost_range",
@@ -44,9 +44,12 @@ def describe_cost_ranges(
             )
 
 
-def _get_uncertainty_factors(model: Model) -> dict[str, float]:
-    """Return the factor by which each stage's cost may be off, in the least certain profile."""
-    factor_by_confidence = extract_values(load_data_table("confidence.yaml"))
+def _get_stage_cost_uncertainty_factors(model: Model) -> dict[str, float]:
+    """Return the factor by which the CPU cost of each network stack stage may be wrong.
+
+    If the nodes have different host profiles, the least certain profile counts.
+    """
+    factor_by_confidence = extract_data_table_values(load_data_table("confidence.yaml"))
     profiles = {node.profile.name: node.profile for node in model.nodes.values()}.values()
     return {
         stage: factor_by_confidence[

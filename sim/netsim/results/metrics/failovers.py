@@ -16,7 +16,7 @@ from netsim.results.metrics.recovery import (
     classify_recovery,
     count_failed_requests,
     get_event_window_ps,
-    merge_outcomes,
+    merge_recovery_outcomes,
 )
 from netsim.results.records.run_record import FAILOVER_MILESTONES, RunRecord
 from netsim.results.schema.base import SampledEstimate
@@ -50,12 +50,14 @@ def _compute_event_metrics(records: Sequence[RunRecord], index: int) -> Failover
         and all(record.failovers[index][key] == first[key] for key in ("fault", "at_s"))
     ]
     milestones = {
-        name: SampledEstimate.from_samples([_get_time_s(run, index, name) for run in runs])
+        name: SampledEstimate.from_samples(
+            [_get_milestone_time_s(run, index, name) for run in runs]
+        )
         for name in FAILOVER_MILESTONES
         if name in first  # takeover_s exists only with VRRP.
     }
     failed_requests = sum(count_failed_requests(run, index) for run in runs) / len(runs)
-    outcome, cause = merge_outcomes(
+    outcome, cause = merge_recovery_outcomes(
         [classify_recovery(run, index) for run in runs if index < len(run.outcomes)]
     )
     impacts = [_measure_client_impact(run, index) for run in runs]
@@ -68,14 +70,16 @@ def _compute_event_metrics(records: Sequence[RunRecord], index: int) -> Failover
         # A cause that cost neither the recovery nor a request is not worth reporting.
         cause=None if outcome == "recovered" and not failed_requests else cause,
         failed_requests=failed_requests,
-        total_failures=sum(impact.failures for impact in impacts),
+        total_failures=sum(impact.failed_requests for impact in impacts),
         outage_s=SampledEstimate.from_samples([impact.outage_s for impact in impacts]),
-        error_budget_min=SampledEstimate.from_samples([impact.budget_min for impact in impacts]),
-        removed_by_node_s=_thin_out(views[index]) if index < len(views) else {},
+        error_budget_min=SampledEstimate.from_samples(
+            [impact.error_budget_minutes for impact in impacts]
+        ),
+        removed_by_node_s=_downsample_node_times(views[index]) if index < len(views) else {},
     )
 
 
-def _thin_out(time_by_node_s: Mapping[str, float]) -> dict[str, float]:
+def _downsample_node_times(time_by_node_s: Mapping[str, float]) -> dict[str, float]:
     """Keep at most `MAX_LISTED_NODES` evenly spaced entries, including the first and the last."""
     entries = list(time_by_node_s.items())
     step = max(1.0, (len(entries) - 1) / (MAX_LISTED_NODES - 1))
@@ -83,11 +87,14 @@ def _thin_out(time_by_node_s: Mapping[str, float]) -> dict[str, float]:
 
 
 class _ClientImpact(NamedTuple):
-    """The effect of an event on clients in one run. The times are None if there is no load."""
+    """The outage and the failed requests that a fault or operation caused in one run.
+
+    The times are None if the scenario has no load.
+    """
 
     outage_s: float | None
-    failures: int
-    budget_min: float | None
+    failed_requests: int
+    error_budget_minutes: float | None
 
 
 def _measure_client_impact(record: RunRecord, index: int) -> _ClientImpact:
@@ -109,8 +116,10 @@ def _measure_client_impact(record: RunRecord, index: int) -> _ClientImpact:
     return _ClientImpact(max(outages_s, default=None), failures, max(budgets_min, default=None))
 
 
-def collect_worst_times_s(records: Sequence[RunRecord], milestone: str) -> list[float | None]:
-    """Return, for each run, the longest time that any of its events took to reach a milestone.
+def collect_worst_milestone_times_s(
+    records: Sequence[RunRecord], milestone: str
+) -> list[float | None]:
+    """Return, for each run, the longest time from a fault or operation to a recovery milestone.
 
     Only the events that reach the milestone in some run count: killing a task never makes a node
     Down. A run in which such an event did not reach it gives None.
@@ -124,7 +133,7 @@ def collect_worst_times_s(records: Sequence[RunRecord], milestone: str) -> list[
     worst_s = []
     for record in records:
         times_s = [
-            _get_time_s(record, index, milestone)
+            _get_milestone_time_s(record, index, milestone)
             for index, event in enumerate(record.failovers)
             if event["fault"] in relevant_faults
         ]
@@ -133,6 +142,6 @@ def collect_worst_times_s(records: Sequence[RunRecord], milestone: str) -> list[
     return worst_s
 
 
-def _get_time_s(record: RunRecord, index: int, milestone: str) -> float | None:
+def _get_milestone_time_s(record: RunRecord, index: int, milestone: str) -> float | None:
     time_s = record.failovers[index].get(milestone)
     return None if time_s is None else float(time_s)

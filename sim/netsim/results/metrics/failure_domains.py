@@ -25,7 +25,7 @@ def compute_failure_domains(
     model: Model, resources: ResourceStatistics, records: Sequence[RunRecord]
 ) -> list[FailureDomainMetrics]:
     """Return the metrics of all sites, then of all racks, then of all shared hypervisors."""
-    nodes_by_domain = _group_nodes(model)
+    nodes_by_domain = _group_nodes_by_failure_domain(model)
     if not nodes_by_domain:
         return []
     task_counts = Counter(task.node.name for task in model.tasks.values())
@@ -55,7 +55,7 @@ def compute_failure_domains(
     return domains
 
 
-def _group_nodes(model: Model) -> dict[tuple[str, str], list[SwarmNode]]:
+def _group_nodes_by_failure_domain(model: Model) -> dict[tuple[str, str], list[SwarmNode]]:
     """Return the nodes of each failure domain, keyed by the domain's kind and name."""
     domains: dict[tuple[str, str], list[SwarmNode]] = {}
     wan, leaf_spine = model.fabric.wan, model.fabric.leaf_spine

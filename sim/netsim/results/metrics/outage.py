@@ -9,7 +9,7 @@ from netsim.results.records.run_record import WorkloadRecord
 
 #: An error rate is only computed for a window with at least this many requests.
 MIN_REQUESTS_PER_WINDOW = 20
-MAX_ERROR_PERCENT = 1
+OUTAGE_ERROR_THRESHOLD_PERCENT = 1
 
 
 def compute_outage_s(
@@ -29,8 +29,11 @@ def compute_outage_s(
     """
     started, failed = record.outage_counts[:, 0], record.outage_counts[:, 1]
     total_ps = 0
-    for first, end in _merge_into_windows(started.tolist()):
-        if failed[first:end].sum() * 100 > MAX_ERROR_PERCENT * started[first:end].sum():
+    for first, end in _merge_time_buckets_into_windows(started.tolist()):
+        if (
+            failed[first:end].sum() * 100
+            > OUTAGE_ERROR_THRESHOLD_PERCENT * started[first:end].sum()
+        ):
             end_ps = min(
                 end * record.outage_bucket_ps, duration_ps if until_ps is None else until_ps
             )
@@ -38,8 +41,11 @@ def compute_outage_s(
     return total_ps / PS_PER_S
 
 
-def _merge_into_windows(started: list[int]) -> list[tuple[int, int]]:
-    """Return each window's first and end bucket. Leftover buckets join the last window."""
+def _merge_time_buckets_into_windows(started: list[int]) -> list[tuple[int, int]]:
+    """Merge consecutive time buckets into windows with enough requests for an error rate.
+
+    Return the start and end bucket index of each window. Leftover buckets join the last window.
+    """
     ends, requests = [], 0
     for bucket, count in enumerate(started):
         requests += count

@@ -13,14 +13,19 @@ from netsim.results.records.run_record import REQUEST_OUTCOMES, WorkloadRecord
 from netsim.results.schema.workloads import ErrorsOverTime, LatencyHistogram
 
 #: The number of chart bins per doubling of latency. Bins that are 9% wide keep the report small.
-BINS_PER_OCTAVE = 8
+BINS_PER_LATENCY_DOUBLING = 8
 
 
 def build_latency_histogram(runs: Sequence[WorkloadRecord]) -> LatencyHistogram:
-    """Pool the latencies of all runs. Bins consist of entire buckets, so the counts are exact."""
+    """Combine the latency histograms of all runs into one with wider bins, for charts.
+
+    Each bin consists of whole recorded buckets, so the counts are exact.
+    """
     counts = np.sum([run.histogram.sum(axis=0, dtype=np.int64) for run in runs], axis=0)
     used_buckets: list[int] = np.flatnonzero(counts).tolist()
-    grouped = groupby(used_buckets, lambda bucket: (bucket * BINS_PER_OCTAVE) >> SUB_BUCKET_BITS)
+    grouped = groupby(
+        used_buckets, lambda bucket: (bucket * BINS_PER_LATENCY_DOUBLING) >> SUB_BUCKET_BITS
+    )
     bins = [list(buckets) for _, buckets in grouped]
     return LatencyHistogram(
         low_s=[get_bucket_start(buckets[0]) / PS_PER_S for buckets in bins],

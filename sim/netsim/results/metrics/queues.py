@@ -17,20 +17,20 @@ def compute_queue_metrics(name: str, records: Sequence[RunRecord]) -> QueueMetri
     mean_waits_s = (run.wait_sum_ps / run.waits / PS_PER_S for run in waiting if run.waits)
     return QueueMetrics(
         depth={
-            "mean": _average(run.depth_mean for run in runs),
-            "max": _average(run.depth_max for run in runs),
-            "end": _average(run.depth_end for run in runs),
+            "mean": _estimate_nonnegative_mean(run.depth_mean for run in runs),
+            "max": _estimate_nonnegative_mean(run.depth_max for run in runs),
+            "end": _estimate_nonnegative_mean(run.depth_end for run in runs),
         },
-        wait_s={"mean": _average(mean_waits_s)},
-        oldest_s=_average(run.oldest_ps / PS_PER_S for run in runs),
-        published=_average(run.published for run in runs),
-        acknowledged=_average(run.done for run in runs),
-        failed=_average(run.failed for run in runs),
-        rejected=_average(run.rejected for run in runs),
-        dropped=_average(run.dropped for run in runs),
-        lost=_average(run.lost for run in runs),
+        wait_s={"mean": _estimate_nonnegative_mean(mean_waits_s)},
+        oldest_s=_estimate_nonnegative_mean(run.oldest_ps / PS_PER_S for run in runs),
+        published=_estimate_nonnegative_mean(run.published for run in runs),
+        acknowledged=_estimate_nonnegative_mean(run.done for run in runs),
+        failed=_estimate_nonnegative_mean(run.failed for run in runs),
+        rejected=_estimate_nonnegative_mean(run.rejected for run in runs),
+        dropped=_estimate_nonnegative_mean(run.dropped for run in runs),
+        lost=_estimate_nonnegative_mean(run.lost for run in runs),
     )
 
 
-def _average(samples: Iterable[float]) -> Estimate:
+def _estimate_nonnegative_mean(samples: Iterable[float]) -> Estimate:
     return estimate_mean(samples).clip(0)

@@ -21,31 +21,33 @@ from netsim.results.records.run_record import (
 from netsim.results.schema.failovers import RecoveryState
 
 #: None (still in progress) is last, so that it is only reported if no run has a definite outcome.
-STATES_WORST_FIRST = ("not_recovered", "degraded", "recovered", None)
+RECOVERY_STATES_WORST_FIRST = ("not_recovered", "degraded", "recovered", None)
 #: Clients are underserved if more than this fraction of their requests gets no response...
 MAX_UNANSWERED_FRACTION = 0.05
 #: ...and the shortfall exceeds this many standard deviations of a Poisson count.
-SIGNIFICANT_DEVIATIONS = 3.0
+MIN_UNANSWERED_Z_SCORE = 3.0
 #: A request counts as hung if it has waited this long when the run ends...
-MIN_HUNG_PS = 10 * PS_PER_S
+MIN_HUNG_REQUEST_AGE_PS = 10 * PS_PER_S
 #: ...and this many times the mean latency.
-MIN_HUNG_LATENCY_FACTOR = 10
+MIN_HUNG_AGE_TO_LATENCY_RATIO = 10
 
 
 def get_event_window_ps(record: RunRecord, index: int) -> tuple[int, int | None]:
-    """Return the time of a fault or operation, and that of the next later one or None."""
+    """Return when a fault or operation happened, and when the next one did (None if never)."""
     times_ps = [round(float(event["at_s"] or 0) * PS_PER_S) for event in record.failovers[index:]]
     return times_ps[0], min((time for time in times_ps if time > times_ps[0]), default=None)
 
 
-def merge_outcomes(
+def merge_recovery_outcomes(
     outcomes: Sequence[RecoveryOutcome],
 ) -> tuple[RecoveryState | None, Cause | None]:
-    """Return the worst state of any run, and the most frequent cause of that state.
+    """Return the worst recovery state across the runs, and the most frequent cause of it.
 
     If not all runs have that cause, its message says how many do and lists the other causes.
     """
-    state = min((run.state for run in outcomes), key=STATES_WORST_FIRST.index, default=None)
+    state = min(
+        (run.state for run in outcomes), key=RECOVERY_STATES_WORST_FIRST.index, default=None
+    )
     # Causes with the same code and location are the same, although their numbers may differ.
     groups: dict[tuple[str, str], Counter[Cause]] = {}
     for run in outcomes:
@@ -76,7 +78,7 @@ def count_hung_requests(workload: WorkloadRecord, first_slice: int, end_slice: i
     started, in_flight = workload.outcome_counts.sum(axis=1), workload.outcome_counts[:, -1]
     mostly_finished = np.flatnonzero(2 * in_flight < started)
     mean_ps = compute_mean_latency_ps(workload) or 0.0
-    hung_ps = max(MIN_HUNG_PS, MIN_HUNG_LATENCY_FACTOR * mean_ps)
+    hung_ps = max(MIN_HUNG_REQUEST_AGE_PS, MIN_HUNG_AGE_TO_LATENCY_RATIO * mean_ps)
     end = min(
         int(mostly_finished.max(initial=0)),
         len(started) - math.ceil(hung_ps / workload.slice_ps),
@@ -130,15 +132,17 @@ def count_requests_and_responses(
     return requests, responses
 
 
-def is_underserved(requests: int, responses: int, usual_success_rate: float = 1.0) -> bool:
+def is_success_rate_degraded(
+    requests: int, responses: int, usual_success_rate: float = 1.0
+) -> bool:
     """Return whether significantly fewer requests succeed than at the usual success rate."""
     missing = usual_success_rate * requests - responses
-    noise = SIGNIFICANT_DEVIATIONS * math.sqrt(requests)
+    noise = MIN_UNANSWERED_Z_SCORE * math.sqrt(requests)
     return missing > max(MAX_UNANSWERED_FRACTION * requests, noise)
 
 
 def classify_recovery(record: RunRecord, index: int) -> RecoveryOutcome:
-    """Return the outcome of the event at `index`, downgraded if clients are still not served.
+    """Return how well the swarm recovered from the fault or operation at `index` in one run.
 
     Clients are checked in the second half of the time between the recovery and the next event,
     when the requests to lost tasks have timed out.
@@ -153,7 +157,7 @@ def classify_recovery(record: RunRecord, index: int) -> RecoveryOutcome:
     requests_before, responses_before = count_requests_and_responses(record, 0.0, min(times_s))
     usual_rate = min(1.0, responses_before / requests_before) if requests_before else 1.0
     requests, responses = count_requests_and_responses(record, (since_s + until_s) / 2, until_s)
-    if since_s >= until_s or not is_underserved(requests, responses, usual_rate):
+    if since_s >= until_s or not is_success_rate_degraded(requests, responses, usual_rate):
         return outcome
     cause = Cause(
         code="unserved",

@@ -11,14 +11,17 @@ from netsim.network.path.trace import trace
 from netsim.results.schema.setup import PathStage, RequestPath
 from netsim.scenario.call_graph import RequestFanOut
 
-MAX_PATHS = 8
+MAX_TRACED_PATHS = 8
 
 
 def trace_request_paths(model: Model) -> list[RequestPath]:
-    """Trace each pair of source and target once, skipping targets that cannot be reached."""
+    """Trace the network path of a request for each distinct pair of caller and target.
+
+    Targets that cannot be reached are skipped.
+    """
     paths: dict[tuple[str, str], RequestPath] = {}
-    for workload, source, target, size_bytes in _list_requests(model):
-        if (source, target) in paths or len(paths) == MAX_PATHS:
+    for workload, source, target, size_bytes in _list_requests_to_trace(model):
+        if (source, target) in paths or len(paths) == MAX_TRACED_PATHS:
             continue
         try:
             traced = trace(model, source, target, size_bytes)
@@ -32,14 +35,14 @@ def trace_request_paths(model: Model) -> list[RequestPath]:
             ingress_node=traced["ingress_node"],
             kind=traced["kind"],
             payload_bytes=size_bytes,
-            request=_convert_stages(traced["request"]),
-            reply=_convert_stages(traced["reply"]),
+            request=_convert_to_path_stages(traced["request"]),
+            reply=_convert_to_path_stages(traced["reply"]),
             total_ns=traced["total_ns"],
         )
     return list(paths.values())
 
 
-def _list_requests(model: Model) -> Iterator[tuple[str, str, str, int]]:
+def _list_requests_to_trace(model: Model) -> Iterator[tuple[str, str, str, int]]:
     """Yield the workload, source, target and size in bytes: workloads first, then their calls."""
     scenario = model.scenario
     for name, load in scenario.load.items():
@@ -50,7 +53,7 @@ def _list_requests(model: Model) -> Iterator[tuple[str, str, str, int]]:
                 yield name, made.caller, made.call.to, made.call.request_size
 
 
-def _convert_stages(lines: list[dict[str, Any]]) -> list[PathStage]:
+def _convert_to_path_stages(lines: list[dict[str, Any]]) -> list[PathStage]:
     return [
         PathStage(line["stage"], line["node"], line["resource"], round(line["ns"], 1))
         for line in lines

@@ -10,25 +10,31 @@ from collections.abc import Callable, Iterator, Mapping
 from functools import cached_property
 from typing import Any
 
-from netsim.core.stats.intervals import COLUMN_SUFFIXES, Estimate
+from netsim.core.stats.intervals import COLUMN_SUFFIX_BY_ESTIMATE_FIELD, Estimate
 from netsim.results.schema.resources import ResourceMetrics
 
-_ESTIMATES = ("utilization", "wait_s_mean", "wait_s_p99")
+_METRICS_WITH_INTERVALS = ("utilization", "wait_s_mean", "wait_s_p99")
 ESTIMATE_COLUMNS = tuple(
-    name + suffix for name in _ESTIMATES for suffix in COLUMN_SUFFIXES.values()
+    name + suffix
+    for name in _METRICS_WITH_INTERVALS
+    for suffix in COLUMN_SUFFIX_BY_ESTIMATE_FIELD.values()
 )
 RESOURCE_COLUMNS = ("resource", "kind", "node", *ESTIMATE_COLUMNS, "drops")
 
 #: A list of values for each of `RESOURCE_COLUMNS`. An unknown number is None.
-ColumnLists = dict[str, list[Any]]
+ValuesByColumn = dict[str, list[Any]]
 
 
-def to_columns(resources: Mapping[str, ResourceMetrics]) -> ColumnLists:
+def to_columns(resources: Mapping[str, ResourceMetrics]) -> ValuesByColumn:
     """Convert metrics by resource name into columns."""
-    columns: ColumnLists = {name: [] for name in RESOURCE_COLUMNS}
+    columns: ValuesByColumn = {name: [] for name in RESOURCE_COLUMNS}
     for name, resource in resources.items():
         estimates = resource.utilization, resource.wait_s["mean"], resource.wait_s["p99"]
-        numbers = (getattr(estimate, end) for estimate in estimates for end in COLUMN_SUFFIXES)
+        numbers = (
+            getattr(estimate, end)
+            for estimate in estimates
+            for end in COLUMN_SUFFIX_BY_ESTIMATE_FIELD
+        )
         row = name, resource.kind, resource.node, *numbers, resource.drops
         for column, value in zip(columns.values(), row, strict=True):
             column.append(value)
@@ -38,12 +44,12 @@ def to_columns(resources: Mapping[str, ResourceMetrics]) -> ColumnLists:
 class ResourceColumns(Mapping[str, ResourceMetrics]):
     """The metrics of all resources by name, the busiest first."""
 
-    def __init__(self, build_columns: Callable[[], ColumnLists]) -> None:
+    def __init__(self, build_columns: Callable[[], ValuesByColumn]) -> None:
         """Store the function that builds the columns when they are first needed."""
         self._build_columns = build_columns
 
     @cached_property
-    def columns(self) -> ColumnLists:
+    def columns(self) -> ValuesByColumn:
         """The values of all resources by column, in the order of `RESOURCE_COLUMNS`."""
         columns = self._build_columns()
         return {name: columns[name] for name in RESOURCE_COLUMNS}
@@ -56,8 +62,13 @@ class ResourceColumns(Mapping[str, ResourceMetrics]):
         """Assemble the metrics of one resource from its row."""
         row, columns = self._row_by_name[name], self.columns
         utilization, mean, p99 = (
-            Estimate(*(columns[estimate + suffix][row] for suffix in COLUMN_SUFFIXES.values()))
-            for estimate in _ESTIMATES
+            Estimate(
+                *(
+                    columns[estimate + suffix][row]
+                    for suffix in COLUMN_SUFFIX_BY_ESTIMATE_FIELD.values()
+                )
+            )
+            for estimate in _METRICS_WITH_INTERVALS
         )
         return ResourceMetrics(
             kind=columns["kind"][row],

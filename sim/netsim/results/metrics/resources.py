@@ -13,14 +13,14 @@ import numpy as np
 from netsim.core.arrays import Floats, Ints
 from netsim.core.messages import message
 from netsim.core.stats.intervals import (
-    COLUMN_SUFFIXES,
-    MIN_BATCHES,
+    COLUMN_SUFFIX_BY_ESTIMATE_FIELD,
+    MIN_BATCHES_FOR_INTERVAL,
     REASON_NO_DATA,
     Estimate,
     estimate_mean,
 )
 from netsim.core.stats.quantiles import min_samples_for_quantile
-from netsim.core.stats.vectorized import REASONS, EstimateArray
+from netsim.core.stats.vectorized import MISSING_ESTIMATE_REASONS, EstimateArray
 from netsim.core.stats.vectorized import estimate_column_means as across_columns
 from netsim.core.stats.vectorized import estimate_columns_by_batch_means as batch_means_columns
 from netsim.core.stats.vectorized import make_unknown_estimates as unknown_columns
@@ -29,7 +29,7 @@ from netsim.network.linux.cpu_speed import compute_smt_throughput
 from netsim.network.model.entities import Model
 from netsim.network.path.routes import link_specs
 from netsim.results.metrics.latency import ps_to_seconds
-from netsim.results.metrics.resource_columns import ColumnLists
+from netsim.results.metrics.resource_columns import ValuesByColumn
 from netsim.results.records.histogram import compute_sparse_quantile
 from netsim.results.records.resource_table import ResourceTable
 from netsim.results.records.run_record import RunRecord
@@ -37,10 +37,10 @@ from netsim.results.schema.base import SamplesByMetric
 from netsim.results.schema.resources import Bottleneck, NodeMetrics, ResourceMetrics
 
 #: The kind of the resource `NODE/cpu`, which stands for all CPUs of a node together.
-NODE_CPU = "node_cpu"
+RESOURCE_KIND_NODE_CPU = "node_cpu"
 #: The kinds of resources that can be the bottleneck. A single CPU cannot, since work moves on.
-BOTTLENECK_KINDS = (NODE_CPU, "nic_tx", "nic_rx", "switch", "workers")
-MIN_WAITS_FOR_P99 = min_samples_for_quantile(0.99)
+BOTTLENECK_RESOURCE_KINDS = (RESOURCE_KIND_NODE_CPU, "nic_tx", "nic_rx", "switch", "workers")
+MIN_WAIT_SAMPLES_FOR_P99 = min_samples_for_quantile(0.99)
 
 
 def list_resource_names(model: Model) -> Iterator[str]:
@@ -71,7 +71,7 @@ class ResourceStatistics(Mapping[str, ResourceMetrics]):
             brief: Whether to skip the confidence intervals of utilization and the p99 of waiting.
         """
         tables = [
-            _add_node_cpus(ResourceTable.from_records(run.resources), brief=brief)
+            _add_node_cpu_totals(ResourceTable.from_records(run.resources), brief=brief)
             for run in records
         ]
         names = tables[0].names
@@ -86,11 +86,18 @@ class ResourceStatistics(Mapping[str, ResourceMetrics]):
             else np.array([table.index_by_name.get(name, -1) for name in names], np.int64)
             for table in tables
         ]
-        self._drops, self._waits = self._gather("drops"), self._gather("waits")
-        capacity_ps = float(records[0].duration_ps) * np.maximum(self._gather("servers"), 1)
-        self._utilization_by_run = self._gather("busy_ps") / capacity_ps
+        self._drops, self._waits = (
+            self._get_counter_by_run("drops"),
+            self._get_counter_by_run("waits"),
+        )
+        capacity_ps = float(records[0].duration_ps) * np.maximum(
+            self._get_counter_by_run("servers"), 1
+        )
+        self._utilization_by_run = self._get_counter_by_run("busy_ps") / capacity_ps
         self._mean_wait_by_run_s = (
-            self._gather("wait_sum_ps") / np.where(self._waits, self._waits, np.nan) / PS_PER_S
+            self._get_counter_by_run("wait_sum_ps")
+            / np.where(self._waits, self._waits, np.nan)
+            / PS_PER_S
         )
         self._utilization = self._estimate_utilization(records).clip(0, 1)
         self._mean_wait_s = across_columns(self._mean_wait_by_run_s).clip(0)
@@ -101,8 +108,8 @@ class ResourceStatistics(Mapping[str, ResourceMetrics]):
         self._total_drops: list[int] = self._drops.sum(axis=0).tolist()
         self._cache: dict[str, ResourceMetrics] = {}
 
-    def _gather(self, counter: str) -> Ints:
-        """Return one of the tables' counters, with a row for each run."""
+    def _get_counter_by_run(self, counter: str) -> Ints:
+        """Return one counter, such as `drops`, with a row per run and a column per resource."""
         pairs = zip(self._tables, self._table_rows, strict=True)
         return np.array(
             [np.where(rows >= 0, run.get_counter(counter)[rows], 0) for run, rows in pairs]
@@ -118,18 +125,18 @@ class ResourceStatistics(Mapping[str, ResourceMetrics]):
             return across_columns(by_run)
         table = self._tables[0]
         estimates = batch_means_columns(by_run[0], _compute_batch_utilization(table, records[0]))
-        if not table.has_slices.all():
+        if not table.has_time_slices.all():
             unbatched = batch_means_columns(by_run[0], np.zeros((0, 0)))
-            estimates.low = np.where(table.has_slices, estimates.low, unbatched.low)
-            estimates.high = np.where(table.has_slices, estimates.high, unbatched.high)
-            estimates.reason = np.where(table.has_slices, estimates.reason, unbatched.reason)
+            estimates.low = np.where(table.has_time_slices, estimates.low, unbatched.low)
+            estimates.high = np.where(table.has_time_slices, estimates.high, unbatched.high)
+            estimates.reason = np.where(table.has_time_slices, estimates.reason, unbatched.reason)
         return estimates
 
     def __getitem__(self, name: str) -> ResourceMetrics:
         """Return the metrics of one resource, which are created on first use."""
         if name not in self._cache:
             index = self._index_by_name[name]
-            table, row = self._find_rows(index)[0]
+            table, row = self._find_table_rows_of_resource(index)[0]
             self._cache[name] = ResourceMetrics(
                 kind=table.kinds[row],
                 node=table.nodes[row],
@@ -182,28 +189,28 @@ class ResourceStatistics(Mapping[str, ResourceMetrics]):
 
     def list_by_kind(self, kind: str) -> list[str]:
         """Return the names of all resources of one kind, the busiest first."""
-        kinds = self._merge_labels("kinds")
+        kinds = self._merge_labels_across_runs("kinds")
         return [self._names[index] for index in self._busiest_first if kinds[index] == kind]
 
-    def build_columns(self) -> ColumnLists:
+    def build_columns(self) -> ValuesByColumn:
         """Return the metrics of all resources as the columns of `resources.csv`."""
         order, unknown = self._busiest_first, Estimate()
-        has_p99 = (self._fewest_waits >= MIN_WAITS_FOR_P99).tolist()
+        has_p99 = (self._min_wait_samples_per_run >= MIN_WAIT_SAMPLES_FOR_P99).tolist()
         p99s = [self._estimate_wait_p99_s(index) if has_p99[index] else unknown for index in order]
-        unsorted: ColumnLists = {
+        unsorted: ValuesByColumn = {
             "resource": self._names,
-            "kind": self._merge_labels("kinds"),
-            "node": self._merge_labels("nodes"),
+            "kind": self._merge_labels_across_runs("kinds"),
+            "node": self._merge_labels_across_runs("nodes"),
             "drops": self._total_drops,
         }
         columns = {name: [column[index] for index in order] for name, column in unsorted.items()}
-        for end, suffix in COLUMN_SUFFIXES.items():
+        for end, suffix in COLUMN_SUFFIX_BY_ESTIMATE_FIELD.items():
             columns[f"utilization{suffix}"] = self._utilization.select_field(end, order)
             columns[f"wait_s_mean{suffix}"] = self._mean_wait_s.select_field(end, order)
             columns[f"wait_s_p99{suffix}"] = [getattr(p99, end) for p99 in p99s]
         return columns
 
-    def group_nulls(self) -> Iterator[tuple[str, Estimate, int]]:
+    def group_missing_estimates_by_reason(self) -> Iterator[tuple[str, Estimate, int]]:
         """Group the estimates that lack a value or an interval by their reason.
 
         Unused resources are left out.
@@ -213,51 +220,68 @@ class ResourceStatistics(Mapping[str, ResourceMetrics]):
         """
         for path, column in ("utilization", self._utilization), ("wait_s.mean", self._mean_wait_s):
             for reason in sorted(set(column.reason.tolist())):
-                if REASONS[reason] not in (None, REASON_NO_DATA):
+                if MISSING_ESTIMATE_REASONS[reason] not in (None, REASON_NO_DATA):
                     indices = np.flatnonzero(column.reason == reason)
                     yield path, column[int(indices[0])], len(indices)
-        has_p99 = self._fewest_waits >= MIN_WAITS_FOR_P99
+        has_p99 = self._min_wait_samples_per_run >= MIN_WAIT_SAMPLES_FOR_P99
         is_used_in_one_run = (self._waits > 0).sum(axis=0) == 1
-        for selected in (self._fewest_waits > 0) & ~has_p99, has_p99 & is_used_in_one_run:
+        for selected in (
+            (self._min_wait_samples_per_run > 0) & ~has_p99,
+            has_p99 & is_used_in_one_run,
+        ):
             if selected.any():
                 example = self._estimate_wait_p99_s(int(selected.argmax()))
                 yield "wait_s.p99", example, int(selected.sum())
 
-    def _find_rows(self, index: int) -> list[tuple[ResourceTable, int]]:
+    def _find_table_rows_of_resource(self, index: int) -> list[tuple[ResourceTable, int]]:
         """Return the table and row of a resource for each run in which it existed."""
         pairs = zip(self._tables, self._table_rows, strict=True)
         return [(table, rows[index]) for table, rows in pairs if rows[index] >= 0]
 
-    def _merge_labels(self, attribute: str) -> list[str]:
-        """Return the `kinds` or `nodes` of all resources, from the first run that had each."""
+    def _merge_labels_across_runs(self, attribute: str) -> list[str]:
+        """Return the kind or the node of every resource, as `attribute` selects.
+
+        A resource that exists only in some runs takes its label from the first of those runs.
+        """
         labels: list[str] = getattr(self._tables[0], attribute)
-        later = (self._find_rows(index)[0] for index in range(len(labels), len(self._names)))
+        later = (
+            self._find_table_rows_of_resource(index)[0]
+            for index in range(len(labels), len(self._names))
+        )
         return labels + [getattr(table, attribute)[row] for table, row in later]
 
     @cached_property
-    def _fewest_waits(self) -> Ints:
-        """The fewest waits of each resource among the runs that used it, or 0 if none did."""
+    def _min_wait_samples_per_run(self) -> Ints:
+        """The smallest number of wait time samples that each resource has in any run.
+
+        Runs that did not use the resource are ignored. The number is 0 if no run used it.
+        """
         fewest = np.where(self._waits > 0, self._waits, np.iinfo(np.int64).max).min(axis=0)
         return np.where(self._waits.any(axis=0), fewest, 0)
 
     def _estimate_wait_p99_s(self, index: int) -> Estimate:
         if self._brief:
             return Estimate()
-        fewest = self._fewest_waits[index]
-        if fewest < MIN_WAITS_FOR_P99:
+        fewest = self._min_wait_samples_per_run[index]
+        if fewest < MIN_WAIT_SAMPLES_FOR_P99:
             reason = (
-                message("estimate.few_waits", needed=MIN_WAITS_FOR_P99)
+                message("estimate.few_waits", needed=MIN_WAIT_SAMPLES_FOR_P99)
                 if fewest
                 else REASON_NO_DATA
             )
             return Estimate(reason=reason)
-        histograms = (table.get_wait_histogram(row) for table, row in self._find_rows(index))
+        histograms = (
+            table.get_wait_histogram(row) for table, row in self._find_table_rows_of_resource(index)
+        )
         p99s_ps = (compute_sparse_quantile(histogram, 0.99) for histogram in histograms)
         return estimate_mean(map(ps_to_seconds, p99s_ps)).clip(0)
 
 
-def _add_node_cpus(table: ResourceTable, *, brief: bool) -> ResourceTable:
-    """Append a resource for each node that sums its CPUs. `brief` drops slices and histograms."""
+def _add_node_cpu_totals(table: ResourceTable, *, brief: bool) -> ResourceTable:
+    """Add an aggregate CPU resource for each node, which sums the counters of its cores.
+
+    With `brief`, the per-slice busy times and the wait histograms are left out.
+    """
     cores = [row for row, kind in enumerate(table.kinds) if kind == "cpu"]
     nodes = list(dict.fromkeys(table.nodes[core] for core in cores))
     index_by_node = {node: index for index, node in enumerate(nodes)}
@@ -267,7 +291,7 @@ def _add_node_cpus(table: ResourceTable, *, brief: bool) -> ResourceTable:
     names = table.names + [f"{node}/cpu" for node in nodes]
     merged = ResourceTable(
         names,
-        table.kinds + [NODE_CPU] * len(nodes),
+        table.kinds + [RESOURCE_KIND_NODE_CPU] * len(nodes),
         table.nodes + nodes,
         np.hstack([table.counts, counts]),
         np.zeros((len(names), 0), np.int64),
@@ -280,8 +304,8 @@ def _add_node_cpus(table: ResourceTable, *, brief: bool) -> ResourceTable:
     np.add.at(slices, node_of_core, table.busy_by_slice_ps[cores])
     merged.busy_by_slice_ps = np.vstack([table.busy_by_slice_ps, slices])
     has_slices = np.zeros(len(nodes), np.bool_)
-    np.logical_or.at(has_slices, node_of_core, table.has_slices[cores])
-    merged.has_slices = np.append(table.has_slices, has_slices)
+    np.logical_or.at(has_slices, node_of_core, table.has_time_slices[cores])
+    merged.has_time_slices = np.append(table.has_time_slices, has_slices)
     node_row = np.full(len(table.names), -1)
     node_row[cores] = len(table.names) + node_of_core
     waits = table.wait_histograms[node_row[table.wait_histograms[:, 0]] >= 0]
@@ -293,16 +317,20 @@ def _add_node_cpus(table: ResourceTable, *, brief: bool) -> ResourceTable:
 
 
 def _compute_batch_utilization(table: ResourceTable, record: RunRecord) -> Floats:
-    """Return the utilization in 20 equal batches, a row each, or no rows for a very short run."""
+    """Return each resource's utilization in 20 equal periods of a run, with a row per period.
+
+    The result has no rows if the run is too short to be divided.
+    """
     full_slices = min(
         table.busy_by_slice_ps.shape[1], record.duration_ps // max(record.slice_ps, 1)
     )
-    size = full_slices // MIN_BATCHES
+    size = full_slices // MIN_BATCHES_FOR_INTERVAL
     if size == 0:
         return np.zeros((0, len(table.names)))
     # Add strided columns, because NumPy is slow at summing thousands of very short rows.
     busy_ps = sum(
-        table.busy_by_slice_ps[:, offset : MIN_BATCHES * size : size] for offset in range(size)
+        table.busy_by_slice_ps[:, offset : MIN_BATCHES_FOR_INTERVAL * size : size]
+        for offset in range(size)
     )
     capacity_ps = float(size * record.slice_ps) * np.maximum(table.get_counter("servers"), 1)
     utilization: Floats = np.ascontiguousarray(np.transpose(busy_ps)) / capacity_ps
@@ -315,7 +343,9 @@ def find_bottleneck(model: Model, resources: ResourceStatistics) -> Bottleneck:
     On CPUs with SMT, the idle hardware threads add less capacity than the busy ones provide.
     """
     in_use = takewhile(resources.get_utilization, resources)
-    name = next((name for name in in_use if resources[name].kind in BOTTLENECK_KINDS), None)
+    name = next(
+        (name for name in in_use if resources[name].kind in BOTTLENECK_RESOURCE_KINDS), None
+    )
     if name is None:
         return Bottleneck(resource=None, utilization=Estimate(), headroom=Estimate())
     smt_by_cpu = {

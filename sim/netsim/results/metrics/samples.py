@@ -6,16 +6,16 @@ from itertools import islice
 
 from netsim.core.messages import Message, message
 from netsim.core.stats.intervals import Estimate
-from netsim.results.metrics.resources import BOTTLENECK_KINDS
+from netsim.results.metrics.resources import BOTTLENECK_RESOURCE_KINDS
 from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.results.schema.base import SamplesByMetric
 
 #: With 7 significant digits, a difference of 0.1% between two samples still has four.
-SAMPLE_DIGITS = 7
+SAMPLE_SIGNIFICANT_DIGITS = 7
 
 
 def collect_samples(metrics: RunMetrics, max_resources: int) -> SamplesByMetric:
-    """Return the values of each run by the path of their estimate in the result.
+    """Return the per-run values of each metric, keyed by the metric's path in `result.json`.
 
     Of the `max_resources` busiest resources, those that can be a bottleneck are included. The
     utilization of a node's CPUs and NIC is stored under the node.
@@ -33,33 +33,41 @@ def collect_samples(metrics: RunMetrics, max_resources: int) -> SamplesByMetric:
         node_paths[resources.find_busiest(node.tx_resources)] = f"nodes.{node.name}.nic_tx"
         node_paths[resources.find_busiest(node.switch_resources)] = f"nodes.{node.name}.nic_rx"
     for name in islice(resources, max_resources):
-        if resources[name].kind in BOTTLENECK_KINDS:
+        if resources[name].kind in BOTTLENECK_RESOURCE_KINDS:
             by_run = resources.get_samples(name)
             samples[node_paths.get(name, f"resources.{name}.utilization")] = by_run["utilization"]
             samples[f"resources.{name}.wait_s.mean"] = by_run["wait_s.mean"]
     return {
-        path: [None if value is None else float(f"{value:.{SAMPLE_DIGITS}g}") for value in values]
+        path: [
+            None if value is None else float(f"{value:.{SAMPLE_SIGNIFICANT_DIGITS}g}")
+            for value in values
+        ]
         for path, values in samples.items()
     }
 
 
-def explain_nulls(metrics: RunMetrics) -> dict[str, Message]:
-    """Return the reason for each missing value or interval by path. Resources are grouped."""
+def explain_missing_values(metrics: RunMetrics) -> dict[str, Message]:
+    """Return why each null value or interval in `result.json` is missing, by metric path.
+
+    Resources with the same reason share one entry.
+    """
     reasons = {
-        f"workloads.{name}.{path}": _describe_null(estimate)
+        f"workloads.{name}.{path}": _describe_missing_estimate(estimate)
         for name, workload in metrics.workloads.items()
         for path, estimate in workload.get_estimates().items()
         if estimate.reason is not None
     }
     groups: dict[str, list[tuple[Message, int]]] = {}
-    for path, example, count in metrics.resources.group_nulls():
-        groups.setdefault(f"resources.*.{path}", []).append((_describe_null(example), count))
+    for path, example, count in metrics.resources.group_missing_estimates_by_reason():
+        groups.setdefault(f"resources.*.{path}", []).append(
+            (_describe_missing_estimate(example), count)
+        )
     return reasons | {
         path: message("estimate.resource_groups", groups=counts) for path, counts in groups.items()
     }
 
 
-def _describe_null(estimate: Estimate) -> Message:
+def _describe_missing_estimate(estimate: Estimate) -> Message:
     if estimate.value is None:
         return message("estimate.no_value", reason=estimate.reason)
     return message("estimate.no_interval", reason=estimate.reason)

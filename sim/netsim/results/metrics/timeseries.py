@@ -33,10 +33,12 @@ class SeriesRow(NamedTuple):
 
 def compute_timeseries(records: Sequence[RunRecord]) -> list[SeriesRow]:
     """Return a row for each time slice and workload, sorted by time and then by workload."""
-    return sorted(row for name in records[0].workloads for row in _compute_rows(name, records))
+    return sorted(
+        row for name in records[0].workloads for row in _compute_timeseries_rows(name, records)
+    )
 
 
-def _compute_rows(workload: str, records: Sequence[RunRecord]) -> Iterator[SeriesRow]:
+def _compute_timeseries_rows(workload: str, records: Sequence[RunRecord]) -> Iterator[SeriesRow]:
     runs = [record.workloads[workload] for record in records]
     slice_ps = runs[0].slice_ps
     started = np.sum([run.outcome_counts.sum(axis=1) for run in runs], axis=0)

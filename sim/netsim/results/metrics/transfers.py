@@ -20,7 +20,7 @@ def compute_transfer_samples(
     A transfer that did not finish has no transfer time, and its speed is measured up to the end of
     the run.
     """
-    active = [(run, _compute_active_ps(run, start_ps, duration_ps)) for run in runs]
+    active = [(run, _compute_active_transfer_time_ps(run, start_ps, duration_ps)) for run in runs]
     return {
         "transfer_time_s": [
             None if time_ps is None or run.outcome_counts[:, -1].any() else time_ps / PS_PER_S
@@ -33,7 +33,9 @@ def compute_transfer_samples(
     }
 
 
-def _compute_active_ps(run: WorkloadRecord, start_ps: int, duration_ps: int) -> int | None:
+def _compute_active_transfer_time_ps(
+    run: WorkloadRecord, start_ps: int, duration_ps: int
+) -> int | None:
     """Return how long at least one flow was in progress, or None if no flow started."""
     outcomes = run.outcome_counts.sum(axis=0)
     if not outcomes.any():

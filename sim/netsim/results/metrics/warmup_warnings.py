@@ -5,14 +5,18 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from netsim.core.messages import Message, message
-from netsim.core.stats.mser import MIN_BATCHES, OBSERVATIONS_PER_BATCH, detect_initial_transient
+from netsim.core.stats.mser import (
+    MIN_MSER_BATCHES,
+    OBSERVATIONS_PER_BATCH,
+    detect_initial_transient,
+)
 from netsim.core.time_units import PS_PER_S
 from netsim.results.metrics.latency import compute_mean_latency_ps
 from netsim.results.records.run_record import RunRecord, WorkloadRecord
 from netsim.scenario.schema.root import Scenario
 
 #: A suggested warm-up is rounded up to a multiple of this.
-_SUGGESTION_STEP_PS = PS_PER_S // 10
+_SUGGESTED_WARMUP_STEP_PS = PS_PER_S // 10
 
 
 def find_warmup_warnings(scenario: Scenario, records: Sequence[RunRecord]) -> Iterator[Message]:
@@ -26,23 +30,28 @@ def find_warmup_warnings(scenario: Scenario, records: Sequence[RunRecord]) -> It
         has_ramp = load.rate is not None and len(load.rate.points) != 1
         if load.bulk is not None or load.start or has_ramp:
             continue
-        transient_ps = measure_transient_ps([run.workloads[name] for run in records], until_ps)
+        transient_ps = measure_latency_settling_time_ps(
+            [run.workloads[name] for run in records], until_ps
+        )
         if transient_ps:
-            steps = -(-(scenario.warmup_ps + transient_ps) // _SUGGESTION_STEP_PS)
+            steps = -(-(scenario.warmup_ps + transient_ps) // _SUGGESTED_WARMUP_STEP_PS)
             yield message(
                 "run_warning.short_warmup",
                 workload=name,
                 warmup_s=scenario.warmup_ps / PS_PER_S,
                 transient_s=transient_ps / PS_PER_S,
-                suggested_s=steps * _SUGGESTION_STEP_PS / PS_PER_S,
+                suggested_s=steps * _SUGGESTED_WARMUP_STEP_PS / PS_PER_S,
             )
 
 
-def measure_transient_ps(runs: Sequence[WorkloadRecord], until_ps: int) -> int:
-    """Return how long after the warm-up the latency settles; 0 if it has, or data is too sparse."""
+def measure_latency_settling_time_ps(runs: Sequence[WorkloadRecord], until_ps: int) -> int:
+    """Return how long the latency keeps drifting after the configured warm-up has ended.
+
+    The result is 0 if the latency had already settled or there are too few requests to tell.
+    """
     slice_ps = runs[0].slice_ps
     full_slices = min(len(runs[0].histogram), until_ps // slice_ps)
-    for size in range(1, full_slices // MIN_BATCHES + 1):
+    for size in range(1, full_slices // MIN_MSER_BATCHES + 1):
         batches = [(index * size, (index + 1) * size) for index in range(full_slices // size)]
         if all(
             run.histogram[slice(*batch)].sum() >= OBSERVATIONS_PER_BATCH

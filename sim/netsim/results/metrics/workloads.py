@@ -14,7 +14,7 @@ from netsim.core.arrays import Ints
 from netsim.core.messages import Message, message
 from netsim.core.metrics import LATENCY_QUANTILES
 from netsim.core.stats.intervals import (
-    MIN_BATCHES,
+    MIN_BATCHES_FOR_INTERVAL,
     REASON_NO_DATA,
     REASON_SINGLE_RUN,
     Estimate,
@@ -23,7 +23,7 @@ from netsim.core.stats.intervals import (
 )
 from netsim.core.stats.quantiles import find_quantile_interval_levels, min_samples_for_quantile
 from netsim.core.time_units import PS_PER_S
-from netsim.results.metrics.attribution import attribute_latency_s
+from netsim.results.metrics.attribution import compute_latency_breakdown_s
 from netsim.results.metrics.latency import (
     compute_latency_quantile_ps,
     compute_mean_latency_ps,
@@ -39,7 +39,7 @@ from netsim.results.schema.workloads import ErrorsOverTime, LatencyHistogram, Wo
 from netsim.scenario.schema.load import WorkloadSpec
 
 #: The percentiles whose latency is split into stages.
-ATTRIBUTED_PERCENTILES = ("p50", "p99")
+LATENCY_BREAKDOWN_PERCENTILES = ("p50", "p99")
 MIN_REQUESTS_PER_BATCH = 10
 
 
@@ -160,8 +160,8 @@ def _compute_metrics(
         transfer_time_s=estimate_if_sampled("transfer_time_s"),
         speed_bps=estimate_if_sampled("speed_bps"),
         attribution={
-            name: {} if latency_s[name].value is None else _estimate_attribution(runs, name)
-            for name in (() if brief else ATTRIBUTED_PERCENTILES)
+            name: {} if latency_s[name].value is None else _estimate_latency_breakdown(runs, name)
+            for name in (() if brief else LATENCY_BREAKDOWN_PERCENTILES)
         },
         latency_histogram=LatencyHistogram() if brief else build_latency_histogram(runs),
         errors_over_time=ErrorsOverTime() if brief else count_errors_over_time(runs),
@@ -170,9 +170,12 @@ def _compute_metrics(
 
 
 def _split_into_batches(run: WorkloadRecord, duration_ps: int) -> list[slice]:
-    """Group the time slices into 20 to 39 equal batches, or none if a batch would be too small."""
+    """Group a run's time slices into 20 to 39 equal batches for the method of batch means.
+
+    There are no batches if one of them would have too few requests.
+    """
     full_slices = min(len(run.histogram), duration_ps // run.slice_ps)
-    size = full_slices // MIN_BATCHES
+    size = full_slices // MIN_BATCHES_FOR_INTERVAL
     if size == 0:
         return []
     batches = [slice(start, start + size) for start in range(full_slices % size, full_slices, size)]
@@ -204,10 +207,17 @@ def _estimate_percentile(
     return Estimate(value, min(low, value), max(high, value))
 
 
-def _estimate_attribution(runs: Sequence[WorkloadRecord], percentile: str) -> dict[str, Estimate]:
-    """Average the seconds of each stage over the runs in which a request completed."""
+def _estimate_latency_breakdown(
+    runs: Sequence[WorkloadRecord], percentile: str
+) -> dict[str, Estimate]:
+    """Estimate the seconds that a request at a latency percentile spends in each stage.
+
+    Runs in which no request completed are left out.
+    """
     quantile = LATENCY_QUANTILES[percentile]
-    splits = [split for run in runs if (split := attribute_latency_s(run, quantile)) is not None]
+    splits = [
+        split for run in runs if (split := compute_latency_breakdown_s(run, quantile)) is not None
+    ]
     stages = sorted({stage for split in splits for stage in split})
     return {
         stage: estimate_mean(split.get(stage, 0.0) for split in splits).clip(0) for stage in stages

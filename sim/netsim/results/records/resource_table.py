@@ -44,7 +44,7 @@ class ResourceTable(Mapping[str, ResourceRecord]):
         nodes: The node of each resource.
         counts: A row for each of `RESOURCE_COUNTERS`, and a column for each resource.
         busy_by_slice_ps: A row for each resource, and a column for each time slice.
-        has_slices: Whether each resource's row of `busy_by_slice_ps` was recorded.
+        has_time_slices: Whether each resource's row of `busy_by_slice_ps` was recorded.
         wait_histograms: Rows of resource index, histogram bucket and count, sorted by resource.
             Bucket 0 is left out, because the counter `zero_waits` holds it.
         burst_credit: `credit_left_bytes` and `credit_exhausted_at_ps` by link, if it has credit.
@@ -55,7 +55,7 @@ class ResourceTable(Mapping[str, ResourceRecord]):
     nodes: list[str]
     counts: Ints
     busy_by_slice_ps: Ints
-    has_slices: npt.NDArray[np.bool_]
+    has_time_slices: npt.NDArray[np.bool_]
     wait_histograms: Ints
     burst_credit: dict[str, tuple[int | None, int | None]] = field(default_factory=dict)
     _cache: dict[str, ResourceRecord] = field(default_factory=dict, repr=False)
@@ -135,7 +135,7 @@ class ResourceTable(Mapping[str, ResourceRecord]):
                 credit_left_bytes=left_bytes,
                 credit_exhausted_at_ps=exhausted_at_ps,
                 busy_by_slice_ps=self.busy_by_slice_ps[index].tolist()
-                if self.has_slices[index]
+                if self.has_time_slices[index]
                 else [],
             )
         return self._cache[name]
@@ -167,7 +167,7 @@ class ResourceTable(Mapping[str, ResourceRecord]):
             [self.nodes[index] for index in retained],
             self.counts[:, rows],
             self.busy_by_slice_ps[rows],
-            self.has_slices[rows],
+            self.has_time_slices[rows],
             waits,
             self.burst_credit,
         )

@@ -77,7 +77,10 @@ class RequestLog:
 
     @property
     def split(self) -> list[dict[str, int]]:
-        """Each request's picoseconds by latency component. Empty unless the request succeeded."""
+        """Each request's latency in picoseconds, broken down by component such as queueing.
+
+        The breakdown is empty for a request that did not succeed.
+        """
         return [
             {LATENCY_COMPONENTS[column]: int(row[column]) for column in np.flatnonzero(row)}
             if outcome == RequestOutcome.COMPLETED

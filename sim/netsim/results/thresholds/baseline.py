@@ -15,13 +15,16 @@ from netsim.results.thresholds.verdict import (
     build_verdict,
     evaluate_estimate,
     get_workload_metric,
-    select_worst,
+    select_worst_verdict,
 )
 from netsim.scenario.thresholds import Threshold
 
 
 class BaselineSamples(NamedTuple):
-    """The samples of the baseline and of the current result. They are paired if seeds are equal."""
+    """The per-run metric values of a baseline result and of the current result.
+
+    The runs are compared in pairs if both results used the same seed.
+    """
 
     baseline: SamplesByMetric
     current: SamplesByMetric
@@ -37,7 +40,7 @@ class BaselineSamples(NamedTuple):
 def evaluate_relative_limit(
     threshold: Threshold, names: Sequence[str], samples: BaselineSamples, runs: int
 ) -> ThresholdResult:
-    """Evaluate the change of one metric for each of the named workloads, nodes or resources."""
+    """Evaluate a threshold on a metric's change from the baseline, for each name it matches."""
     verdicts = []
     for name in names:
         path = _get_sample_path(threshold, name)
@@ -47,13 +50,16 @@ def evaluate_relative_limit(
             verdicts.append(build_verdict(threshold, "inconclusive", reason, match=name))
         else:
             verdicts.append(_evaluate_change(threshold, metric_change, runs, name))
-    return select_worst(threshold, verdicts)
+    return select_worst_verdict(threshold, verdicts)
 
 
 def evaluate_largest_regression(
     threshold: Threshold, workloads: Iterable[str], samples: BaselineSamples, runs: int
 ) -> ThresholdResult:
-    """Evaluate `baseline: +5%`: no compared metric of any workload may get worse by more."""
+    """Evaluate a threshold such as `baseline: +5%`, which limits regressions of all workloads.
+
+    It fails if any compared metric of any workload is worse than the baseline by more than that.
+    """
     verdicts = [
         _evaluate_change(
             threshold,
@@ -71,7 +77,7 @@ def evaluate_largest_regression(
         return build_verdict(
             threshold, "inconclusive", message("threshold_reason.no_common_metric")
         )
-    return select_worst(threshold, verdicts)
+    return select_worst_verdict(threshold, verdicts)
 
 
 def _get_sample_path(threshold: Threshold, name: str) -> str:

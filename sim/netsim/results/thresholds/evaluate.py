@@ -12,7 +12,7 @@ from netsim.core.stats.intervals import (
     estimate_quantile_over_runs,
 )
 from netsim.network.model.entities import Model
-from netsim.results.metrics.failovers import collect_worst_times_s
+from netsim.results.metrics.failovers import collect_worst_milestone_times_s
 from netsim.results.metrics.resources import list_resource_names
 from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.results.schema.thresholds import ThresholdResult
@@ -24,11 +24,11 @@ from netsim.results.thresholds.baseline import (
 )
 from netsim.results.thresholds.missed_milestones import evaluate_missed_milestone
 from netsim.results.thresholds.verdict import (
-    RUN_QUANTILES,
+    QUANTILE_ACROSS_RUNS_BY_SUFFIX,
     build_verdict,
     evaluate_estimate,
     get_workload_metric,
-    select_worst,
+    select_worst_verdict,
 )
 from netsim.scenario.problems import Problem, ScenarioError, suggest_valid_names
 from netsim.scenario.schema.root import Scenario
@@ -51,7 +51,7 @@ def evaluate_thresholds(
     verdicts = []
     for index, threshold in enumerate(_parse_thresholds(scenario)):
         line, column = scenario.get_position(("thresholds", index))
-        verdict = _evaluate(threshold, metrics, baseline)
+        verdict = _evaluate_threshold(threshold, metrics, baseline)
         verdicts.append(verdict.model_copy(update={"line": line, "column": column}))
     return verdicts
 
@@ -88,12 +88,12 @@ def _parse_thresholds(scenario: Scenario) -> Iterable[Threshold]:
         yield parse_threshold(text, scenario.load, scenario.node_names())
 
 
-def _evaluate(
+def _evaluate_threshold(
     threshold: Threshold, metrics: RunMetrics, baseline: BaselineSamples | None
 ) -> ThresholdResult:
     runs = len(metrics.records)
     if threshold.kind == "failover":
-        return _evaluate_failover(threshold, metrics)
+        return _evaluate_failover_threshold(threshold, metrics)
     candidates: dict[str, Mapping[str, object]] = {
         "workload": metrics.workloads,
         "resource": metrics.resources,
@@ -110,7 +110,7 @@ def _evaluate(
             )
             for name in names
         ]
-        return select_worst(threshold, verdicts)
+        return select_worst_verdict(threshold, verdicts)
     if baseline is None:
         return build_verdict(threshold, "inconclusive", message("threshold_reason.no_baseline"))
     if threshold.kind == "baseline":
@@ -118,12 +118,14 @@ def _evaluate(
     return evaluate_relative_limit(threshold, names, baseline, runs)
 
 
-def _evaluate_failover(threshold: Threshold, metrics: RunMetrics) -> ThresholdResult:
+def _evaluate_failover_threshold(threshold: Threshold, metrics: RunMetrics) -> ThresholdResult:
     milestone = "recovered_s" if threshold.metric == "recovery_time" else f"{threshold.metric}_s"
     if missed := evaluate_missed_milestone(threshold, milestone, metrics.records):
         return missed
-    times_s = collect_worst_times_s(metrics.records, milestone)
-    estimate = estimate_quantile_over_runs(times_s, RUN_QUANTILES[threshold.detail]).clip(0)
+    times_s = collect_worst_milestone_times_s(metrics.records, milestone)
+    estimate = estimate_quantile_over_runs(
+        times_s, QUANTILE_ACROSS_RUNS_BY_SUFFIX[threshold.detail]
+    ).clip(0)
     return evaluate_estimate(threshold, estimate, len(metrics.records))
 
 
@@ -147,6 +149,8 @@ def _get_workload_estimate(threshold: Threshold, workload: WorkloadMetrics) -> E
     path = get_workload_metric(threshold).path
     samples = workload.samples.get(path, [])
     if threshold.metric == "outage":
-        return estimate_quantile_over_runs(samples, RUN_QUANTILES[threshold.detail]).clip(0)
+        return estimate_quantile_over_runs(
+            samples, QUANTILE_ACROSS_RUNS_BY_SUFFIX[threshold.detail]
+        ).clip(0)
     # The request counts have samples, but no stored estimate.
     return workload.get_estimates().get(path) or estimate_mean(samples).clip(0)

@@ -11,7 +11,7 @@ from netsim.core.messages import Message, message
 from netsim.core.metrics import WORKLOAD_METRICS, MetricDefinition
 from netsim.core.stats.intervals import (
     CONFIDENCE_LEVEL,
-    MIN_BATCHES,
+    MIN_BATCHES_FOR_INTERVAL,
     Estimate,
     round_for_output,
     t_half_width_factor,
@@ -23,14 +23,14 @@ from netsim.scenario.thresholds import Threshold
 #: No number of additional runs is suggested if the total would exceed this.
 MAX_SUGGESTED_RUNS = 10_000
 #: The quantile across runs for each suffix of an outage or failover threshold. The default is p95.
-RUN_QUANTILES = {"": 0.95, "p50": 0.5, "p95": 0.95, "max": 1.0}
+QUANTILE_ACROSS_RUNS_BY_SUFFIX = {"": 0.95, "p50": 0.5, "p95": 0.95, "max": 1.0}
 
 _STATUSES_WORST_FIRST: tuple[Status, ...] = ("fail", "inconclusive", "pass")
-_COMPARISONS = {"<": operator.lt, "<=": operator.le, ">": operator.gt, ">=": operator.ge}
+_COMPARISON_BY_OPERATOR = {"<": operator.lt, "<=": operator.le, ">": operator.gt, ">=": operator.ge}
 
 
 def get_workload_metric(threshold: Threshold) -> MetricDefinition:
-    """Return the registry entry of the metric that a threshold on a workload limits."""
+    """Return the `MetricDefinition` of the workload metric that a threshold refers to."""
     is_latency = threshold.metric == "latency"
     return WORKLOAD_METRICS[f"latency.{threshold.detail}" if is_latency else threshold.metric]
 
@@ -70,7 +70,7 @@ def build_verdict(
         unit=get_threshold_unit(threshold),
         relative=threshold.relative,
         worst_match=match,
-        run_quantile=RUN_QUANTILES[threshold.detail]
+        run_quantile=QUANTILE_ACROSS_RUNS_BY_SUFFIX[threshold.detail]
         if uses_quantile and not threshold.relative
         else None,
         more_runs=more_runs,
@@ -95,7 +95,9 @@ def evaluate_estimate(
     )
 
 
-def select_worst(threshold: Threshold, verdicts: Sequence[ThresholdResult]) -> ThresholdResult:
+def select_worst_verdict(
+    threshold: Threshold, verdicts: Sequence[ThresholdResult]
+) -> ThresholdResult:
     """Return the worst of the verdicts on several metrics that must all meet one threshold.
 
     Its `more_runs` is the number needed to decide all the inconclusive ones.
@@ -128,7 +130,7 @@ def estimate_additional_runs(estimate: Estimate, limit: float, runs: int) -> int
     factor = (
         t_half_width_factor(runs)
         if runs > 1
-        else t_quantile((1 + CONFIDENCE_LEVEL) / 2, MIN_BATCHES - 1)
+        else t_quantile((1 + CONFIDENCE_LEVEL) / 2, MIN_BATCHES_FOR_INTERVAL - 1)
     )
     deviation = max(high - value, value - low) / factor
 
@@ -156,7 +158,7 @@ def compare_with_limit(estimate: Estimate, op: str, limit: float) -> Status:
 
 def meets_limit(value: float, op: str, limit: float) -> bool:
     """Evaluate `value op limit`, where `op` is one of `<`, `<=`, `>` and `>=`."""
-    return bool(_COMPARISONS[op](value, limit))
+    return bool(_COMPARISON_BY_OPERATOR[op](value, limit))
 
 
 def combine_statuses(statuses: Iterable[Status]) -> Status:

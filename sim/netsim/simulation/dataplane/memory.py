@@ -11,7 +11,7 @@ import numpy.typing as npt
 from netsim.core.arrays import Ints
 from netsim.core.jit.compiled import LazyUnit
 from netsim.core.jit.interpreted import Interpreter
-from netsim.core.jit.records import CELLS_PER_CACHE_LINE, NO_ROW, Row, list_tables, view_rows
+from netsim.core.jit.records import CELLS_PER_CACHE_LINE, NO_ROW, Row, list_table_fields, view_rows
 from netsim.network.linux.gro import load_napi_poll_budget
 from netsim.network.linux.qdisc import get_nic_ring_backlog_skbs
 from netsim.network.model.entities import OUTSIDE_ENDPOINT
@@ -63,7 +63,7 @@ PLACEHOLDER_ROW = pack_cells(())
 TableContents = Sequence[RowCells] | Sequence[int]
 #: The row width of each table in cells, in memory order.
 ROW_WIDTHS: dict[str, int] = {
-    name: table.ITEM_WIDTH for name, (_, table) in list_tables(tables.RunState).items()
+    name: table.ITEM_WIDTH for name, (_, table) in list_table_fields(tables.RunState).items()
 }
 
 

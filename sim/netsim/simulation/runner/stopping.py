@@ -7,7 +7,11 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 
 from netsim.core.errors import EngineError
-from netsim.core.stats.sequential import INITIAL_REPLICATIONS, find_least_precise, plan_next_total
+from netsim.core.stats.sequential import (
+    INITIAL_REPLICATIONS,
+    find_least_precise_metric,
+    plan_next_replication_count,
+)
 from netsim.core.time_units import PS_PER_S
 from netsim.results.metrics.workloads import compute_workload_samples
 from netsim.results.records.run_record import RunRecord
@@ -70,7 +74,9 @@ class StoppingRule:
         elif self.is_out_of_time():
             self.stopped_by = "max_time"
         else:
-            needed = plan_next_total(len(records), self.least_precise[1], self.precision)
+            needed = plan_next_replication_count(
+                len(records), self.least_precise[1], self.precision
+            )
             self.planned_runs = min(self.max_runs, needed)
         return not self.stopped_by
 
@@ -90,7 +96,7 @@ class StoppingRule:
                 if None not in samples[metric]:
                     samples_by_path[f"workloads.{name}.{metric}"] = samples[metric]
         self.runs_at_checks.append(len(records))
-        self.least_precise = find_least_precise(samples_by_path)
+        self.least_precise = find_least_precise_metric(samples_by_path)
 
     def build_report(self) -> PrecisionReport | None:
         """Return the precision that was reached, or None if no precision was requested."""

@@ -10,25 +10,27 @@ from netsim.analysis.advice.bottlenecks import connections, cpu, links, memory, 
 from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate, TrialMeasurements
 
 FINDERS = (
-    connections.find_workload_pools,
-    connections.find_service_pools,
+    connections.find_client_pool_bottlenecks,
+    connections.find_service_pool_bottlenecks,
     connections.find_port_and_conntrack_limits,
-    cpu.find_node_cpus,
-    cpu.find_cpu_limits,
-    links.find_node_links,
-    links.find_fabric_links,
-    links.find_burst_baselines,
-    links.find_receive_queues,
-    memory.find_memory_limits,
+    cpu.find_node_cpu_bottlenecks,
+    cpu.find_cpu_limit_bottlenecks,
+    links.find_node_link_bottlenecks,
+    links.find_fabric_link_bottlenecks,
+    links.find_baseline_bandwidth_bottlenecks,
+    links.find_receive_queue_bottlenecks,
+    memory.find_memory_limit_bottlenecks,
     timeouts.find_short_timeouts,
     timeouts.find_lost_dns_queries,
     timeouts.find_oversized_packets,
-    workers.find_worker_pools,
-    workers.find_listen_backlogs,
+    workers.find_worker_pool_bottlenecks,
+    workers.find_listen_backlog_bottlenecks,
 )
 
 
-def find_candidates(trial: TrialMeasurements) -> list[BottleneckCandidate]:
+def find_bottleneck_candidates(trial: TrialMeasurements) -> list[BottleneckCandidate]:
     """Return all bottleneck candidates of a trial, by decreasing utilization."""
     candidates = [candidate for find in FINDERS for candidate in find(trial)]
-    return sorted(candidates, key=lambda each: (-each.utilization, each.code, each.where))
+    return sorted(
+        candidates, key=lambda each: (-each.utilization, each.cause_code, each.owner_name)
+    )

@@ -19,7 +19,7 @@ from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.root import Scenario
 
 # A relief multiplies a resource by this factor, which is more than any trial needs.
-RELIEF_FACTOR = 8
+BOTTLENECK_TEST_SCALE_FACTOR = 8
 # Changes aim for this utilization at the current load, so that queues stay short.
 TARGET_UTILIZATION = 0.7
 
@@ -29,49 +29,58 @@ class BottleneckCandidate:
     """A resource or setting that could limit the load.
 
     Attributes:
-        code: The cause code, such as "cpu".
-        where: The service, node group or workload that it belongs to.
+        cause_code: The cause code, such as "cpu".
+        owner_name: The service, node group or workload that it belongs to.
         description: Its name for the user, as a noun phrase.
         utilization: The fraction of it that is in use. 1 means saturated.
-        relief: Scenario values, by key path, that remove this limit and no other.
-        changes: Realistic changes that raise the limit, the most promising first.
-        is_calculated: Whether it takes minutes to run out, so that its utilization is calculated
+        values_that_lift_limit: Scenario values, by key path, that remove this limit and no other.
+        proposed_changes: Realistic changes that raise the limit, the most promising first.
+        has_calculated_utilization: Whether it takes minutes to run out, so that its utilization is calculated
             instead of measured.
-        is_load_generator: Whether it belongs to the clients of a workload, not to the swarm.
+        is_on_load_generator: Whether it belongs to the clients of a workload, not to the swarm.
     """
 
-    code: str
-    where: str
+    cause_code: str
+    owner_name: str
     description: Message
     utilization: float
-    relief: Mapping[PathTuple, Any]
-    changes: Sequence[ScenarioChange] = ()
-    is_calculated: bool = False
-    is_load_generator: bool = False
+    values_that_lift_limit: Mapping[PathTuple, Any]
+    proposed_changes: Sequence[ScenarioChange] = ()
+    has_calculated_utilization: bool = False
+    is_on_load_generator: bool = False
 
     @property
-    def is_hardware(self) -> bool:
-        """Whether it is CPU, memory or bandwidth, as opposed to a pool or a timeout."""
-        return self.code in ("cpu", "cpu_limit", "link", "memory")
+    def is_hardware_resource(self) -> bool:
+        """Whether the resource is CPU, memory or bandwidth, as opposed to a pool or a timeout."""
+        return self.cause_code in ("cpu", "cpu_limit", "link", "memory")
 
     @property
-    def is_error_source(self) -> bool:
-        """Whether it was found through errors. Its utilization is then only a sort key."""
-        return self.code in ("backlog", "timeout", "dns", "mtu")
+    def is_detected_by_errors(self) -> bool:
+        """Whether this limit shows as failed requests instead of as a busy resource.
+
+        Such a limit, for example a short timeout, has no real utilization. Its `utilization` only
+        serves to rank the bottleneck candidates.
+        """
+        return self.cause_code in ("backlog", "timeout", "dns", "mtu")
 
     def has_same_cause(self, other: BottleneckCandidate) -> bool:
-        """Return whether both candidates have the same code and location."""
-        return (self.code, self.where) == (other.code, other.where)
+        """Return whether `other` is the same kind of limit on the same service, group or load."""
+        return (self.cause_code, self.owner_name) == (other.cause_code, other.owner_name)
 
-    def find_match(self, others: Sequence[BottleneckCandidate]) -> BottleneckCandidate | None:
-        """Find this resource among another trial's candidates, or the busiest one like it."""
+    def find_same_resource(
+        self, others: Sequence[BottleneckCandidate]
+    ) -> BottleneckCandidate | None:
+        """Find the same resource in a list of bottleneck candidates from another simulation.
+
+        If the resource is not listed, return the first one of the same kind and owner, or None.
+        """
         similar = list(filter(self.has_same_cause, others))
         identical = [each for each in similar if each.description == self.description]
         return next(iter(identical or similar), None)
 
     def to_cause(self) -> Cause:
-        """Return the candidate as it appears in a result."""
-        return Cause(code=self.code, where=self.where, message=self.description)
+        """Convert this bottleneck candidate to the `Cause` that is stored in `result.json`."""
+        return Cause(code=self.cause_code, where=self.owner_name, message=self.description)
 
 
 @dataclass
@@ -82,30 +91,30 @@ class TrialMeasurements:
         scenario: The variant.
         model: Its model.
         records: One record for each run.
-        brief: Whether to skip the confidence intervals of resources, which saves time.
-        overload: The load divided by the maximum load, if that is above 1. A saturated resource
+        skip_resource_intervals: Whether to skip the confidence intervals of resources, which saves time.
+        load_to_capacity_ratio: The load divided by the maximum load, if that is above 1. A saturated resource
             does not show how much more of it is needed, so changes are scaled by this factor.
     """
 
     scenario: Scenario
     model: Model
     records: Sequence[RunRecord]
-    brief: bool = True
-    overload: float = 1.0
+    skip_resource_intervals: bool = True
+    load_to_capacity_ratio: float = 1.0
 
     @cached_property
     def metrics(self) -> RunMetrics:
         """The metrics of the workloads and resources."""
-        return compute_run_metrics(self.model, self.records, brief=self.brief)
+        return compute_run_metrics(self.model, self.records, brief=self.skip_resource_intervals)
 
     @property
     def duration_s(self) -> float:
-        """The measured period of one run."""
+        """The simulated seconds of one run that are measured, which excludes the warm-up."""
         return self.records[0].duration_ps / PS_PER_S
 
-    def compute_scale_up(self, utilization: float) -> float:
+    def compute_scale_up_factor(self, utilization: float) -> float:
         """Return the factor by which a resource must grow to reach `TARGET_UTILIZATION`."""
-        return utilization * self.overload / TARGET_UTILIZATION
+        return utilization * self.load_to_capacity_ratio / TARGET_UTILIZATION
 
     def get_task_rps(self, task: str) -> float:
         """Return the requests per second that reached a task, averaged over the runs."""

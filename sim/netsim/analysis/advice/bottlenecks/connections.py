@@ -7,7 +7,7 @@ import math
 from collections.abc import Iterator
 
 from netsim.analysis.advice.bottlenecks.base import (
-    RELIEF_FACTOR,
+    BOTTLENECK_TEST_SCALE_FACTOR,
     TARGET_UTILIZATION,
     BottleneckCandidate,
     TrialMeasurements,
@@ -33,8 +33,11 @@ MAX_POOL_SIZE = 1_000_000
 PROPOSED_POOL_SIZE = 200
 
 
-def find_workload_pools(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
-    """Yield the connection pool of each workload, with its utilization by Little's law."""
+def find_client_pool_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
+    """Yield a bottleneck candidate for the client connection pool of each workload.
+
+    The utilization of a pool is calculated with Little's law.
+    """
     for name, load in trial.scenario.load.items():
         if load.connection.kind != "pool" or load.bulk is not None or load.datagram is not None:
             continue
@@ -49,12 +52,17 @@ def find_workload_pools(trial: TrialMeasurements) -> Iterator[BottleneckCandidat
         pool = load.connection
         demand = in_use_ps / len(trial.records) / trial.records[0].duration_ps / pool.pool
         description = message("bottleneck.workload_pool", workload=name, size=pool.pool)
-        candidate = _describe_pool(("load", name, "connection"), pool, description, demand, None)
-        yield dataclasses.replace(candidate, is_load_generator=True)
+        candidate = _build_pool_bottleneck_candidate(
+            ("load", name, "connection"), pool, description, demand, None
+        )
+        yield dataclasses.replace(candidate, is_on_load_generator=True)
 
 
-def find_service_pools(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
-    """Yield the connection pool of each call between services, for the busiest calling task."""
+def find_service_pool_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
+    """Yield a bottleneck candidate for the connection pool of each call between services.
+
+    The utilization is that of the pool in the busiest calling task.
+    """
     for name, service in trial.scenario.services.items():
         tasks = trial.model.services.get(name, [])
         for call_path, call in iter_calls(service) if tasks else ():
@@ -64,10 +72,13 @@ def find_service_pools(trial: TrialMeasurements) -> Iterator[BottleneckCandidate
             call_rps = task_rps * count_calls_per_request(service, call)
             callee = resolve_target_to_endpoint(trial.scenario, call.to)
             response_s = max(
-                (_measure_response_s(trial, task) for task in trial.model.tasks_of(callee)),
+                (
+                    _measure_mean_response_time_s(trial, task)
+                    for task in trial.model.tasks_of(callee)
+                ),
                 default=0.0,
             )
-            yield _describe_pool(
+            yield _build_pool_bottleneck_candidate(
                 ("services", name, *call_path, "connection"),
                 call.connection,
                 message("bottleneck.service_pool", service=name, callee=callee),
@@ -76,12 +87,15 @@ def find_service_pools(trial: TrialMeasurements) -> Iterator[BottleneckCandidate
             )
 
 
-def _describe_pool(
+def _build_pool_bottleneck_candidate(
     path: PathTuple, pool: ConnectionPolicy, description: Message, demand: float, callee: str | None
 ) -> BottleneckCandidate:
-    """Build the candidate for a pool. `demand` is the connections needed divided by its size."""
+    """Build the bottleneck candidate for a connection pool.
+
+    `demand` is the number of connections needed, divided by the size of the pool.
+    """
     client = str(path[1])
-    relief_size = min(MAX_POOL_SIZE, max(1000, pool.pool * RELIEF_FACTOR))
+    relief_size = min(MAX_POOL_SIZE, max(1000, pool.pool * BOTTLENECK_TEST_SCALE_FACTOR))
     size = math.ceil(pool.pool * max(demand / TARGET_UTILIZATION, 2.0))
     larger = dataclasses.replace(pool, pool=size)
     step = message("change.pool", client=client, callee=callee, old=pool.pool, new=size)
@@ -91,7 +105,7 @@ def _describe_pool(
         description,
         min(1.0, demand),
         {path: dataclasses.replace(pool, pool=relief_size)},
-        [ScenarioChange.set_keys([path], larger, step, _format_pool_as_yaml(larger))],
+        [ScenarioChange.from_keys_and_value([path], larger, step, _format_pool_as_yaml(larger))],
     )
 
 
@@ -108,7 +122,7 @@ def _format_pool_as_yaml(pool: ConnectionPolicy) -> str:
     return "{" + ", ".join(entries) + "}"
 
 
-def _measure_response_s(trial: TrialMeasurements, task: Task) -> float:
+def _measure_mean_response_time_s(trial: TrialMeasurements, task: Task) -> float:
     """Return the mean time that a request spends at a task, including the wait for a worker."""
     name = f"{task.name}/workers"
     pools = [record.resources[name] for record in trial.records if name in record.resources]
@@ -118,7 +132,10 @@ def _measure_response_s(trial: TrialMeasurements, task: Task) -> float:
 
 
 def find_port_and_conntrack_limits(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
-    """Yield the ports and conntrack tables that closed connections occupy for a minute or two."""
+    """Yield bottleneck candidates for ephemeral ports and conntrack tables.
+
+    Both can run out because a closed connection keeps its entry for a minute or two.
+    """
     for rule in (check_snat_ports, check_client_ports, check_conntrack):
         for limit in rule(trial.model):
             if not limit.max:
@@ -139,6 +156,10 @@ def find_port_and_conntrack_limits(trial: TrialMeasurements) -> Iterator[Bottlen
                 ),
                 limit.used / limit.max,
                 {path: pool},
-                [ScenarioChange.set_keys([path], pool, step, _format_pool_as_yaml(pool))],
-                is_calculated=True,
+                [
+                    ScenarioChange.from_keys_and_value(
+                        [path], pool, step, _format_pool_as_yaml(pool)
+                    )
+                ],
+                has_calculated_utilization=True,
             )

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from netsim.analysis.advice.bottlenecks.base import (
-    RELIEF_FACTOR,
+    BOTTLENECK_TEST_SCALE_FACTOR,
     TARGET_UTILIZATION,
     BottleneckCandidate,
     TrialMeasurements,
@@ -24,11 +24,11 @@ from netsim.scenario.schema.root import Scenario
 MAX_RECOMMENDED_CORES = 64
 MAX_NODE_CORES = 1024
 MAX_HYPERVISOR_CORES = 4096
-CPU_LIMIT_STEP = 0.01
+CPU_LIMIT_STEP_CORES = 0.01
 
 
-def find_node_cpus(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
-    """Yield the CPUs of the busiest node of each node group, and those of each hypervisor."""
+def find_node_cpu_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
+    """Yield CPU bottleneck candidates: each node group's busiest node, and each hypervisor."""
     busiest: dict[tuple[bool, str], tuple[float, SwarmNode]] = {}
     for node in trial.model.nodes.values():
         busy = trial.metrics.resources.get_utilization(node.cpu_resource)
@@ -43,33 +43,37 @@ def find_node_cpus(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
         if utilization > busiest.get(key, (0.0, node))[0]:
             busiest[key] = utilization, node
     for utilization, node in busiest.values():
-        describe = _describe_hypervisor if node.is_guest else _describe_node
+        describe = _build_hypervisor_cpu_bottleneck if node.is_guest else _build_node_cpu_bottleneck
         yield describe(trial, node, utilization)
 
 
-def _describe_hypervisor(
+def _build_hypervisor_cpu_bottleneck(
     trial: TrialMeasurements, node: SwarmNode, utilization: float
 ) -> BottleneckCandidate:
     name = node.machine
     path, cores = ("hypervisors", name, "cores"), trial.scenario.hypervisors[name].cores
-    new = min(MAX_HYPERVISOR_CORES, _scale_cores(cores, trial.compute_scale_up(utilization)))
+    new = min(
+        MAX_HYPERVISOR_CORES, _scale_core_count(cores, trial.compute_scale_up_factor(utilization))
+    )
     step = message("change.hypervisor_cores", hypervisor=name, old=cores, new=new)
     return BottleneckCandidate(
         "cpu",
         name,
         message("bottleneck.hypervisor_cpu", hypervisor=name),
         utilization,
-        {path: min(MAX_HYPERVISOR_CORES, cores * RELIEF_FACTOR)},
-        [ScenarioChange.set_keys([path], new, step)],
+        {path: min(MAX_HYPERVISOR_CORES, cores * BOTTLENECK_TEST_SCALE_FACTOR)},
+        [ScenarioChange.from_keys_and_value([path], new, step)],
     )
 
 
-def _describe_node(
+def _build_node_cpu_bottleneck(
     trial: TrialMeasurements, node: SwarmNode, utilization: float
 ) -> BottleneckCandidate:
     spec = trial.scenario.nodes[node.group]
     relief: dict[PathTuple, Any] = {
-        ("nodes", node.group, "cores"): min(MAX_NODE_CORES, spec.cores * RELIEF_FACTOR),
+        ("nodes", node.group, "cores"): min(
+            MAX_NODE_CORES, spec.cores * BOTTLENECK_TEST_SCALE_FACTOR
+        ),
         # By default, more CPUs would also bring more receive queues.
         ("nodes", node.group, "nic", "rx_queues"): spec.rx_queues(),
     }
@@ -81,8 +85,14 @@ def _describe_node(
         is_background=background_service is not None,
     )
     changes = [
-        *(_limit_background_cpu(trial, node, background_service) if background_service else ()),
-        *_scale_nodes(trial.scenario, node.group, top_service, trial.compute_scale_up(utilization)),
+        *(
+            _propose_background_cpu_limit(trial, node, background_service)
+            if background_service
+            else ()
+        ),
+        *_propose_node_scaling(
+            trial.scenario, node.group, top_service, trial.compute_scale_up_factor(utilization)
+        ),
     ]
     return BottleneckCandidate("cpu", node.group, description, utilization, relief, changes)
 
@@ -90,14 +100,14 @@ def _describe_node(
 def _find_top_cpu_consumers(
     trial: TrialMeasurements, node: SwarmNode
 ) -> tuple[str | None, str | None]:
-    """Return the services that use most of a node's CPU for requests and for background threads.
+    """Return a node's top CPU-using service for requests, and that for background threads.
 
-    The second is None unless its background threads want more CPU than all requests together.
+    The latter is None unless its background threads want more CPU than all requests together.
     """
     request_cpus: dict[str, float] = {}
     background_cpus: dict[str, float] = {}
     for name, service in trial.scenario.services.items():
-        tasks = _list_tasks_on(trial, name, node)
+        tasks = _list_service_tasks_on_node(trial, name, node)
         rps = math.fsum(trial.get_task_rps(task.name) for task in tasks)
         request_cpus[name] = rps * service.work.cpu.mean / PS_PER_S
         limit_cpus = service.resources.limits.cpus or math.inf
@@ -108,37 +118,39 @@ def _find_top_cpu_consumers(
     return top if request_cpus.get(top) else None, top_background if dominates else None
 
 
-def _list_tasks_on(trial: TrialMeasurements, service: str, node: SwarmNode) -> list[Task]:
+def _list_service_tasks_on_node(
+    trial: TrialMeasurements, service: str, node: SwarmNode
+) -> list[Task]:
     return [task for task in trial.model.services.get(service, ()) if task.node.name == node.name]
 
 
-def _limit_background_cpu(
+def _propose_background_cpu_limit(
     trial: TrialMeasurements, node: SwarmNode, service: str
 ) -> Iterator[ScenarioChange]:
-    """Propose a CPU limit for a service with background threads that leaves enough for requests."""
+    """Propose a CPU limit for a service whose background threads crowd out request handling."""
     request_cpus = math.fsum(
         trial.get_task_rps(task.name) * task.spec.work.cpu.mean / PS_PER_S
         for task in trial.model.tasks.values()
         if task.node.name == node.name
     )
     spare_cpus = node.cores - request_cpus / TARGET_UTILIZATION
-    cpus = spare_cpus / len(_list_tasks_on(trial, service, node))
-    if cpus >= CPU_LIMIT_STEP:
-        cpus = round(math.floor(cpus / CPU_LIMIT_STEP) * CPU_LIMIT_STEP, 2)
+    cpus = spare_cpus / len(_list_service_tasks_on_node(trial, service, node))
+    if cpus >= CPU_LIMIT_STEP_CORES:
+        cpus = round(math.floor(cpus / CPU_LIMIT_STEP_CORES) * CPU_LIMIT_STEP_CORES, 2)
         path = ("services", service, "resources", "limits", "cpus")
         step = message("change.add_cpu_limit", service=service, cpus=cpus)
-        yield ScenarioChange.set_keys([path], cpus, step, f'"{cpus:g}"')
+        yield ScenarioChange.from_keys_and_value([path], cpus, step, f'"{cpus:g}"')
 
 
-def _scale_nodes(
+def _propose_node_scaling(
     scenario: Scenario, group: str, top_service: str | None, scale: float
 ) -> Iterator[ScenarioChange]:
     """Propose larger nodes, then more replicas of the busiest service on enough nodes."""
     spec = scenario.nodes[group]
-    cores = _scale_cores(spec.cores, scale)
+    cores = _scale_core_count(spec.cores, scale)
     if spec.machine is None and cores <= max(MAX_RECOMMENDED_CORES, 1.5 * spec.cores):
         step = message("change.cores", group=group, old=spec.cores, new=cores)
-        yield ScenarioChange.set_keys([("nodes", group, "cores")], cores, step)
+        yield ScenarioChange.from_keys_and_value([("nodes", group, "cores")], cores, step)
     if top_service is None:
         return
     service = scenario.services[top_service]
@@ -153,23 +165,23 @@ def _scale_nodes(
             managers = sum(each.count for each in scenario.nodes.values() if each.role == "manager")
             count = round_up_to_odd(managers - spec.count + count) - (managers - spec.count)
         step = message("change.nodes", group=group, old=spec.count, new=count)
-        change = ScenarioChange.set_keys([("nodes", group, "count")], count, step)
+        change = ScenarioChange.from_keys_and_value([("nodes", group, "count")], count, step)
     if not is_global:
         replicas = math.ceil(service.replicas * count / used_nodes)
         step = message("change.replicas", service=top_service, old=service.replicas, new=replicas)
         path = ("services", top_service, "replicas")
-        change = change.combine(ScenarioChange.set_keys([path], replicas, step))
+        change = change.combine(ScenarioChange.from_keys_and_value([path], replicas, step))
     yield change
 
 
-def _scale_cores(cores: int, scale: float) -> int:
-    """Scale a CPU count by at least 1.25, rounding up to the even sizes that are sold."""
+def _scale_core_count(cores: int, scale: float) -> int:
+    """Multiply a CPU count by `scale`, at least 1.25, and round it up to a common machine size."""
     count = math.ceil(cores * max(scale, 1.25))
     return count + count % 2
 
 
-def find_cpu_limits(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
-    """Yield the CPU limit (`resources.limits.cpus`) of each service, for its busiest task."""
+def find_cpu_limit_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
+    """Yield a bottleneck candidate for each service's CPU limit, based on its busiest task."""
     for name, service in trial.scenario.services.items():
         cpus, tasks = service.resources.limits.cpus, trial.model.services.get(name, [])
         if cpus is None or not tasks:
@@ -179,7 +191,9 @@ def find_cpu_limits(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
         noise_rps = 2 * math.sqrt(max(rates) / trial.duration_s / len(trial.records))
         rps = max(math.fsum(rates) / len(rates), max(rates) - noise_rps)
         demand = (rps * service.work.cpu.mean / PS_PER_S + service.work.background_threads) / cpus
-        scale = trial.compute_scale_up(min(demand, 1.0) if trial.overload > 1 else demand)
+        scale = trial.compute_scale_up_factor(
+            min(demand, 1.0) if trial.load_to_capacity_ratio > 1 else demand
+        )
         new = math.ceil(10 * cpus * max(scale, 1.5)) / 10
         path = ("services", name, "resources", "limits", "cpus")
         step = message("change.cpu_limit", service=name, old=cpus, new=new)
@@ -189,5 +203,5 @@ def find_cpu_limits(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
             message("bottleneck.cpu_limit", service=name, replicas=len(tasks), cpus=cpus),
             demand,
             {path: None},
-            [ScenarioChange.set_keys([path], new, step, f'"{new:g}"')],
+            [ScenarioChange.from_keys_and_value([path], new, step, f'"{new:g}"')],
         )

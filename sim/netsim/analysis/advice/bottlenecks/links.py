@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from typing import Any
 
 from netsim.analysis.advice.bottlenecks.base import (
-    RELIEF_FACTOR,
+    BOTTLENECK_TEST_SCALE_FACTOR,
     BottleneckCandidate,
     TrialMeasurements,
 )
@@ -18,20 +18,22 @@ from netsim.network.model.resource_labels import resource_label
 from netsim.results.metrics.burst_credit import compute_burst_credit
 from netsim.scenario.problems import PathTuple
 
-GBIT_BPS = 10**9
-STANDARD_RATES_BPS = tuple(
-    round(gbit * GBIT_BPS) for gbit in (0.1, 1, 2.5, 5, 10, 25, 40, 50, 100, 200, 400, 800)
+BPS_PER_GBIT = 10**9
+STANDARD_LINK_RATES_BPS = tuple(
+    round(gbit * BPS_PER_GBIT) for gbit in (0.1, 1, 2.5, 5, 10, 25, 40, 50, 100, 200, 400, 800)
 )
 # A CPU that is this many times as busy as the node's other CPUs serves a receive queue alone.
-MIN_SOFTIRQ_IMBALANCE = 4.0
+MIN_SOFTIRQ_CPU_IMBALANCE_RATIO = 4.0
 
 
-def _change_rate(path: PathTuple, rate_bps: int, step: Message) -> ScenarioChange:
-    return ScenarioChange.set_keys([path], rate_bps, step, f"{rate_bps / GBIT_BPS:g}Gbit")
+def _propose_link_rate(path: PathTuple, rate_bps: int, step: Message) -> ScenarioChange:
+    return ScenarioChange.from_keys_and_value(
+        [path], rate_bps, step, f"{rate_bps / BPS_PER_GBIT:g}Gbit"
+    )
 
 
-def find_node_links(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
-    """Yield the busiest link between a node and its switch, for each node group."""
+def find_node_link_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
+    """Yield a bottleneck candidate for the busiest node-to-switch link of each node group."""
     busiest: dict[str, tuple[float, str, SwarmNode]] = {}
     for node in trial.model.nodes.values():
         for resource in (*node.tx_resources, *node.switch_resources):
@@ -41,19 +43,21 @@ def find_node_links(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
     for group, (utilization, resource, node) in busiest.items():
         path: PathTuple = ("nodes", group, "nic", "rate")
         old_bps = node.nic.rate
-        needed_bps = old_bps * max(trial.compute_scale_up(utilization), 1.5)
-        new_bps = next((r for r in STANDARD_RATES_BPS if r >= needed_bps), STANDARD_RATES_BPS[-1])
+        needed_bps = old_bps * max(trial.compute_scale_up_factor(utilization), 1.5)
+        new_bps = next(
+            (r for r in STANDARD_LINK_RATES_BPS if r >= needed_bps), STANDARD_LINK_RATES_BPS[-1]
+        )
         step = message("change.nic_rate", group=group, old_bps=old_bps, new_bps=new_bps)
-        relief: dict[PathTuple, Any] = {path: old_bps * RELIEF_FACTOR}
+        relief: dict[PathTuple, Any] = {path: old_bps * BOTTLENECK_TEST_SCALE_FACTOR}
         if node.nic.pps is not None:
             relief["nodes", group, "nic", "pps"] = None
         description = resource_label(resource)
-        changes = [_change_rate(path, new_bps, step)]
+        changes = [_propose_link_rate(path, new_bps, step)]
         yield BottleneckCandidate("link", group, description, utilization, relief, changes)
 
 
-def find_fabric_links(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
-    """Yield the busiest of the switch backplanes and the links between switches or sites."""
+def find_fabric_link_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
+    """Yield a bottleneck candidate for the busiest switch, inter-switch link or site link."""
     fabric, resources = trial.scenario.fabric, trial.metrics.resources
     node_ports = {name for node in trial.model.nodes.values() for name in node.switch_resources}
     busiest = next(
@@ -69,7 +73,7 @@ def find_fabric_links(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]
     if fabric.wan is not None:
         rates_bps["fabric", "wan", "rate"] = fabric.wan.rate
     changes = [
-        _change_rate(
+        _propose_link_rate(
             path, 2 * bps, message("change.fabric_rate", part=path[1], old_bps=bps, new_bps=2 * bps)
         )
         for path, bps in rates_bps.items()
@@ -79,13 +83,16 @@ def find_fabric_links(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]
         "fabric",
         resource_label(busiest),
         resources[busiest].utilization.value or 0.0,
-        {path: bps * RELIEF_FACTOR for path, bps in rates_bps.items()},
+        {path: bps * BOTTLENECK_TEST_SCALE_FACTOR for path, bps in rates_bps.items()},
         changes,
     )
 
 
-def find_burst_baselines(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
-    """Yield the baseline bandwidth of cloud instances. Burst credit only postpones this limit."""
+def find_baseline_bandwidth_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
+    """Yield bottleneck candidates for the baseline network bandwidth of cloud instances.
+
+    An instance can exceed its baseline only until its burst credit runs out.
+    """
     busiest: dict[str, tuple[float, str]] = {}
     for credit in compute_burst_credit(trial.model, trial.records):
         ratio, node = credit.baseline_ratio.value or 0.0, trial.model.nodes.get(credit.node)
@@ -94,7 +101,7 @@ def find_burst_baselines(trial: TrialMeasurements) -> Iterator[BottleneckCandida
     for group, (ratio, name) in busiest.items():
         if (burst := trial.scenario.nodes[group].nic.burst) is None:
             continue
-        needed_bps = burst.baseline * max(trial.compute_scale_up(ratio), 1.5)
+        needed_bps = burst.baseline * max(trial.compute_scale_up_factor(ratio), 1.5)
         new_bps = math.ceil(needed_bps / 1e8) * 10**8
         step = message("change.baseline", group=group, old_bps=burst.baseline, new_bps=new_bps)
         yield BottleneckCandidate(
@@ -103,19 +110,22 @@ def find_burst_baselines(trial: TrialMeasurements) -> Iterator[BottleneckCandida
             message("bottleneck.burst_baseline", node=name),
             ratio,
             {("nodes", group, "nic", "burst"): None},
-            [_change_rate(("nodes", group, "nic", "burst", "baseline"), new_bps, step)],
-            is_calculated=True,
+            [_propose_link_rate(("nodes", group, "nic", "burst", "baseline"), new_bps, step)],
+            has_calculated_utilization=True,
         )
 
 
-def find_receive_queues(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
-    """Yield the receive queues of each node group in which they overflow or load a single CPU."""
+def find_receive_queue_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
+    """Yield a bottleneck candidate for each node group with overloaded NIC receive queues.
+
+    The queues count as overloaded if they overflow or concentrate their work on a single CPU.
+    """
     tasks_by_node: dict[str, list[Task]] = {}
     for task in trial.model.tasks.values():
         tasks_by_node.setdefault(task.node.name, []).append(task)
     for group, spec in trial.scenario.nodes.items():
         utilizations = {
-            name: _measure_receive_utilization(trial, node, tasks_by_node.get(name, ()))
+            name: _measure_receive_cpu_utilization(trial, node, tasks_by_node.get(name, ()))
             for name, node in trial.model.nodes.items()
             if node.group == group
         }
@@ -130,12 +140,12 @@ def find_receive_queues(trial: TrialMeasurements) -> Iterator[BottleneckCandidat
             ("nodes", group, "nic", "ring"): 65_536,
         }
         step = message("change.rx_queues", group=group, old=old, new=new)
-        changes = [ScenarioChange.set_keys([path], new, step)] if new > old else []
+        changes = [ScenarioChange.from_keys_and_value([path], new, step)] if new > old else []
         description = message("bottleneck.receive_queues", node=name)
         yield BottleneckCandidate("receive_queue", group, description, utilization, relief, changes)
 
 
-def _measure_receive_utilization(
+def _measure_receive_cpu_utilization(
     trial: TrialMeasurements, node: SwarmNode, tasks: Sequence[Task]
 ) -> float:
     """Return the utilization of the busiest CPU that serves a receive queue.
@@ -152,7 +162,9 @@ def _measure_receive_utilization(
     highest = max(busy[: node.rx_queues], default=0.0)
     if len(busy) < 2:
         return 0.0
-    is_balanced = highest < MIN_SOFTIRQ_IMBALANCE * (math.fsum(busy) - highest) / (len(busy) - 1)
+    is_balanced = highest < MIN_SOFTIRQ_CPU_IMBALANCE_RATIO * (math.fsum(busy) - highest) / (
+        len(busy) - 1
+    )
     if is_balanced or any(
         task.spec.work.workers < len(busy)
         and resources.get_utilization(f"{task.name}/workers") > highest / 2

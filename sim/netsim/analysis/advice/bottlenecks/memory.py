@@ -9,20 +9,23 @@ from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate, TrialMe
 from netsim.analysis.advice.change import ScenarioChange
 from netsim.core.messages import message
 
-MIB_BYTES = 2**20
+BYTES_PER_MIB = 2**20
 
 
-def find_memory_limits(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
-    """Yield the memory limit of each service whose requests use memory, for its busiest task."""
+def find_memory_limit_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
+    """Yield a bottleneck candidate for each service's memory limit, based on its busiest task.
+
+    Only services whose requests use memory are considered.
+    """
     for name, service in trial.scenario.services.items():
         limit_bytes, memory = service.resources.limits.memory, service.memory
         if limit_bytes is None or not memory.per_request:
             continue
-        used_bytes = memory.base + memory.per_request * _measure_concurrency(trial, name)
+        used_bytes = memory.base + memory.per_request * _measure_concurrent_requests(trial, name)
         utilization = used_bytes / limit_bytes
-        scale = max(1.25, trial.compute_scale_up(utilization))
-        new_mib = math.ceil(scale * limit_bytes / MIB_BYTES)
-        new_bytes = new_mib * MIB_BYTES
+        scale = max(1.25, trial.compute_scale_up_factor(utilization))
+        new_mib = math.ceil(scale * limit_bytes / BYTES_PER_MIB)
+        new_bytes = new_mib * BYTES_PER_MIB
         path = ("services", name, "resources", "limits", "memory")
         step = message(
             "change.memory_limit", service=name, old_bytes=limit_bytes, new_bytes=new_bytes
@@ -33,11 +36,11 @@ def find_memory_limits(trial: TrialMeasurements) -> Iterator[BottleneckCandidate
             message("bottleneck.memory_limit", service=name, limit_bytes=limit_bytes),
             utilization,
             {path: None},
-            [ScenarioChange.set_keys([path], new_bytes, step, f"{new_mib}MiB")],
+            [ScenarioChange.from_keys_and_value([path], new_bytes, step, f"{new_mib}MiB")],
         )
 
 
-def _measure_concurrency(trial: TrialMeasurements, service: str) -> float:
+def _measure_concurrent_requests(trial: TrialMeasurements, service: str) -> float:
     """Return the mean number of requests in progress at the service's busiest task."""
     pools = [f"{task.name}/workers" for task in trial.model.services.get(service, ())]
     means = [

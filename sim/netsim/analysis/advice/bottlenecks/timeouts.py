@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from netsim.analysis.advice.bottlenecks.base import (
-    RELIEF_FACTOR,
+    BOTTLENECK_TEST_SCALE_FACTOR,
     BottleneckCandidate,
     TrialMeasurements,
 )
@@ -19,11 +19,11 @@ from netsim.scenario.call_graph import iter_calls
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.work import DnsSpec
 
-MIN_ERROR_RATE = 0.01
+MIN_ERROR_RATE_FOR_BOTTLENECK = 0.01
 # These candidates have no utilization. This value ranks them behind saturated resources.
-NOMINAL_UTILIZATION = 0.5
+PLACEHOLDER_UTILIZATION_FOR_RANKING = 0.5
 # The factors by which a timeout is raised, until one is enough.
-TIMEOUT_FACTORS = (4, 16, 64)
+TIMEOUT_INCREASE_FACTORS = (4, 16, 64)
 
 
 def _compute_error_rate(trial: TrialMeasurements, workload: str, *errors: str) -> float:
@@ -35,39 +35,48 @@ def _compute_error_rate(trial: TrialMeasurements, workload: str, *errors: str) -
 
 def _has_errors(trial: TrialMeasurements, *errors: str) -> bool:
     rates = (_compute_error_rate(trial, name, *errors) for name in trial.scenario.load)
-    return any(rate > MIN_ERROR_RATE for rate in rates)
+    return any(rate > MIN_ERROR_RATE_FOR_BOTTLENECK for rate in rates)
 
 
 def find_short_timeouts(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
-    """Yield the timeouts of workloads and calls, if requests fail in a way that they can cause."""
+    """Yield workload and call timeouts as bottleneck candidates if they could explain errors."""
     for name, load in trial.scenario.load.items():
         if (
             load.timeout is not None
-            and _compute_error_rate(trial, name, "timeout") > MIN_ERROR_RATE
+            and _compute_error_rate(trial, name, "timeout") > MIN_ERROR_RATE_FOR_BOTTLENECK
         ):
-            yield _describe_timeout(("load", name, "timeout"), load.timeout, None)
+            yield _build_timeout_bottleneck_candidate(("load", name, "timeout"), load.timeout, None)
     if _has_errors(trial, "timeout", "refused", "reset"):
         for name, service in trial.scenario.services.items():
             for call_path, call in iter_calls(service):
                 if call.timeout is not None:
                     path = ("services", name, *call_path, "timeout")
-                    yield _describe_timeout(path, call.timeout, call.to)
+                    yield _build_timeout_bottleneck_candidate(path, call.timeout, call.to)
 
 
-def _describe_timeout(path: PathTuple, timeout_ps: int, callee: str | None) -> BottleneckCandidate:
+def _build_timeout_bottleneck_candidate(
+    path: PathTuple, timeout_ps: int, callee: str | None
+) -> BottleneckCandidate:
     client, old_s = str(path[1]), timeout_ps / PS_PER_S
     changes = []
-    for factor in TIMEOUT_FACTORS:
+    for factor in TIMEOUT_INCREASE_FACTORS:
         new_s = factor * timeout_ps / PS_PER_S
         step = message("change.timeout", client=client, callee=callee, old_s=old_s, new_s=new_s)
-        changes.append(ScenarioChange.set_keys([path], factor * timeout_ps, step, f"{new_s:g}s"))
+        changes.append(
+            ScenarioChange.from_keys_and_value([path], factor * timeout_ps, step, f"{new_s:g}s")
+        )
     description = message("bottleneck.timeout", client=client, callee=callee, timeout_s=old_s)
-    relief = {path: timeout_ps * RELIEF_FACTOR**2}
-    return BottleneckCandidate("timeout", client, description, NOMINAL_UTILIZATION, relief, changes)
+    relief = {path: timeout_ps * BOTTLENECK_TEST_SCALE_FACTOR**2}
+    return BottleneckCandidate(
+        "timeout", client, description, PLACEHOLDER_UTILIZATION_FOR_RANKING, relief, changes
+    )
 
 
 def find_lost_dns_queries(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
-    """Yield the calls without a DNS cache, if lost queries can delay them by seconds."""
+    """Yield calls without a DNS cache as bottleneck candidates if DNS queries can be lost.
+
+    A lost query delays its call by seconds.
+    """
     has_race = any(node.profile.kernel["insert_race"] for node in trial.model.nodes.values())
     has_retries = any(
         workload.components_ps[:, COMPONENT_INDEX["dns.retry"]].any()
@@ -85,15 +94,22 @@ def find_lost_dns_queries(trial: TrialMeasurements) -> Iterator[BottleneckCandid
     if paths:
         services = list(dict.fromkeys(str(path[1]) for path in paths))
         step = message("change.dns_cache", services=services)
-        change = ScenarioChange.set_keys(paths, DnsSpec(cache=True), step, "{cache: true}")
+        change = ScenarioChange.from_keys_and_value(
+            paths, DnsSpec(cache=True), step, "{cache: true}"
+        )
         description = message("bottleneck.dns", services=services)
         yield BottleneckCandidate(
-            "dns", services[0], description, NOMINAL_UTILIZATION, change.values, [change]
+            "dns",
+            services[0],
+            description,
+            PLACEHOLDER_UTILIZATION_FOR_RANKING,
+            change.values_by_key_path,
+            [change],
         )
 
 
 def find_oversized_packets(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
-    """Yield the networks whose full-size packets exceed the MTU of a NIC or of the fabric."""
+    """Yield a bottleneck candidate for each network whose packets exceed a physical MTU."""
     scenario = trial.scenario
     for packet in largest_packets(trial.model):
         if not packet.is_oversize:
@@ -108,7 +124,9 @@ def find_oversized_packets(trial: TrialMeasurements) -> Iterator[BottleneckCandi
         if network in scenario.networks:
             mtu = largest_fitting_mtu(packet)
             step = message("change.mtu", network=network, mtu=mtu)
-            changes.append(ScenarioChange.set_keys([("networks", network, "mtu")], mtu, step))
+            changes.append(
+                ScenarioChange.from_keys_and_value([("networks", network, "mtu")], mtu, step)
+            )
         workload = max(
             scenario.load, key=lambda name: _compute_error_rate(trial, name, "mtu", "timeout")
         )
@@ -120,5 +138,5 @@ def find_oversized_packets(trial: TrialMeasurements) -> Iterator[BottleneckCandi
             max_bytes=packet.node.effective_mtu_bytes,
         )
         yield BottleneckCandidate(
-            "mtu", workload, description, NOMINAL_UTILIZATION, relief, changes
+            "mtu", workload, description, PLACEHOLDER_UTILIZATION_FOR_RANKING, relief, changes
         )

@@ -6,7 +6,7 @@ import math
 from collections.abc import Iterator
 
 from netsim.analysis.advice.bottlenecks.base import (
-    RELIEF_FACTOR,
+    BOTTLENECK_TEST_SCALE_FACTOR,
     BottleneckCandidate,
     TrialMeasurements,
 )
@@ -16,12 +16,15 @@ from netsim.scenario.call_graph import get_endpoint_spec
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.work import UNLIMITED_WORKERS
 
-MAX_WORKERS = 100_000
-MAX_BACKLOG = 65_535
+MAX_WORKERS_PER_TASK = 100_000
+MAX_LISTEN_BACKLOG = 65_535
 
 
-def find_worker_pools(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
-    """Yield the worker pool of each service and standalone container, for its busiest task."""
+def find_worker_pool_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
+    """Yield a bottleneck candidate for the worker pool of each service or standalone container.
+
+    The utilization is that of the busiest task.
+    """
     scenario = trial.scenario
     for section, names in (("services", scenario.services), ("containers", scenario.containers)):
         for name in names:
@@ -36,39 +39,47 @@ def find_worker_pools(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]
                 name,
                 message("bottleneck.workers", service=name, workers=workers),
                 utilization,
-                {path: min(MAX_WORKERS, max(1000, workers * RELIEF_FACTOR))},
-                list(_scale_workers(trial, path, workers, trial.compute_scale_up(utilization))),
+                {
+                    path: min(
+                        MAX_WORKERS_PER_TASK, max(1000, workers * BOTTLENECK_TEST_SCALE_FACTOR)
+                    )
+                },
+                list(
+                    _propose_more_workers(
+                        trial, path, workers, trial.compute_scale_up_factor(utilization)
+                    )
+                ),
             )
 
 
-def _scale_workers(
+def _propose_more_workers(
     trial: TrialMeasurements, path: PathTuple, workers: int, scale: float
 ) -> Iterator[ScenarioChange]:
     """Propose more workers in each task, then more replicas."""
     name = str(path[1])
-    new = min(MAX_WORKERS, math.ceil(workers * max(scale, 2.0)))
+    new = min(MAX_WORKERS_PER_TASK, math.ceil(workers * max(scale, 2.0)))
     step = message("change.workers", service=name, old=workers, new=new)
-    yield ScenarioChange.set_keys([path], new, step)
+    yield ScenarioChange.from_keys_and_value([path], new, step)
     service = trial.scenario.services.get(name)
     if service is not None and service.mode != "global":
         replicas = max(service.replicas + 1, math.ceil(service.replicas * scale))
         step = message("change.replicas", service=name, old=service.replicas, new=replicas)
-        yield ScenarioChange.set_keys([("services", name, "replicas")], replicas, step)
+        yield ScenarioChange.from_keys_and_value([("services", name, "replicas")], replicas, step)
 
 
-def find_listen_backlogs(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
-    """Yield the listen backlog of every service, if a full one made requests fail."""
+def find_listen_backlog_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
+    """Yield each service's listen backlog as a bottleneck candidate if one overflowed."""
     if not any(metrics.errors.get("backlog_full") for metrics in trial.metrics.workloads.values()):
         return
     for name, service in trial.scenario.services.items():
         path, old = ("services", name, "work", "backlog"), service.work.backlog
-        new = min(MAX_BACKLOG, old * RELIEF_FACTOR)
+        new = min(MAX_LISTEN_BACKLOG, old * BOTTLENECK_TEST_SCALE_FACTOR)
         step = message("change.backlog", service=name, old=old, new=new)
         yield BottleneckCandidate(
             "backlog",
             name,
             message("bottleneck.backlog", service=name),
             1.0,
-            {path: MAX_BACKLOG},
-            [ScenarioChange.set_keys([path], new, step)],
+            {path: MAX_LISTEN_BACKLOG},
+            [ScenarioChange.from_keys_and_value([path], new, step)],
         )

@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from enum import IntEnum
 from functools import cache
 
-from netsim.core.data_files import extract_values, load_data_table
+from netsim.core.data_files import extract_data_table_values, load_data_table
 from netsim.scenario.schema.ingress import VRRP_OWNER_PRIORITY, TrackScript, VrrpSpec
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
 from netsim.simulation.controlplane.environment import ProcessSteps
@@ -41,7 +41,7 @@ class VrrpConstants:
 @cache
 def load_vrrp_constants() -> VrrpConstants:
     """Read the constants from the data file."""
-    constants = extract_values(load_data_table("keepalived.yaml"))
+    constants = extract_data_table_values(load_data_table("keepalived.yaml"))
     return VrrpConstants(**{name: constants[name] for name in VrrpConstants.__slots__})
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from functools import cache
 
-from netsim.core.data_files import extract_values, load_data_table
+from netsim.core.data_files import extract_data_table_values, load_data_table
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,4 +51,4 @@ class KvStoreConstants:
 def load_kv_constants(kind: str) -> KvStoreConstants:
     """Return the constants of "consul", "etcd" or "zookeeper"."""
     data = load_data_table("kv.yaml")
-    return KvStoreConstants(**extract_values({**data[kind], **data["serf"]}))
+    return KvStoreConstants(**extract_data_table_values({**data[kind], **data["serf"]}))
