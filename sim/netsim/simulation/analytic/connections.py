@@ -116,8 +116,10 @@ class BulkConnectionOpener:
         if connection.route_set_id not in self._routes_by_row:
             reach = client.get_reachability(network)
             server_id = run.route_sets[connection.route_set_id].server_id
-            backend = self._task_names.get(server_id, reach.candidates[connection.candidate_index])
-            ingress_node = reach.entry_nodes[connection.entry_index] if reach.entry_nodes else None
+            backend = self._task_names.get(server_id, reach.candidates[connection.backend_index])
+            ingress_node = (
+                reach.entry_nodes[connection.ingress_node_index] if reach.entry_nodes else None
+            )
             self._routes_by_row[connection.route_set_id] = ConnectionRoutes(
                 self._world.model, reach, client.source, backend, ingress_node
             )
