@@ -34,18 +34,14 @@ from netsim.simulation.dataplane.tables import (
 
 # The kinds of cache entry: the routes to a target or between two nodes, the template of node
 # classes or of specific nodes, a hop at a location, and a network namespace.
-(
-    CACHE_KIND_ROUTES_TO_TARGET,
-    CACHE_KIND_ROUTES_BETWEEN_NODES,
-    CACHE_KIND_SHARED_TEMPLATE,
-    CACHE_KIND_NODE_TEMPLATE,
-    CACHE_KIND_HOP,
-    CACHE_KIND_NAMESPACE,
-) = range(1, 7)
-CACHE_KEY_KIND_SHIFT, CACHE_KEY_CLIENT_GROUP_SHIFT = (
-    60,
-    40,
-)  # The bit positions of the entry kind and the route class in the high key word.
+CACHE_KIND_ROUTES_TO_TARGET = 1
+CACHE_KIND_ROUTES_BETWEEN_NODES = 2
+CACHE_KIND_SHARED_TEMPLATE = 3
+CACHE_KIND_NODE_TEMPLATE = 4
+CACHE_KIND_HOP = 5
+CACHE_KIND_NAMESPACE = 6
+# The bit positions of the entry's kind and the client's equivalence class in the high key word.
+CACHE_KEY_KIND_SHIFT, CACHE_KEY_CLIENT_GROUP_SHIFT = 60, 40
 #: A cached value that sends every lookup to Python; see `dataplane.address_holders`.
 CACHE_ENTRY_INVALIDATED = -2
 #: The free rows that one new route set may need in each table.
