@@ -38,7 +38,8 @@ def compare_scenarios(
         FailCondition,
         declare_option(
             "--fail-on WHEN",
-            'With "regression", exit with code 99 if there is a regression. Default: nothing.',
+            'With "regression", exit with code 99 if there is a regression. By default, '
+            "regressions do not change the exit code.",
             "Comparison options",
         ),
     ] = FailCondition.NOTHING,
@@ -59,8 +60,8 @@ def compare_scenarios(
     """Compare two scenarios or results and detect regressions.
 
     A regression is a metric that is more than 1% worse, where the difference is statistically
-    significant. --set and --add change only AFTER. Both sides use the same random numbers: a
-    scenario that is compared with a saved result takes that result's seed, runs and engine.
+    significant. --set and --add change only AFTER. Both sides use the same random numbers. If
+    one side is a saved result, its seed, run count and engine are reused.
 
     Examples:
         netsim compare before.yaml after.yaml --fail-on regression

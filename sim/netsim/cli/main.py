@@ -38,7 +38,7 @@ Get started:
 
 \b
 Exit codes:
-  0   success                   4    a hard limit is exceeded
+  0   success                   4    hard limit exceeded (such as subnet size)
   1   internal error            98   inconclusive
   2   invalid command line      99   a threshold or check failed
   3   invalid input file        130  interrupted

@@ -48,8 +48,8 @@ def plan_capacity(
         int,
         declare_option(
             "--n-plus N",
-            "Require the thresholds to be met with any N nodes down. Used alone, this checks the "
-            "scenario as it is.",
+            "Require the thresholds to be met with any N nodes down. Without --max-load or "
+            "--min-nodes, this checks the current load and node count.",
             PLANNING_HELP_HEADING,
             min=0,
             max=10,

@@ -33,7 +33,7 @@ def trace_request(
 ) -> None:
     """Show the network path of one request, with the time spent in each stage.
 
-    The request uses an open connection to the first backend of an idle cluster. The times do not
+    This assumes an idle swarm and an established connection to the first replica. The times do not
     include queueing or the work of the application.
 
     Examples:

@@ -105,12 +105,17 @@ class _UnitNotation(NamedTuple):
     Attributes:
         expected_description: The description for error messages.
         multiplier_by_unit: The size of each unit, by its symbol.
-        suggested_unit: The unit to suggest for a number that has none.
+        suggested_units: The units to suggest for a number that has none.
     """
 
     expected_description: str
     multiplier_by_unit: dict[str, int]
-    suggested_unit: str
+    suggested_units: tuple[str, ...]
+
+    def suggest_units(self, number: object) -> str:
+        """Return the help line for a number that lacks its unit."""
+        examples = " or ".join(f"{number}{unit}" for unit in self.suggested_units)
+        return f"add a unit, as in {examples}"
 
     def require_string(self, value: object) -> str:
         """Return the value without surrounding whitespace, if it is a string."""
@@ -118,7 +123,7 @@ class _UnitNotation(NamedTuple):
             return value.strip()
         if parse_number(value, expected=self.expected_description) < 0:
             raise UnitError("NEGATIVE", self.expected_description)
-        help = f"write {value}{self.suggested_unit} if that is what you mean"
+        help = self.suggest_units(value)
         raise UnitError("UNIT", self.expected_description, help)
 
     def parse_to_base_unit(self, text: str) -> int:
@@ -145,7 +150,7 @@ class _UnitNotation(NamedTuple):
             return UnitError("UNIT" if match is None else "NEGATIVE", self.expected_description)
         _, number, unit = match.groups()
         if unit is None:
-            help = f"write {number}{self.suggested_unit} if that is what you mean"
+            help = self.suggest_units(number)
         elif intended := self._find_intended_unit(unit.lower()):
             help = f"write {number}{intended}"
         else:
@@ -162,19 +167,19 @@ class _UnitNotation(NamedTuple):
 
 
 _DURATION_NOTATION = _UnitNotation(
-    "a duration with a unit, such as 250us, 5s or 2m", DURATION_UNITS, "s"
+    "a duration with a unit, such as 250us, 5s or 2m", DURATION_UNITS, ("ms", "s")
 )
 _BIT_RATE_NOTATION = _UnitNotation(
-    "a bit rate with a unit, such as 800Mbit or 10Gbit", BIT_RATE_UNITS, "Mbit"
+    "a bit rate with a unit, such as 800Mbit or 10Gbit", BIT_RATE_UNITS, ("Mbit", "Gbit")
 )
-_SIZE_NOTATION = _UnitNotation("a size with a unit, such as 1500B or 64KiB", SIZE_UNITS, "B")
+_SIZE_NOTATION = _UnitNotation("a size with a unit, such as 1500B or 64KiB", SIZE_UNITS, ("B", "KiB"))
 _MEMORY_SIZE_NOTATION = _UnitNotation(
-    "an amount of memory with a unit, such as 512M or 8GiB", SIZE_UNITS, "M"
+    "an amount of memory with a unit, such as 512M or 8GiB", SIZE_UNITS, ("MiB", "GiB")
 )
 _EVENT_RATE_NOTATION = _UnitNotation(
-    "a rate such as 1000/s or 30/m", {"/s": 1, "/m": 60, "/h": 3_600}, "/s"
+    "a rate such as 1000/s or 30/m", {"/s": 1, "/m": 60, "/h": 3_600}, ("/s",)
 )
-_PRICE_NOTATION = _UnitNotation("a price per hour, such as 0.34/h", {"/h": 1}, "/h")
+_PRICE_NOTATION = _UnitNotation("a price per hour, such as 0.34/h", {"/h": 1}, ("/h",))
 
 
 def parse_duration(value: object, *, positive: bool = False) -> int:

@@ -106,8 +106,8 @@ class _NetworkAliasResolver:
                 self._report(path, "BAD_VALUE", text, "choose another alias")
             elif rivals:
                 text = (
-                    f'"{alias}" names both {endpoint} and {rivals[0]} on {network}, and DNS '
-                    "round-robin between them cannot be simulated"
+                    f'on network "{network}", the name "{alias}" resolves to both "{endpoint}" and '
+                    f'"{rivals[0]}", and DNS round robin between them cannot be simulated'
                 )
                 self._report(path, "UNSUPPORTED", text, "give each a different alias")
 
@@ -156,7 +156,7 @@ class _NetworkAliasResolver:
         without_alias = sorted(shared - {net for net, _ in visible})
         candidates = sorted({name for _, name in visible})
         if not visible:
-            text = f'{caller} cannot resolve "{alias}", an alias of {owner} on {network} only'
+            text = f'"{caller}" cannot resolve "{alias}", an alias of "{owner}" on "{network}" only'
             help = f"attach {caller} to {network}, or add the alias on a network of {caller}"
             self._report(path, "UNKNOWN_TARGET", text, help)
         elif without_alias or len(candidates) > 1:

@@ -152,4 +152,7 @@ def suggest_valid_names(
     listing = (
         f"valid {what}: {', '.join(valid)}" if 0 < len(valid) <= MAX_NAMES_IN_SUGGESTION else None
     )
+    # A wrong number, as in worker-7, is not a typo, so the closest name would be a bad guess.
+    if listing and str(name)[-1:].isdigit():
+        return listing
     return suggest_closest_name(name, valid) or listing

@@ -287,7 +287,8 @@ def parse_without_libyaml(
             )
         context = getattr(error, "context", None)
         prefix = f"invalid YAML {context}" if str(context).startswith("while") else "invalid YAML"
-        _raise_scenario_error(file, "SYNTAX", f"{prefix}: {reason[:200]}", position)
+        help = "check the indentation" if "<block" in reason else None
+        _raise_scenario_error(file, "SYNTAX", f"{prefix}: {reason[:200]}", position, help)
     finally:
         loader.dispose()
 

@@ -66,5 +66,5 @@ def test_override_problems_show_option_instead_of_file() -> None:
         "  help: did you mean nodes.m.cores?",
         "--set duration:1:1: UNIT duration: expected a duration with a unit, such as 250us, 5s or "
         "2m, got 5",
-        "  help: write 5s if that is what you mean",
+        "  help: add a unit, as in 5ms or 5s",
     ]

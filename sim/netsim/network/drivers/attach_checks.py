@@ -58,7 +58,7 @@ def _check_attachable(
     assert driver is not None
     needs_attachable = not is_service and driver.scope == "swarm" and scenario.cluster_store is None
     if name == GWBRIDGE_NAME:
-        help = "remove it; Docker attaches containers that need external access"
+        help = "remove it; Docker attaches this network automatically"
         collector.report(path, "NETWORK_SCOPE", f'cannot attach to "{name}" directly', help)
     elif network.ingress:
         problem = f'cannot attach to the ingress network "{name}" directly'

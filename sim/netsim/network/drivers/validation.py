@@ -213,5 +213,5 @@ def _check_parent_interfaces(collector: ProblemCollector) -> None:
                 path,
                 "PARENT_CLASH",
                 f'cannot share {network.parent} with the {other.driver} network "{other_name}"',
-                f"use a different parent, such as a VLAN subinterface of {nic}",
+                f"use a different parent, such as {nic} with an unused VLAN ID",
             )

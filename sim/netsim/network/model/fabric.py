@@ -153,7 +153,7 @@ def check_fabric_labels(scenario: Scenario, problems: ModelProblems) -> None:
                 problems.report(
                     ("nodes", group, "labels"),
                     "MISSING",
-                    f'the fabric places nodes by the label "{spec.label}", but some nodes of '
+                    f'"fabric" needs the label "{spec.label}" on every node, but some nodes of '
                     f'group "{group}" do not have it',
                     f'add "{spec.label}" to the labels of this group',
                 )

@@ -141,7 +141,7 @@ class ArrivalsForm(InputForm):
         if isinstance(value, str):
             return {"poisson": value}
         if not isinstance(value, dict):
-            help = f"write {value}/s if that is what you mean" if type(value) is int else None
+            help = f"add a unit, as in {value}/s" if type(value) is int else None
             raise make_schema_error("WRONG_TYPE", expected=cls.expected, help=help)
         require_single_key(value, cls.model_fields)
         return value

@@ -115,7 +115,7 @@ def check_published_ports(collector: ProblemCollector) -> None:
     scenario = collector.scenario
 
     def report_clash(path: PathTuple, key: tuple[int, str], owner: str) -> None:
-        text = f"port {key[0]}/{key[1]} is already published by {owner}"
+        text = f'port {key[0]}/{key[1]} is already published by "{owner}"'
         collector.report(path, "PORT_CLASH", text, "publish a different port")
 
     first_service: dict[tuple[int, str], tuple[str, str]] = {}

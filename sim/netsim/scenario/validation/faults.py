@@ -27,7 +27,7 @@ def check_fault(collector: ProblemCollector, path: PathTuple, fault: FaultSpec) 
                 (*path, option),
                 "BAD_VALUE",
                 f"{option} does not apply to {fault.verb} faults",
-                f"remove it; it applies only to {' or '.join(verbs)}",
+                f"remove it; it is valid only in {', '.join(verbs)} faults",
             )
     target_path = (*path, fault.verb)
     if fault.kind.targets_nodes:

@@ -63,7 +63,9 @@ def check_shared_network(
         return
     container = scenario.containers.get(source)
     if shared and not (container and target in container.links):
-        text = f'{source} cannot resolve {target}: the built-in network "{shared[0]}" has no DNS'
+        text = (
+            f'"{source}" cannot resolve "{target}": the built-in network "{shared[0]}" has no DNS'
+        )
         link = f", or set containers.{source}.links: [{target}]" if container else ""
         collector.report(path, "NO_NAME", text, f"attach both to a user-defined network{link}")
     elif not shared and target_networks != ("host",):  # On "host", the node's address works.
