@@ -172,7 +172,9 @@ _DURATION_NOTATION = _UnitNotation(
 _BIT_RATE_NOTATION = _UnitNotation(
     "a bit rate with a unit, such as 800Mbit or 10Gbit", BIT_RATE_UNITS, ("Mbit", "Gbit")
 )
-_SIZE_NOTATION = _UnitNotation("a size with a unit, such as 1500B or 64KiB", SIZE_UNITS, ("B", "KiB"))
+_SIZE_NOTATION = _UnitNotation(
+    "a size with a unit, such as 1500B or 64KiB", SIZE_UNITS, ("B", "KiB")
+)
 _MEMORY_SIZE_NOTATION = _UnitNotation(
     "an amount of memory with a unit, such as 512M or 8GiB", SIZE_UNITS, ("MiB", "GiB")
 )

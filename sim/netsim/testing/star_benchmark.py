@@ -56,9 +56,9 @@ class StarBenchmark:
         scenario = loads(
             SCENARIO_TEMPLATE.format(hosts=hosts, duration_ns=duration_ns, buffer=buffer_bytes)
         )
-        self.world = Topology(scenario, build_model(scenario), 1, 0)
+        self.topology = Topology(scenario, build_model(scenario), 1, 0)
         self.until_ps = duration_ns * 1000
-        nodes = list(self.world.model.nodes.values())
+        nodes = list(self.topology.model.nodes.values())
         self.streams = []
         for i, source in enumerate(nodes):
             target = nodes[(i + 1) % hosts]
@@ -82,7 +82,7 @@ class StarBenchmark:
 
     def run(self) -> StarBenchmarkResult:
         """Simulate the benchmark, including the collection of statistics."""
-        memory = DataPlaneMemory(self.world, self.streams)
+        memory = DataPlaneMemory(self.topology, self.streams)
         for number in range(len(self.streams)):
             memory.call(send_stream_packet, number, 0)
         memory.advance(2 * self.until_ps, lambda now: False)
