@@ -128,8 +128,8 @@ def split_log_block_into_fields(block: bytes, log_format: LogFormat) -> dict[str
             )
         elif kind == "path":
             texts = DictionaryEncodedColumn(
-                [_URL_PATH_PATTERN.match(item)[0] for item in texts.texts],
-                texts.codes,  # type: ignore[index]
+                [_URL_PATH_PATTERN.match(item)[0] for item in texts.texts],  # type: ignore[index]
+                texts.codes,
             )
         fields[kinds[kind]] = texts
     return fields
