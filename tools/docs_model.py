@@ -311,9 +311,9 @@ def _render_profile(name: str) -> str:
 
 def _describe_extra_costs(cost: StageCost) -> str:
     extras = (
-        (cost.per_core_ppt / 10, "% per other receiving CPU"),
-        (cost.conntrack_chain_ps / 1e3, " ns per entry in the conntrack bucket"),
-        (cost.cross_core_ppt / 10, "% if read on another CPU"),
+        (cost.per_core_slowdown_per_mille / 10, "% per other receiving CPU"),
+        (cost.conntrack_collision_cost_ps / 1e3, " ns per entry in the conntrack bucket"),
+        (cost.cross_core_slowdown_per_mille / 10, "% if read on another CPU"),
         (cost.cold_start_ps / 1e3, " ns on an idle CPU"),
         (cost.split_write_ps / 1e3, " ns per split write"),
     )

@@ -87,7 +87,7 @@ def build_model(scenario: Scenario, *, audit: bool = False) -> Model:
         for name, spec in scenario.containers.items()
     }
     tasks = {task.name: task for replicas in services.values() for task in replicas} | containers
-    plans = create_networks_with_subnets(scenario, problems)
+    deployed_networks = create_networks_with_subnets(scenario, problems)
     problems.raise_if_any()
     ports, ingress = _assign_published_ports(scenario, problems), ingress_network_name(scenario)
     ingress_services = {port.endpoint for port in ports if port.mode == "ingress"}
@@ -102,7 +102,11 @@ def build_model(scenario: Scenario, *, audit: bool = False) -> Model:
             gateways[key] = _find_default_route_network(key, scenario)
         task.gateway_network = gateways[key]
     assigner = AddressAssigner(
-        plans, nodes, ingress_services, ingress, is_swarm_mode=scenario.cluster_store is None
+        deployed_networks,
+        nodes,
+        ingress_services,
+        ingress,
+        is_swarm_mode=scenario.cluster_store is None,
     )
     assigner.assign(tasks.values())
     if not scenario.ignores_limits and not audit:
@@ -126,7 +130,7 @@ def build_model(scenario: Scenario, *, audit: bool = False) -> Model:
         tasks,
         services,
         containers,
-        plans,
+        deployed_networks,
         ports,
         ingress,
         unaddressed,
@@ -192,7 +196,7 @@ def find_new_task_networks(
         spec.networks, egress, model.ingress_network if uses_ingress else None
     )
     return tuple(
-        name for name, plan in model.networks.items() if plan.subnet and name in attached
+        name for name, network in model.networks.items() if network.subnet and name in attached
     ), egress
 
 
@@ -210,7 +214,7 @@ def _place_tasks(
 
 
 def _find_default_route_network(networks: tuple[str, ...], scenario: Scenario) -> str | None:
-    """Return the network of the default route. A task without networks uses docker0."""
+    """Return the network that provides a task's default route (docker0 if it has no networks)."""
     if not networks:
         return DEFAULT_BRIDGE_NAME
     known = {**PREDEFINED_NETWORKS, **scenario.networks}

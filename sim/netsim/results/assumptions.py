@@ -174,7 +174,9 @@ def _list_software_assumptions(scenario: Scenario) -> Iterator[Message]:
 def _list_control_plane_assumptions(model: Model, engine: str) -> Iterator[Message]:
     """Yield the assumptions about faults and about how the load and the control plane interact."""
     scenario, constants = model.scenario, load_swarm_constants()
-    if any(fault.steal and constants.stands_still(fault.share or 0) for fault in scenario.faults):
+    if any(
+        fault.steal and constants.is_machine_frozen(fault.share or 0) for fault in scenario.faults
+    ):
         yield message("modeling.standstill", stolen_fraction=1 - constants.freeze_cpu_fraction)
     if scenario.load and scenario.services and engine != "flow":
         gossip_bps = steady_gossip_bps(model, constants)

@@ -163,7 +163,10 @@ class DriverContract:
                 assert "vlan.tag" in driver.transmit_stages(network)
 
     def test_stages_are_known_and_not_reserved(self) -> None:
-        """Check that host profiles have a cost for each stage, and that none is reserved."""
+        """Check that each packet stage that the driver returns has a CPU cost in the host profiles.
+
+        The driver must also not return the socket and NIC stages that netsim adds itself.
+        """
         for network in self._network_specs():
             for call, stages in self._stages_by_call(network).items():
                 assert set(stages) <= set(STAGE_DESCRIPTIONS) - STAGES_FORBIDDEN_TO_DRIVERS, call
@@ -214,7 +217,11 @@ class DriverContract:
             assert not driver.publishes_ports or all((published, published_reply))
 
     def test_first_packet_differs_only_in_creating_entries(self) -> None:
-        """Check that a new connection has `.new` stages where a known one has `.hit` stages."""
+        """Check that a connection's first packet passes the same stages as its later packets.
+
+        The only difference allowed is that it creates table entries (`.new` stages) where later
+        packets look them up (`.hit` stages).
+        """
         for network in self._network_specs():
             for method in self._stateful_methods():
                 first = [stage.replace(".new", ".hit") for stage in method(network, is_new=True)]
@@ -234,7 +241,10 @@ class DriverContract:
             assert selections == int(self.driver.has_load_balancer)
 
     def test_default_route_has_one_source(self) -> None:
-        """Check that gateway and gwbridge exclude each other, and internal networks use neither."""
+        """Check that a network does not both provide a gateway and require docker_gwbridge.
+
+        An internal network must do neither.
+        """
         driver = self.driver
         for network in self._network_specs():
             assert not (driver.provides_gateway(network) and driver.needs_gwbridge(network))
@@ -249,13 +259,19 @@ class DriverContract:
             assert self._isolation_reasons(network) == self._isolation_reasons(network)
 
     def test_isolation_reasons_are_phrases(self) -> None:
-        """Check that each reason can follow the network's name in a sentence."""
+        """Check that the driver's explanations of why traffic is blocked fit into an error message.
+
+        Each must be a phrase that can follow the network's name in a sentence.
+        """
         for network in self._network_specs():
             for reason in self._isolation_reasons(network):
                 assert reason is None or (reason[:1].islower() and not reason.endswith("."))
 
     def test_containers_connect_unless_isolated(self) -> None:
-        """Check in a scenario that containers have complete paths, or get the driver's reason."""
+        """Check that two containers on the network have a complete packet path between them.
+
+        If the driver isolates them, the error must give the driver's explanation instead.
+        """
         for model, network in self._build_models():
             for target, same_node in (("near", True), ("far", False)):
                 reason = self.driver.isolation_reason(network, same_node=same_node)

@@ -54,7 +54,10 @@ def _begin_connection(
 def _run_conntrack_step(
     memory: Ints, step: int, record_id: int, now_ps: int, option: int, nat_space: int
 ) -> int:
-    """Run one step of a flow or balancer. The steps share one entry point to compile faster."""
+    """Run the conntrack or IPVS operation that `step` selects on a flow or balancer record.
+
+    All operations share this one compiled function, which shortens the compilation.
+    """
     tables = conntrack_state_at(memory)
     if step == _STEP_CHOOSE_DESTINATION:
         return steps.choose_destination(tables, record_id, now_ps)
@@ -83,7 +86,7 @@ def _run_conntrack_step(
 
 
 class FlowStepper(FlowTable):
-    """A `FlowTable` with a method for each step that the data plane takes in compiled code."""
+    """A `FlowTable` whose compiled conntrack and IPVS operations can be called from Python."""
 
     def _step(
         self, step: int, record_id: int, now_ps: int, option: int = 0, nat_space: int = 0
@@ -106,7 +109,7 @@ class FlowStepper(FlowTable):
         )
 
     def choose_destination(self, flow_id: int, now_ps: int) -> int:
-        """Schedule a SYN and return the number of its destination, or an error code."""
+        """Let IPVS choose the backend for a SYN. Return its number or a negative error code."""
         self.reserve_records(1)
         return self._step(_STEP_CHOOSE_DESTINATION, flow_id, now_ps)
 

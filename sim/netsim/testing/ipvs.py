@@ -89,16 +89,16 @@ class _PossibleKernelState:
     Attributes:
         service: The IPVS service.
         open_connections: The backend of each open connection.
-        unseen_closes: The backends of closed connections whose FIN has not reached IPVS yet.
+        closes_not_yet_seen_by_ipvs: The backends of closed connections whose FIN has not reached IPVS yet.
     """
 
     service: SchedulerHarness
     open_connections: dict[Any, int]
-    unseen_closes: tuple[int, ...] = ()
+    closes_not_yet_seen_by_ipvs: tuple[int, ...] = ()
 
     def copy(self) -> _PossibleKernelState:
         return _PossibleKernelState(
-            self.service.copy(), dict(self.open_connections), self.unseen_closes
+            self.service.copy(), dict(self.open_connections), self.closes_not_yet_seen_by_ipvs
         )
 
 
@@ -111,17 +111,19 @@ def _add_states_with_closes_processed(
     it after 0.2, 0.6, 1.4 s and so on, and it gets through once the backend is back (ip_vs_in in
     net/netfilter/ipvs/ip_vs_core.c). The trace does not record when, so any later time is possible.
     """
-    distinct = {state.unseen_closes: state for state in reversed(states)}
+    distinct = {state.closes_not_yet_seen_by_ipvs: state for state in reversed(states)}
     queue = list(distinct.values())
     while queue:
         state = queue.pop()
         present = state.service.counters()
-        for i, number in enumerate(state.unseen_closes):
-            rest = state.unseen_closes[:i] + state.unseen_closes[i + 1 :]
+        for i, number in enumerate(state.closes_not_yet_seen_by_ipvs):
+            rest = (
+                state.closes_not_yet_seen_by_ipvs[:i] + state.closes_not_yet_seen_by_ipvs[i + 1 :]
+            )
             if number in present and rest not in distinct:
                 seen = state.copy()
                 seen.service.set_active(number, is_active=False)
-                seen.unseen_closes = rest
+                seen.closes_not_yet_seen_by_ipvs = rest
                 distinct[rest] = seen
                 queue.append(seen)
     return list(distinct.values())
@@ -143,7 +145,7 @@ def replay(trace: Trace) -> ReplayResult:
         "",
     )
     for step, (op, seen) in enumerate(zip(trace["ops"], trace["results"], strict=True)):
-        if any(state.unseen_closes for state in states):
+        if any(state.closes_not_yet_seen_by_ipvs for state in states):
             states = _add_states_with_closes_processed(states)
         if op[0] != "open":
             for state in states:
@@ -207,7 +209,7 @@ def _scheduler_flags(trace: Trace) -> int:
 
 
 def _apply_operation(state: _PossibleKernelState, trace: Trace, step: int, op: list[Any]) -> None:
-    """Apply an operation other than `open`."""
+    """Apply one operation of a recorded kernel trace, other than opening a connection."""
     if op[0] != "close":
         _apply_ipvsadm_command(state.service, trace, step, op)
     elif op[1] in state.open_connections and not trace.get("udp"):
@@ -215,7 +217,9 @@ def _apply_operation(state: _PossibleKernelState, trace: Trace, step: int, op: l
         if number in state.service.counters():
             state.service.set_active(number, is_active=False)  # TIME_WAIT outlasts the trace.
         else:
-            state.unseen_closes = tuple(sorted((*state.unseen_closes, number)))
+            state.closes_not_yet_seen_by_ipvs = tuple(
+                sorted((*state.closes_not_yet_seen_by_ipvs, number))
+            )
 
 
 def _apply_ipvsadm_command(

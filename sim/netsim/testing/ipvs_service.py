@@ -71,7 +71,10 @@ def _dispatch_operation(
 
 
 class SchedulerHarness:
-    """One IPVS virtual service. The caller identifies each backend by a number of its choice."""
+    """One simulated IPVS virtual service, for testing a scheduler from Python.
+
+    The caller identifies each backend by a number of its own choice.
+    """
 
     def __init__(self, scheduler: str, max_backends: int, flags: int = 0) -> None:
         """Create a service without backends.

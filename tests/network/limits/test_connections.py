@@ -40,7 +40,9 @@ WEB_RPS = 400 + 60 / 30 + 1 / 60
 def test_connection_rates_follow_the_call_graph() -> None:
     demands = estimate_connection_demands(model_of(SCENARIO))
 
-    assert {demand.key_path[1]: demand.new_per_s for demand in demands} == pytest.approx(
+    assert {
+        demand.key_path[1]: demand.new_connections_per_s for demand in demands
+    } == pytest.approx(
         {
             "users": 400,
             "pooled": 0,

@@ -36,9 +36,17 @@ def _compute_tsq_limit_bytes(cells: Any, skb_bytes: int, mss: int, max_bytes: in
 
 @entry_point
 def _on_ack(
-    cells: Any, now_ps: int, packets: int, in_flight: int, sent_ps: int, rtt_ps: int, was_lost: int
+    cells: Any,
+    now_ps: int,
+    packets: int,
+    in_flight: int,
+    sent_ps: int,
+    rtt_ps: int,
+    is_retransmission: int,
 ) -> None:
-    steps.on_ack(congestion_state_at(cells), now_ps, packets, in_flight, sent_ps, rtt_ps, was_lost)
+    steps.on_ack(
+        congestion_state_at(cells), now_ps, packets, in_flight, sent_ps, rtt_ps, is_retransmission
+    )
 
 
 @entry_point
@@ -119,10 +127,10 @@ class CongestionHarness:
         sent_ps: int,
         rtt_ps: int,
         *,
-        was_lost: bool = False,
+        is_retransmission: bool = False,
     ) -> None:
         """Acknowledge packets sent at `sent_ps`; `in_flight` is the count before the ACK."""
-        _on_ack(self._cells, now_ps, packets, in_flight, sent_ps, rtt_ps, was_lost)
+        _on_ack(self._cells, now_ps, packets, in_flight, sent_ps, rtt_ps, is_retransmission)
 
     def on_loss(self, packets: int, in_flight: int, sent_ps: int) -> None:
         """Report the loss of packets sent at `sent_ps`; `in_flight` excludes them."""

@@ -54,7 +54,9 @@ def make_sender_after_loss(algorithm: str, cwnd: int, rtt_ps: int) -> Congestion
 def lose_and_retransmit(sender: CongestionHarness, now_ps: int, rtt_ps: int) -> None:
     """Lose one packet and acknowledge its retransmission one round trip later."""
     sender.on_loss(1, sender.cwnd - 1, sender.on_send(now_ps))
-    sender.on_ack(now_ps + rtt_ps, 1, sender.cwnd, sender.on_send(now_ps), rtt_ps, was_lost=True)
+    sender.on_ack(
+        now_ps + rtt_ps, 1, sender.cwnd, sender.on_send(now_ps), rtt_ps, is_retransmission=True
+    )
 
 
 def test_reno_doubles_in_slow_start_halves_on_loss_then_adds_one_per_rtt() -> None:
@@ -73,10 +75,15 @@ def test_window_is_reduced_once_per_window_of_data() -> None:
     assert sender.cwnd == 50
     new, retransmission = sender.on_send(MILLISECOND_PS), sender.on_send(MILLISECOND_PS)
     sender.on_loss(1, 49, new)  # The next reduction waits for the first two retransmissions.
-    sender.on_ack(2 * MILLISECOND_PS, 1, 50, retransmission, MILLISECOND_PS, was_lost=True)
+    sender.on_ack(2 * MILLISECOND_PS, 1, 50, retransmission, MILLISECOND_PS, is_retransmission=True)
     assert sender.cwnd == 50
     sender.on_ack(
-        2 * MILLISECOND_PS, 1, 49, sender.on_send(MILLISECOND_PS), MILLISECOND_PS, was_lost=True
+        2 * MILLISECOND_PS,
+        1,
+        49,
+        sender.on_send(MILLISECOND_PS),
+        MILLISECOND_PS,
+        is_retransmission=True,
     )
     assert sender.cwnd == 25
 

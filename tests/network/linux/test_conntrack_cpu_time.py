@@ -30,7 +30,14 @@ def test_contention_between_six_cores_matches_published_measurement() -> None:
     cost = load_profile("stock").cost("conntrack.hit")
     one_core_ns, six_cores_ns = 1000 / 1.82 - 1000 / 3.32, 6000 / 8.73 - 6000 / 19.5
     slowdown = (
-        add_contention_ps(cost.fixed_ps, cost.per_core_ppt, 5, cost.conntrack_chain_ps, 0, 1)
+        add_contention_ps(
+            cost.fixed_ps,
+            cost.per_core_slowdown_per_mille,
+            5,
+            cost.conntrack_collision_cost_ps,
+            0,
+            1,
+        )
         / cost.fixed_ps
     )
     assert slowdown == pytest.approx(six_cores_ns / one_core_ns, rel=0.02)
@@ -59,5 +66,6 @@ def test_lookups_take_longer_in_table_with_few_buckets(tmp_path: Path) -> None:
     for short_chain_ps, long_chain_ps in zip(*lookup_times_ps, strict=True):
         assert short_chain_ps == 6 * cost.fixed_ps + 3 * cost.cold_start_ps
         assert (
-            long_chain_ps == short_chain_ps + 3 * cost.conntrack_chain_ps * CONNTRACK_ENTRIES // 8
+            long_chain_ps
+            == short_chain_ps + 3 * cost.conntrack_collision_cost_ps * CONNTRACK_ENTRIES // 8
         )

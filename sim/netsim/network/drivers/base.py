@@ -52,13 +52,17 @@ def parse_mtu_option(network: NetworkSpec) -> int | None:
 
 
 def conntrack_stage(*, is_new: bool) -> str:
-    """Return the conntrack stage that creates an entry (`is_new`) or looks one up."""
+    """Return the name of the conntrack stage: entry creation if `is_new`, otherwise lookup."""
     return "conntrack.new" if is_new else "conntrack.hit"
 
 
 @runtime_checkable
 class Driver(Protocol):
-    """Base class of network drivers. The defaults describe a node-local network without stages."""
+    """Base class of Docker network drivers, such as bridge and overlay.
+
+    A driver describes a network's properties and lists the stages (kernel processing steps) that a
+    packet passes. By default, a network is local to one node and adds no stages.
+    """
 
     #: The value of a network's `driver` key that selects this driver.
     name: str
@@ -164,7 +168,7 @@ class Driver(Protocol):
         return ()
 
     def vip_stages(self, network: NetworkSpec, *, is_new: bool) -> Stages:
-        """Return the stages from a client to the selection of a backend on the client's node."""
+        """Return the processing steps from a client until IPVS on its node picks a backend."""
         return ()
 
     def vip_reply_stages(self, network: NetworkSpec) -> Stages:
@@ -184,7 +188,7 @@ class Driver(Protocol):
         return ()
 
     def published_port_reply_stages(self, network: NetworkSpec) -> Stages:
-        """Return the stages from an endpoint to the NIC, for a reply to outside the network."""
+        """Return the processing steps from a container to the NIC, for a published port's reply."""
         return ()
 
     def to_host_stages(self, network: NetworkSpec, *, is_new: bool) -> Stages:

@@ -143,7 +143,11 @@ class BridgeDriver(Driver):
 
 
 class DefaultBridgeDriver(BridgeDriver):
-    """Driver of docker0, which has no DNS. Services can attach, because every node has it."""
+    """Driver of Docker's default bridge network (docker0).
+
+    Containers on this network cannot resolve each other by name. Unlike other bridges, it exists on
+    every node, so Swarm services can attach to it.
+    """
 
     supports_services = True
     has_dns = False

@@ -35,7 +35,7 @@ def _cached_address_range(subnet: str) -> tuple[int, int]:
 
 
 def usable_address_count(subnet: str) -> int:
-    """Return the address of host addresses in a subnet, including the gateway's."""
+    """Return the number of host addresses in a subnet, including the gateway's address."""
     first, last = _cached_address_range(subnet)
     return max(0, last - first + 1)
 

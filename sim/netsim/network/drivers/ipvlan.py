@@ -17,7 +17,7 @@ _IPVLAN_LAYER_MODES = ("l2", "l3", "l3s")
 
 
 class IpvlanDriver(SubinterfaceDriver):
-    """Driver of ipvlan networks."""
+    """Driver of ipvlan networks, whose containers share the NIC's MAC address on the LAN."""
 
     name = "ipvlan"
     modes = (

@@ -14,7 +14,7 @@ from netsim.scenario.schema.networks import NetworkSpec
 
 
 class MacvlanDriver(SubinterfaceDriver):
-    """Driver of macvlan networks."""
+    """Driver of macvlan networks, whose containers have their own MAC address on the LAN."""
 
     name = "macvlan"
     modes = ("bridge", "private", "vepa", "passthru")

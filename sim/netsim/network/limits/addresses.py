@@ -16,31 +16,38 @@ from netsim.scenario.schema.services import ServiceSpec
 
 @limit_rule
 def check_subnet_address_usage(model: Model) -> Iterator[Limit]:
-    """Count the addresses of each subnet. For a bridge, report the node that needs the most."""
-    for plan in model.networks.values():
-        if sum(plan.requested_counts.values()) <= len(plan.requested_counts):
+    """Compare the IP addresses that each network needs with the size of its subnet.
+
+    A bridge has a separate subnet on each node, so the node that needs the most is reported.
+    """
+    for deployed_network in model.networks.values():
+        if sum(deployed_network.requested_address_counts.values()) <= len(
+            deployed_network.requested_address_counts
+        ):
             continue  # An unused network has only its gateways.
-        node, used = max(plan.requested_counts.items(), key=lambda item: item[1])
-        where = f"{plan.name} on {node}" if node else plan.name
-        network = model.scenario.networks.get(plan.name)
+        node, used = max(
+            deployed_network.requested_address_counts.items(), key=lambda item: item[1]
+        )
+        where = f"{deployed_network.name} on {node}" if node else deployed_network.name
+        network = model.scenario.networks.get(deployed_network.name)
         yield make_limit(
             "addresses",
             where,
             used,
-            usable_address_count(plan.subnet),
-            ("networks", plan.name, "subnet")
+            usable_address_count(deployed_network.subnet),
+            ("networks", deployed_network.name, "subnet")
             if network is not None and network.subnet
-            else network_key_path(model, plan.name),
+            else network_key_path(model, deployed_network.name),
             message(
                 "limit.addresses",
-                network=plan.name,
+                network=deployed_network.name,
                 node=node,
                 used=used,
-                max=usable_address_count(plan.subnet),
-                vips=len(plan.vips),
-                load_balancers=len(plan.load_balancer_ips),
+                max=usable_address_count(deployed_network.subnet),
+                vips=len(deployed_network.vips),
+                load_balancers=len(deployed_network.load_balancer_ips),
             ),
-            suggest_subnet(model, plan, used),
+            suggest_subnet(model, deployed_network, used),
             is_hard=True,
         )
 
@@ -48,29 +55,29 @@ def check_subnet_address_usage(model: Model) -> Iterator[Limit]:
 @limit_rule
 def check_addresses_during_updates(model: Model) -> Iterator[Limit]:
     """Count the extra address that a start-first update needs for each task in a batch."""
-    for plan in model.networks.values():
+    for deployed_network in model.networks.values():
         extra = {
             name: spec.update_config.parallelism or len(model.services[name])
             for name, spec in model.scenario.services.items()
             if spec.update_config.order == "start-first"
-            and _is_service_on_network(model, plan, name)
+            and _is_service_on_network(model, deployed_network, name)
         }
-        if extra and plan.subnet and not plan.driver.has_subnet_per_node:
-            used = plan.requested_counts.get("", 0) + sum(extra.values())
+        if extra and deployed_network.subnet and not deployed_network.driver.has_subnet_per_node:
+            used = deployed_network.requested_address_counts.get("", 0) + sum(extra.values())
             yield make_limit(
                 "addresses.update",
-                plan.name,
+                deployed_network.name,
                 used,
-                usable_address_count(plan.subnet),
+                usable_address_count(deployed_network.subnet),
                 ("services", next(iter(extra)), "update_config"),
                 message(
                     "limit.addresses_update",
-                    network=plan.name,
+                    network=deployed_network.name,
                     used=used,
-                    max=usable_address_count(plan.subnet),
+                    max=usable_address_count(deployed_network.subnet),
                     services=list(extra),
                 ),
-                suggest_subnet(model, plan, used),
+                suggest_subnet(model, deployed_network, used),
             )
 
 
@@ -87,13 +94,13 @@ def check_addresses_after_scaling(model: Model) -> Iterator[Limit]:
         for name, spec in model.scenario.services.items()
         if spec.autoscale is not None and spec.autoscale.max > len(model.services[name])
     }
-    for plan in model.networks.values():
-        if not plan.subnet or plan.driver.has_subnet_per_node:
+    for deployed_network in model.networks.values():
+        if not deployed_network.subnet or deployed_network.driver.has_subnet_per_node:
             continue
         services = [
             name
             for name in model.scenario.services
-            if _is_service_on_network(model, plan, name)
+            if _is_service_on_network(model, deployed_network, name)
             and (name in autoscaled or any(step.get(name) for step in steps))
         ]
         scheduled = max(sum(step.get(name, 0) for name in services) for step in steps)
@@ -103,29 +110,29 @@ def check_addresses_after_scaling(model: Model) -> Iterator[Limit]:
         )
         if tasks > 0:
             balancers = (
-                min(tasks, len(model.nodes) - len(plan.load_balancer_ips))
-                if plan.load_balancer_ips
+                min(tasks, len(model.nodes) - len(deployed_network.load_balancer_ips))
+                if deployed_network.load_balancer_ips
                 else 0
             )
-            used = plan.requested_counts.get("", 0) + tasks + balancers
+            used = deployed_network.requested_address_counts.get("", 0) + tasks + balancers
             yield make_limit(
                 "addresses.scale",
-                plan.name,
+                deployed_network.name,
                 used,
-                usable_address_count(plan.subnet),
+                usable_address_count(deployed_network.subnet),
                 _scaling_key_path(model, services[0]),
                 message(
                     "limit.addresses_scale",
-                    network=plan.name,
+                    network=deployed_network.name,
                     used=used,
-                    max=usable_address_count(plan.subnet),
+                    max=usable_address_count(deployed_network.subnet),
                     services=services,
                     extra_tasks=tasks,
                     extra_load_balancers=balancers,
                 ),
-                suggest_subnet(model, plan, used),
-                is_hard=plan.requested_counts.get("", 0) + scheduled
-                > usable_address_count(plan.subnet),
+                suggest_subnet(model, deployed_network, used),
+                is_hard=deployed_network.requested_address_counts.get("", 0) + scheduled
+                > usable_address_count(deployed_network.subnet),
                 allows_start=True,
             )
 
@@ -146,37 +153,41 @@ def check_addresses_after_faults(model: Model) -> Iterator[Limit]:
         for task in model.tasks.values()
         if task.node.name in fault_by_node and is_rescheduled_on_node_failure(task)
     ]
-    for plan in model.networks.values():
-        extra = sum(plan.name in task.addresses for task in tasks)
-        if extra and plan.subnet and plan.driver.scope == "swarm":
-            used = plan.requested_counts.get("", 0) + extra
+    for deployed_network in model.networks.values():
+        extra = sum(deployed_network.name in task.addresses for task in tasks)
+        if extra and deployed_network.subnet and deployed_network.driver.scope == "swarm":
+            used = deployed_network.requested_address_counts.get("", 0) + extra
             yield make_limit(
                 "addresses.lost",
-                plan.name,
+                deployed_network.name,
                 used,
-                usable_address_count(plan.subnet),
+                usable_address_count(deployed_network.subnet),
                 ("faults", next(iter(fault_by_node.values()))),
                 message(
                     "limit.addresses_node_down",
-                    network=plan.name,
+                    network=deployed_network.name,
                     used=used,
-                    max=usable_address_count(plan.subnet),
+                    max=usable_address_count(deployed_network.subnet),
                     nodes=list(fault_by_node),
                     extra_tasks=extra,
                 ),
-                suggest_subnet(model, plan, used),
+                suggest_subnet(model, deployed_network, used),
                 is_hard=is_permanent,
                 allows_start=True,
             )
 
 
-def suggest_subnet(model: Model, plan: DeployedNetwork, address_count: int) -> Message | None:
+def suggest_subnet(
+    model: Model, deployed_network: DeployedNetwork, address_count: int
+) -> Message | None:
     """Suggest a prefix length that fits the addresses, or return None if they already fit."""
-    if address_count <= usable_address_count(plan.subnet):
+    if address_count <= usable_address_count(deployed_network.subnet):
         return None
     prefix_length = 32 - (address_count + 1).bit_length()
-    if plan.name in model.scenario.networks:
-        return message("limit.fix_subnet", network=plan.name, prefix_length=prefix_length)
+    if deployed_network.name in model.scenario.networks:
+        return message(
+            "limit.fix_subnet", network=deployed_network.name, prefix_length=prefix_length
+        )
     return message("limit.fix_address_pool", prefix_length=prefix_length)
 
 
@@ -205,7 +216,10 @@ def _find_failed_nodes(model: Model) -> tuple[dict[str, int], bool]:
 
 
 def _extra_tasks_per_operation(model: Model) -> list[dict[str, int]]:
-    """Return each service's tasks above its initial count, at first and after each operation."""
+    """Return how many tasks each service runs beyond its initial count, as scaling proceeds.
+
+    The result has a value for the start of the simulation and one after each operation.
+    """
     steps: list[dict[str, int]] = [{}]
     for operation in sorted(model.scenario.operations, key=lambda operation: operation.at):
         updated = {
@@ -222,7 +236,7 @@ def _extra_tasks_per_operation(model: Model) -> list[dict[str, int]]:
 
 
 def _scaling_key_path(model: Model, service: str) -> PathTuple:
-    """Return the key of the autoscaling rule, or first operation, that scales a service."""
+    """Return the scenario file path of the autoscaling rule or operation that scales a service."""
     if model.scenario.services[service].autoscale is not None:
         return ("services", service, "autoscale")
     return next(
@@ -233,9 +247,9 @@ def _scaling_key_path(model: Model, service: str) -> PathTuple:
     )
 
 
-def _is_service_on_network(model: Model, plan: DeployedNetwork, service: str) -> bool:
+def _is_service_on_network(model: Model, deployed_network: DeployedNetwork, service: str) -> bool:
     """Return whether a service joins a network, by name or by publishing an ingress port."""
-    return plan.name in model.scenario.services[service].networks or (
-        plan.name == model.ingress_network
+    return deployed_network.name in model.scenario.services[service].networks or (
+        deployed_network.name == model.ingress_network
         and any(port.mode == "ingress" for port in model.ports_of(service))
     )

@@ -19,7 +19,10 @@ LimitStatus = Literal["exceeded", "risk", "near", "ok"]
 
 
 class Limit(BaseModel):
-    """The usage of one limit, or one risk, found without running a simulation."""
+    """The result of one static check: the usage of a capacity limit, or a risk in the design.
+
+    Static checks need only the scenario, not a simulation.
+    """
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
@@ -133,7 +136,7 @@ def check_limits(model: Model) -> Sequence[Limit]:
 
 
 def endpoint_key_path(model: Model, endpoint: str) -> PathTuple:
-    """Return the scenario key that defines a service or standalone container."""
+    """Return the path in the scenario file that defines a service or standalone container."""
     return ("services" if endpoint in model.scenario.services else "containers", endpoint)
 
 

@@ -43,7 +43,7 @@ class ConnectionDemand(NamedTuple):
     Attributes:
         source: The service, container or node that connects, or "outside".
         destination: The destination as written in the scenario, such as "web:80".
-        new_per_s: New connections per second, over all clients.
+        new_connections_per_s: New connections per second, over all clients.
         keep_alive_count: Connections that stay open, over all clients.
         client_count: Number of source IP addresses.
         key_path: The scenario key of the workload or call.
@@ -51,7 +51,7 @@ class ConnectionDemand(NamedTuple):
 
     source: str
     destination: str
-    new_per_s: float
+    new_connections_per_s: float
     keep_alive_count: int
     client_count: int
     key_path: PathTuple
@@ -72,11 +72,13 @@ def estimate_connection_demands(model: Model) -> list[ConnectionDemand]:
             else len(_task_names(model, source))
         )
         if load.datagram is not None:  # A UDP socket is one flow for as long as it sends.
-            new_per_s, keep_alive, clients = 0.0, load.flows, min(clients, load.flows)
+            new_connections_per_s, keep_alive, clients = 0.0, load.flows, min(clients, load.flows)
         else:
-            new_per_s, keep_alive = _count_connections(load.connection, rate, 1)
+            new_connections_per_s, keep_alive = _count_connections(load.connection, rate, 1)
         demands.append(
-            ConnectionDemand(source, load.to, new_per_s, keep_alive, max(1, clients), key_path)
+            ConnectionDemand(
+                source, load.to, new_connections_per_s, keep_alive, max(1, clients), key_path
+            )
         )
         for made in RequestFanOut(scenario, load.to, source, load.route).list_calls():
             _, previous_rate = call_rates.get((made.caller, made.path), (made.call, 0.0))
@@ -86,16 +88,21 @@ def estimate_connection_demands(model: Model) -> list[ConnectionDemand]:
             )
     for (caller, call_path), (call, rate) in call_rates.items():
         tasks = len(_task_names(model, caller))
-        new_per_s, keep_alive = _count_connections(call.connection, rate, tasks)
+        new_connections_per_s, keep_alive = _count_connections(call.connection, rate, tasks)
         full_path = (*endpoint_key_path(model, caller), *call_path)
         demands.append(
-            ConnectionDemand(caller, call.to, new_per_s, keep_alive, max(1, tasks), full_path)
+            ConnectionDemand(
+                caller, call.to, new_connections_per_s, keep_alive, max(1, tasks), full_path
+            )
         )
     return demands
 
 
 def peak_request_rate(load: WorkloadSpec) -> float:
-    """Return a workload's highest rate in req/s, or 0 for users without think time."""
+    """Return a workload's highest request rate in req/s.
+
+    The result is 0 for simulated users without think time, whose rate depends on the response time.
+    """
     if load.rate is not None:
         return max(rate for _, rate in load.rate.points)
     think_s = load.think_time.mean / PS_PER_S
@@ -106,8 +113,10 @@ def _count_connections(
     connection: ConnectionPolicy, requests_per_s: float, pool_count: int
 ) -> tuple[float, int]:
     """Return the new connections per second and the number of connections that stay open."""
-    new_per_s = requests_per_s / connection.requests if connection.requests is not None else 0.0
-    return new_per_s, 0 if connection.kind == "new" else connection.pool * pool_count
+    new_connections_per_s = (
+        requests_per_s / connection.requests if connection.requests is not None else 0.0
+    )
+    return new_connections_per_s, 0 if connection.kind == "new" else connection.pool * pool_count
 
 
 def _task_names(model: Model, endpoint: str) -> list[str]:
@@ -116,13 +125,13 @@ def _task_names(model: Model, endpoint: str) -> list[str]:
 
 
 def active_ingress_nodes(model: Model) -> list[str]:
-    """Return the nodes that receive external connections. Each gets an equal fraction."""
+    """Return the nodes that receive external connections. They share the connections equally."""
     nodes = [name for name in model.entry_nodes() if name in model.nodes]
     return nodes[:1] if model.outside.load_balancer.effective_algorithm == "first" else nodes
 
 
 def find_service_behind_routing_mesh(model: Model, source: str, destination: str) -> str | None:
-    """Return the service that a connection reaches through the routing mesh, if it uses it."""
+    """Return the service that a connection reaches through the routing mesh, or else None."""
     if source != OUTSIDE_ENDPOINT:
         return None
     endpoint = resolve_target_to_endpoint(model.scenario, destination)
@@ -171,7 +180,7 @@ def check_conntrack(model: Model) -> Iterator[Limit]:
     nodes = active_ingress_nodes(model)
     hold_s = load_conntrack_timeouts_ps()["time_wait"] / PS_PER_S
     entries = {
-        demand.key_path: demand.new_per_s * hold_s + demand.keep_alive_count
+        demand.key_path: demand.new_connections_per_s * hold_s + demand.keep_alive_count
         for demand in estimate_connection_demands(model)
         if find_service_behind_routing_mesh(model, demand.source, demand.destination)
     }
@@ -205,9 +214,16 @@ def check_snat_ports(model: Model) -> Iterator[Limit]:
     hold_s = load_conntrack_timeouts_ps()["time_wait"] / PS_PER_S
     for demand in estimate_connection_demands(model):
         service = find_service_behind_routing_mesh(model, demand.source, demand.destination)
-        if service is None or not nodes or not model.services[service] or demand.new_per_s == 0:
+        if (
+            service is None
+            or not nodes
+            or not model.services[service]
+            or demand.new_connections_per_s == 0
+        ):
             continue
-        used = round(demand.new_per_s * hold_s / len(nodes) / len(model.services[service]))
+        used = round(
+            demand.new_connections_per_s * hold_s / len(nodes) / len(model.services[service])
+        )
         yield make_limit(
             "snat-ports",
             f"{nodes[0]} -> {service}",
@@ -232,12 +248,12 @@ def check_client_ports(model: Model) -> Iterator[Limit]:
     hold_s = load_conntrack_timeouts_ps()["client_time_wait"] / PS_PER_S
     for demand in estimate_connection_demands(model):
         keep_alive = demand.keep_alive_count / demand.client_count
-        if demand.new_per_s == 0 and keep_alive < MIN_REPORTED_CONNECTIONS:
+        if demand.new_connections_per_s == 0 and keep_alive < MIN_REPORTED_CONNECTIONS:
             continue
         tasks = model.tasks_of(demand.source)
         kernel = tasks[0].node.profile.kernel if tasks else load_default_settings()
         maximum = round(kernel["ip_local_port_last"] - kernel["ip_local_port_first"] + 1)
-        time_wait = demand.new_per_s * hold_s / demand.client_count
+        time_wait = demand.new_connections_per_s * hold_s / demand.client_count
         yield make_limit(
             "client-ports",
             f"{demand.source} -> {demand.destination}",
@@ -265,7 +281,9 @@ def check_masquerade_ports(model: Model) -> Iterator[Limit]:
     ports: dict[tuple[str, str], float] = defaultdict(float)
     key_paths: dict[tuple[str, str], PathTuple] = {}
     for demand in estimate_connection_demands(model):
-        per_task = (demand.keep_alive_count + demand.new_per_s * hold_s) / demand.client_count
+        per_task = (
+            demand.keep_alive_count + demand.new_connections_per_s * hold_s
+        ) / demand.client_count
         for task in model.tasks_of(demand.source):
             if is_masqueraded(model, task.name, demand.destination):
                 ports[task.node.name, demand.destination] += per_task
@@ -300,7 +318,7 @@ def is_masqueraded(model: Model, task: str, destination: str) -> bool:
 
 @limit_rule
 def check_ipvs_idle_timeout(model: Model) -> Iterator[Limit]:
-    """Compare the idle time of keep-alive connections with the time until IPVS forgets them."""
+    """Compare the idle time of keep-alive connections with the IPVS idle timeout."""
     timeout_s = load_conntrack_timeouts_ps()["idle"] / PS_PER_S
     for name, load in model.scenario.load.items():
         connection, rate = load.connection, peak_request_rate(load)

@@ -33,10 +33,13 @@ MAX_FDB_ENTRIES = 30_000
 
 
 def _count_endpoints(model: Model) -> dict[str, Counter[str]]:
-    """Count endpoints by network and node, with load-balancer sandboxes. Skip empty networks."""
+    """Count the containers and load-balancer sandboxes on each network and node.
+
+    Networks without any are left out.
+    """
     counts = {name: Counter(model.endpoint_counts.get(name)) for name in model.networks}
-    for name, plan in model.networks.items():
-        counts[name].update(plan.load_balancer_ips.keys())
+    for name, deployed_network in model.networks.items():
+        counts[name].update(deployed_network.load_balancer_ips.keys())
     counts[GWBRIDGE_NAME].update(model.networks[model.ingress_network].load_balancer_ips.keys())
     return {name: by_node for name, by_node in counts.items() if by_node}
 
@@ -71,8 +74,10 @@ def check_encrypted_gso(model: Model) -> Iterator[Limit]:
     55 Mbit/s (weave#3075), and to 1% of the throughput (moby#33133).
     """
     for name, by_node in model.endpoint_counts.items():
-        plan = model.networks[name]
-        if len(by_node) < 2 or "esp.encrypt" not in plan.driver.transmit_stages(plan.spec):
+        deployed_network = model.networks[name]
+        if len(by_node) < 2 or "esp.encrypt" not in deployed_network.driver.transmit_stages(
+            deployed_network.spec
+        ):
             continue
         versions = {node: model.nodes[node].profile.kernel["version"] for node in by_node}
         affected = [node for node, version in versions.items() if has_esp_gso_bug(version)]
@@ -153,7 +158,7 @@ def check_vxlan_tables(model: Model) -> Iterator[Limit]:
 def check_mtu(model: Model) -> Iterator[Limit]:
     """Compare each network's largest packet between nodes with the MTU of the underlay."""
     for packet in largest_packets(model):
-        network, node = packet.plan.name, packet.node
+        network, node = packet.network.name, packet.node
         yield make_limit(
             "mtu",
             f"{network} on {node.name}",
@@ -177,7 +182,7 @@ def check_mtu(model: Model) -> Iterator[Limit]:
 def check_fragmentation(model: Model) -> Iterator[Limit]:
     """Find networks whose full-size packets the sender's kernel has to fragment."""
     for packet in fragmented_packets(model):
-        network, node = packet.plan.name, packet.node
+        network, node = packet.network.name, packet.node
         yield make_limit(
             "fragments",
             f"{network} on {node.name}",
@@ -197,10 +202,10 @@ def check_fragmentation(model: Model) -> Iterator[Limit]:
 
 
 def _suggest_mtu(packet: LargestPacket) -> Message:
-    has_bug = pmtu_black_hole_threshold_bytes(packet.plan, packet.node) is not None
+    has_bug = pmtu_black_hole_threshold_bytes(packet.network, packet.node) is not None
     return message(
         "limit.fix_mtu",
-        network=packet.plan.name,
+        network=packet.network.name,
         mtu_bytes=largest_fitting_mtu(packet),
         buggy_kernel=str(packet.node.profile.kernel["version"]) if has_bug else None,
     )

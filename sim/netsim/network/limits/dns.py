@@ -31,7 +31,7 @@ def check_dns_lookups(model: Model) -> Iterator[Limit]:
     maximum, rtt_s = load_dns_constants().max_forwarded_queries, model.outside.rtt / PS_PER_S
     for demand in estimate_connection_demands(model):
         tasks = model.tasks_of(demand.source)
-        if demand.destination != OUTSIDE_ENDPOINT or not tasks or demand.new_per_s == 0:
+        if demand.destination != OUTSIDE_ENDPOINT or not tasks or demand.new_connections_per_s == 0:
             continue
         lookup = plan_dns_lookup(
             model,
@@ -40,7 +40,7 @@ def check_dns_lookups(model: Model) -> Iterator[Limit]:
             OUTSIDE_ENDPOINT,
         )
         if lookup is not None and lookup.uses_embedded_dns:
-            used = round(demand.new_per_s * rtt_s / demand.client_count)
+            used = round(demand.new_connections_per_s * rtt_s / demand.client_count)
             yield make_limit(
                 "dns-lookups",
                 demand.source,

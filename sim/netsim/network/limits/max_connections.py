@@ -79,7 +79,7 @@ def check_max_connections(model: Model) -> Iterator[Limit]:
 
 
 def enforced_connection_limits(model: Model) -> Iterator[Limit]:
-    """Yield the connection limits that the simulation enforces: those in `work.connections`."""
+    """Yield the connection limits set in `work.connections`, which the simulation enforces."""
     for limit in check_max_connections(model):
         if model.scenario.endpoints[limit.where].work.connections is not None:
             yield limit

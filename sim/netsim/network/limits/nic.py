@@ -103,7 +103,10 @@ def _traffic_fraction_by_node(model: Model, endpoint: str) -> TrafficFractionByN
 
 @limit_rule
 def check_nic_rate_limits(model: Model) -> Iterator[Limit]:
-    """Compare each node group's busiest NIC direction with its packet cap and baseline (Mbit/s)."""
+    """Compare the estimated NIC traffic with the NIC's packet rate limit and baseline bandwidth.
+
+    Each node group is represented by its busiest NIC and direction. Bandwidths are in Mbit/s.
+    """
     nics = {name: group.nic for name, group in model.scenario.nodes.items()}
     if all(nic.burst is None and nic.pps is None for nic in nics.values()):
         return

@@ -73,32 +73,42 @@ def check_addresses_after_node_loss(model: Model) -> Iterator[Limit]:
     if any(fault.down_target for fault in model.scenario.faults):
         return  # `check_addresses_after_faults` covers the nodes that the faults name.
     counts = count_endpoints(_iter_reschedulable_tasks(model))
-    for plan in model.networks.values():
-        if plan.name not in counts or not plan.subnet or plan.driver.scope != "swarm":
+    for deployed_network in model.networks.values():
+        if (
+            deployed_network.name not in counts
+            or not deployed_network.subnet
+            or deployed_network.driver.scope != "swarm"
+        ):
             continue
-        node, extra = counts[plan.name].most_common(1)[0]
-        used, maximum = plan.requested_counts.get("", 0) + extra, usable_address_count(plan.subnet)
+        node, extra = counts[deployed_network.name].most_common(1)[0]
+        used, maximum = (
+            deployed_network.requested_address_counts.get("", 0) + extra,
+            usable_address_count(deployed_network.subnet),
+        )
         if used - extra <= maximum < used:
             yield make_limit(
                 "single-point.addresses",
-                f"{plan.name} without {node}",
+                f"{deployed_network.name} without {node}",
                 used,
                 maximum,
-                network_key_path(model, plan.name),
+                network_key_path(model, deployed_network.name),
                 message(
                     "limit.addresses_node_down",
-                    network=plan.name,
+                    network=deployed_network.name,
                     used=used,
                     max=maximum,
                     nodes=[node],
                     extra_tasks=extra,
                 ),
-                suggest_subnet(model, plan, used),
+                suggest_subnet(model, deployed_network, used),
             )
 
 
 def _iter_reschedulable_tasks(model: Model) -> Iterator[Task]:
-    """Yield the tasks that are replaced if their node fails, given that this needs a quorum."""
+    """Yield the tasks that Swarm would replace if their node failed.
+
+    Replacing a task requires that the remaining managers still have a quorum.
+    """
     managers = sum(node.role == "manager" for node in model.nodes.values())
     for tasks in model.services.values():
         if tasks and is_rescheduled_on_node_failure(tasks[0]):
@@ -127,7 +137,7 @@ def _group_equivalent_nodes(model: Model) -> list[list[SwarmNode]]:
 
 
 def _find_stranded_tasks(model: Model) -> Iterator[tuple[list[SwarmNode], StrandedTasks]]:
-    """Yield groups of equivalent nodes with the tasks that the failure of one would strand."""
+    """For each group of equivalent nodes, yield the tasks that fit nowhere if one node fails."""
     placement = {
         name: Counter(task.node.name for task in tasks) for name, tasks in model.services.items()
     }

@@ -36,7 +36,9 @@ def open_connections_per_task(model: Model) -> dict[str, float]:
         spec, tasks = get_endpoint_spec(model.scenario, server), len(model.tasks_of(server))
         if spec is not None and tasks:
             request_s = (spec.work.cpu.mean + spec.work.io_wait.mean) / PS_PER_S
-            counts[server] += (demand.keep_alive_count + demand.new_per_s * request_s) / tasks
+            counts[server] += (
+                demand.keep_alive_count + demand.new_connections_per_s * request_s
+            ) / tasks
         if get_endpoint_spec(model.scenario, demand.source) is not None:
             counts[demand.source] += demand.keep_alive_count / demand.client_count
     return counts
@@ -64,7 +66,10 @@ def open_file_limit(model: Model, endpoint: str, engine_versions: Iterable[str])
 
 @limit_rule
 def check_open_files(model: Model) -> Iterator[Limit]:
-    """Report tasks near their open file limit. It is soft, because many programs raise it."""
+    """Report tasks whose connections come close to the limit on open files.
+
+    This is not treated as a hard limit, because many programs raise the limit themselves.
+    """
     for endpoint, used in open_connections_per_task(model).items():
         groups = {task.node.group for task in model.tasks_of(endpoint)}
         maximum = open_file_limit(model, endpoint, set(map(model.scenario.release, groups)))

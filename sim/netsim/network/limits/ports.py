@@ -100,7 +100,10 @@ def check_dynamic_ports(model: Model) -> Iterator[Limit]:
 
 
 def _port_key_path(model: Model, port: PublishedPort) -> PathTuple:
-    """Return the scenario key of a port, or of the port list if the swarm chose its number."""
+    """Return the path in the scenario file at which a published port is defined.
+
+    For a port whose number Swarm assigned, the path is that of the whole port list.
+    """
     spec = model.scenario.services.get(port.endpoint) or model.scenario.containers[port.endpoint]
     indexes = [
         index

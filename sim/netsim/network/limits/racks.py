@@ -40,7 +40,7 @@ def check_oversubscription(model: Model) -> Iterator[Limit]:
 
 @limit_rule
 def check_managers_per_failure_domain(model: Model) -> Iterator[Limit]:
-    """Compare the managers per hypervisor, rack and site with the number the quorum can lose."""
+    """Check whether losing one hypervisor, rack or site would cost the managers their quorum."""
     managers = [node for node in model.nodes.values() if node.role == "manager"]
     tolerated = (len(managers) - 1) // 2
     if tolerated == 0:

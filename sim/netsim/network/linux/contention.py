@@ -9,13 +9,18 @@ from __future__ import annotations
 
 
 def add_contention_ps(
-    cost_ps: int, per_core_ppt: int, other_cores: int, chain_ps: int, entries: int, buckets: int
+    cost_ps: int,
+    per_core_slowdown_per_mille: int,
+    other_cores: int,
+    chain_ps: int,
+    entries: int,
+    buckets: int,
 ) -> int:
     """Return the CPU time of a stage, including contention.
 
     Args:
         cost_ps: The CPU time without contention.
-        per_core_ppt: The increase for each other core in receive work, in parts per thousand.
+        per_core_slowdown_per_mille: The increase for each other core in receive work, in parts per thousand.
         other_cores: The number of other cores of the node that are in receive work.
         chain_ps: The increase for an average of one conntrack entry per bucket.
         entries: The number of conntrack entries on the node.
@@ -23,4 +28,4 @@ def add_contention_ps(
     """
     # Most stages do no lookup, and division is slow.
     in_chain_ps = chain_ps * entries // buckets if chain_ps else 0
-    return cost_ps + cost_ps * per_core_ppt * other_cores // 1000 + in_chain_ps
+    return cost_ps + cost_ps * per_core_slowdown_per_mille * other_cores // 1000 + in_chain_ps

@@ -100,7 +100,7 @@ def _scale_cost_to_speed(cost: StageCost, speed: float) -> StageCost:
         fixed_ps=round(cost.fixed_ps / speed),
         per_packet_ps=round(cost.per_packet_ps / speed),
         per_byte_fs=round(cost.per_byte_fs / speed),
-        conntrack_chain_ps=round(cost.conntrack_chain_ps / speed),
+        conntrack_collision_cost_ps=round(cost.conntrack_collision_cost_ps / speed),
         cold_start_ps=round(cost.cold_start_ps / speed),
         split_write_ps=round(cost.split_write_ps / speed),
     )

@@ -22,7 +22,11 @@ def load_napi_poll_budget() -> int:
 
 
 def hash_flow_to_interleave_slot(flow_hash: int) -> int:
-    """Return a flow's interleaving slot, using hash bits that RSS and RPS do not use."""
+    """Map a flow to one of the slots that count how many flows a transmitter interleaves.
+
+    The slot comes from hash bits that RSS and RPS do not use, so it is independent of the receiving
+    CPU.
+    """
     return (flow_hash >> 24) % INTERLEAVED_FLOW_HASH_SLOTS
 
 

@@ -69,10 +69,10 @@ class StageCost:
         per_byte_fs: Cost per payload byte, in femtoseconds.
         source: Where the values come from.
         confidence: "high", "medium" or "low".
-        per_core_ppt: Slowdown in parts per thousand for each other CPU that is processing
+        per_core_slowdown_per_mille: Slowdown in parts per thousand for each other CPU that is processing
             received packets (see `contention`).
-        conntrack_chain_ps: Extra cost per entry in a bucket of the node's conntrack table.
-        cross_core_ppt: Slowdown in parts per thousand if a flow's packets are received on one CPU
+        conntrack_collision_cost_ps: Extra cost per entry in a bucket of the node's conntrack table.
+        cross_core_slowdown_per_mille: Slowdown in parts per thousand if a flow's packets are received on one CPU
             and read on another.
         cold_start_ps: Extra cost if the CPU was doing something else before, for the interrupt and
             for cache misses.
@@ -85,9 +85,9 @@ class StageCost:
     per_byte_fs: int = 0
     source: str = ""
     confidence: str = "low"
-    per_core_ppt: int = 0
-    conntrack_chain_ps: int = 0
-    cross_core_ppt: int = 0
+    per_core_slowdown_per_mille: int = 0
+    conntrack_collision_cost_ps: int = 0
+    cross_core_slowdown_per_mille: int = 0
     cold_start_ps: int = 0
     split_write_ps: int = 0
 
@@ -306,9 +306,9 @@ class _ProfileParser:
             per_byte_fs=round(byte * FS_PER_PS),
             source=str(value.get("source", "user")),
             confidence=str(confidence),
-            per_core_ppt=round(per_core * 1000),
-            conntrack_chain_ps=round(chain),
-            cross_core_ppt=round(cross * 1000),
+            per_core_slowdown_per_mille=round(per_core * 1000),
+            conntrack_collision_cost_ps=round(chain),
+            cross_core_slowdown_per_mille=round(cross * 1000),
             cold_start_ps=round(poll),
             split_write_ps=round(held),
         )

@@ -17,17 +17,24 @@ MAX_PORT_SEARCH_ATTEMPTS, MIN_PORT_SEARCH_ATTEMPTS = 128, 16
 #: Newer kernels evict closing connections in a round's last attempts (NF_NAT_HARDER_THRESH).
 FINAL_ATTEMPTS_WITH_EVICTION = 32
 HIGHEST_PORT_NUMBER = 65_535
+#: The bit of a random number that serves as a coin flip. Bit 0 of `draw_random` is always set.
+COIN_FLIP_BIT = 1 << 1
+#: The low bits of a random number, including those two, are not used to pick a port.
+DISCARDED_RANDOM_BITS = 8
 
 
 def try_evict_closing_flow(tables: ConntrackState, flow_id: int, port: int) -> bool:
-    """Try to free a port by evicting a connection in TIME_WAIT or CLOSE. Return True if it went.
+    """Try to free a NAT source port by evicting the connection in TIME_WAIT or CLOSE that holds it.
 
-    The kernel evicts it if the new sequence number is ahead of the old one. Initial sequence
-    numbers of different sources are unrelated (net/core/secure_seq.c), so this happens half of the
-    time.
+    The kernel evicts the connection if the new sequence number is ahead of the old one. Initial
+    sequence numbers of different sources are unrelated (net/core/secure_seq.c), so this happens
+    half of the time.
+
+    Returns:
+        True if the connection was evicted and the port is now free.
     """
     random_bits, state = draw_random(tables, port), tracked_flow_at(tables, flow_id).state
-    if (state != STATE_TIME_WAIT and state != STATE_CLOSE) or random_bits & 2:
+    if (state != STATE_TIME_WAIT and state != STATE_CLOSE) or random_bits & COIN_FLIP_BIT:
         return False
     tables.nat_evictions += 1
     forget_flow(tables, flow_id)
@@ -41,7 +48,7 @@ def get_nat_port_range(port: int) -> tuple[int, int]:
     return (600, 1023) if port < 1024 else (1024, HIGHEST_PORT_NUMBER)
 
 
-def choose_nat_port(tables: ConntrackState, space: int, port: int, can_evict: int) -> int:
+def choose_nat_port(tables: ConntrackState, nat_space: int, port: int, can_evict: int) -> int:
     """Choose the source port of a new NAT tuple.
 
     The original port is kept if it is free. Otherwise, up to 128 ports are tried from a random
@@ -49,23 +56,23 @@ def choose_nat_port(tables: ConntrackState, space: int, port: int, can_evict: in
 
     Args:
         tables: The conntrack state.
-        space: Identifies the tuples among which the port must be unique.
+        nat_space: Identifies the group of NAT connections within which the port must be unique.
         port: The original source port.
         can_evict: Nonzero if closing connections can be evicted, as they can since Linux 6.5.
 
     Returns:
         The port, or 0 if the search failed and the packet is dropped.
     """
-    if find_flow_by_nat_tuple(tables, space, port) == NO_ROW:
+    if find_flow_by_nat_tuple(tables, nat_space, port) == NO_ROW:
         return port
     low, high = get_nat_port_range(port)
     size = high - low + 1
     attempts = min(size, MAX_PORT_SEARCH_ATTEMPTS)
     while True:
-        start = draw_random(tables, port) >> 8
+        start = draw_random(tables, port) >> DISCARDED_RANDOM_BITS
         for i in range(attempts):
             candidate = low + (start + i) % size
-            flow_id = find_flow_by_nat_tuple(tables, space, candidate)
+            flow_id = find_flow_by_nat_tuple(tables, nat_space, candidate)
             if flow_id == NO_ROW or (
                 can_evict
                 and attempts - i <= FINAL_ATTEMPTS_WITH_EVICTION

@@ -28,7 +28,7 @@ def count_flow_queues(qdisc: str) -> int:
 
 
 def get_nic_ring_backlog_skbs() -> int:
-    """Return the number of skbs that are already in the NIC's ring when there is a backlog."""
+    """Return how many packet buffers (skbs) wait in the transmit ring of a congested NIC."""
     return _load_constants()["nic_ring_skbs"]
 
 

@@ -60,18 +60,21 @@ def spend_burst_credit(
 def count_packets_fitting_in_queue(
     free_bytes: int, packet_bytes: int, packets: int, spread_ps: int, rate_bps: int
 ) -> int:
-    """Return how many packets of a train fit in a queue that drains while they arrive."""
+    """Return how many packets of a burst fit in a queue that drains while the burst arrives."""
     drained_bytes = rate_bps // 8 * min(spread_ps // THOUSAND, MAX_QUEUE_DRAIN_TIME_NS) // 10**9
     return max(0, min(packets, (free_bytes + drained_bytes) // packet_bytes))
 
 
 def compute_first_packet_ps(service_ps: int, wire_bytes: int, packet_bytes: int) -> int:
-    """Return the serialization time of the first packet of a train."""
+    """Return the time to transmit a burst's first packet, given the time for the whole burst."""
     return max(1, service_ps * packet_bytes // wire_bytes)
 
 
 def compute_last_packet_ps(service_ps: int, first_ps: int, packets: int) -> int:
-    """Return the serialization time of the last packet. All others are as long as the first."""
+    """Return the time to transmit the last packet of a burst, given the time for the whole burst.
+
+    Every other packet takes `first_ps`, and the last one takes the remainder.
+    """
     return max(1, service_ps - (packets - 1) * first_ps)
 
 

@@ -74,7 +74,10 @@ def _get_version_defaults(version: KernelVersion) -> Mapping[str, float]:
 
 
 def change_kernel_version(kernel: Mapping[str, float], version: KernelVersion) -> dict[str, float]:
-    """Return kernel settings for another version, updating those that were defaults."""
+    """Return a copy of the kernel settings for another kernel version.
+
+    Settings that had the old version's default value get the new version's default.
+    """
     old, new = (
         _get_version_defaults(KernelVersion(kernel["version"])),
         _get_version_defaults(version),

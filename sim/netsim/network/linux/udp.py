@@ -34,7 +34,12 @@ def requires_whole_datagram_to_fit(version: float) -> bool:
 
 
 def can_buffer_accept(buffered_bytes: int, truesize: int, buffer_bytes: int, must_fit: int) -> bool:
-    """Return whether a receive buffer accepts a datagram. `must_fit` is 1 since Linux 6.18."""
+    """Return whether a UDP socket's receive buffer accepts another datagram.
+
+    `truesize` is the memory charged for the datagram. `must_fit` is 1 for kernels that require room
+    for all of it (Linux 6.18 and later), and 0 for those that only require that the buffer is not
+    yet overfull.
+    """
     return buffered_bytes == 0 or buffered_bytes + must_fit * truesize <= buffer_bytes
 
 

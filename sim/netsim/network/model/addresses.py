@@ -45,12 +45,16 @@ def create_networks_with_subnets(
     """Create all networks, by name, with a subnet and a gateway but no other addresses yet."""
     ingress = ingress_network_name(scenario)
     known = {**PREDEFINED_NETWORKS, **scenario.networks}
-    plans = {
+    deployed_networks = {
         name: DeployedNetwork(name, network, str(network.subnet) if network.subnet else "")
         for name, network in known.items()
         if name != INGRESS_NETWORK_NAME or ingress == INGRESS_NETWORK_NAME
     }
-    taken = [IPv4Network(plan.subnet) for plan in plans.values() if plan.subnet]
+    taken = [
+        IPv4Network(deployed_network.subnet)
+        for deployed_network in deployed_networks.values()
+        if deployed_network.subnet
+    ]
     swarm = scenario.swarm
     pools = {
         "swarm": _unused_subnets(
@@ -61,11 +65,13 @@ def create_networks_with_subnets(
     }
     # Without swarm mode there is no ingress network, so it must not take the first subnet.
     last = INGRESS_NETWORK_NAME if scenario.cluster_store is not None else ""
-    for name, plan in sorted(plans.items(), key=lambda item: item[0] == last):
-        if not plan.driver.has_addresses:
+    for name, deployed_network in sorted(
+        deployed_networks.items(), key=lambda item: item[0] == last
+    ):
+        if not deployed_network.driver.has_addresses:
             continue
-        if not plan.subnet:
-            subnet = next(pools[plan.driver.scope], None)
+        if not deployed_network.subnet:
+            subnet = next(pools[deployed_network.driver.scope], None)
             if subnet is None:
                 path = (
                     ("networks", name)
@@ -79,9 +85,11 @@ def create_networks_with_subnets(
                     'set "subnet" on the network, or enlarge swarm.default_addr_pool',
                 )
                 continue
-            plan.subnet = str(subnet)
-        plan.gateway = int_to_address(usable_address_range(IPv4Network(plan.subnet))[0])
-    return plans
+            deployed_network.subnet = str(subnet)
+        deployed_network.gateway = int_to_address(
+            usable_address_range(IPv4Network(deployed_network.subnet))[0]
+        )
+    return deployed_networks
 
 
 def ingress_network_name(scenario: Scenario) -> str:
@@ -104,29 +112,39 @@ def _unused_subnets(
     return (subnet for subnet in subnets if not any(subnet.overlaps(other) for other in taken))
 
 
-def create_address_pool(plan: DeployedNetwork, static_addresses: Iterable[str] = ()) -> AddressPool:
+def create_address_pool(
+    deployed_network: DeployedNetwork, static_addresses: Iterable[str] = ()
+) -> AddressPool:
     """Create a pool for a network's subnet, with the gateway and static addresses reserved."""
-    taken = {address_to_int(plan.gateway), *map(address_to_int, static_addresses)}
-    return AddressPool(plan.subnet, taken, serial=plan.driver.scope == "swarm")
+    taken = {address_to_int(deployed_network.gateway), *map(address_to_int, static_addresses)}
+    return AddressPool(
+        deployed_network.subnet, taken, serial=deployed_network.driver.scope == "swarm"
+    )
 
 
 class _SubnetAllocator:
     """Allocates the addresses of one subnet and counts the requests in its `DeployedNetwork`."""
 
-    def __init__(self, plan: DeployedNetwork, members: Iterable[Task], node: str = "") -> None:
-        self.plan = plan
+    def __init__(
+        self, deployed_network: DeployedNetwork, members: Iterable[Task], node: str = ""
+    ) -> None:
+        self.network = deployed_network
         self.node = node
         self.static_addresses = {
             task.name: address
             for task in members
-            if task.service is None and (address := _static_address(task, plan.name))
+            if task.service is None and (address := _static_address(task, deployed_network.name))
         }
-        self.pool = plan.pools[node] = create_address_pool(plan, self.static_addresses.values())
-        plan.requested_counts[node] = 1 + len(self.static_addresses)  # The gateway has one too.
+        self.pool = deployed_network.pools[node] = create_address_pool(
+            deployed_network, self.static_addresses.values()
+        )
+        deployed_network.requested_address_counts[node] = 1 + len(
+            self.static_addresses
+        )  # The gateway has one too.
 
     def allocate(self, count: int) -> list[str | None]:
         """Return the next `count` addresses, padded with None if the subnet runs out."""
-        self.plan.requested_counts[self.node] += count
+        self.network.requested_address_counts[self.node] += count
         addresses = self.pool.allocate_many(count)
         return [*map(int_to_address, addresses), *[None] * (count - len(addresses))]
 
@@ -136,7 +154,7 @@ class AddressAssigner:
     """Assigns the initial IP addresses of all networks.
 
     Attributes:
-        plans: The networks by name. Their VIPs and load balancers are filled in.
+        deployed_networks: The networks by name. Their VIPs and load balancers are filled in.
         nodes: All nodes by name.
         ingress_services: The services that publish a port through the routing mesh.
         ingress_network: The name of the ingress network.
@@ -145,7 +163,7 @@ class AddressAssigner:
         full_subnets: The node whose subnet is full ("" for a shared one), by network name.
     """
 
-    plans: dict[str, DeployedNetwork]
+    deployed_networks: dict[str, DeployedNetwork]
     nodes: dict[str, SwarmNode]
     ingress_services: set[str]
     ingress_network: str
@@ -155,51 +173,54 @@ class AddressAssigner:
 
     def assign(self, tasks: Iterable[Task]) -> None:
         """Assign addresses to the tasks and to the VIPs and load balancers that they need."""
-        members: dict[str, list[Task]] = {name: [] for name in self.plans}
+        members: dict[str, list[Task]] = {name: [] for name in self.deployed_networks}
         # The tasks of a service usually have the same networks.
         networks_of = cache(attached_networks)
         for task in tasks:
             ingress = self.ingress_network if task.service in self.ingress_services else None
             for name in networks_of(task.networks, task.gateway_network, ingress):
                 members[name].append(task)
-        for plan in self.plans.values():
-            if plan.subnet and plan.driver.has_subnet_per_node:
-                self._assign_per_node(plan, members[plan.name])
-            elif plan.subnet:
-                self._assign_shared_subnet(plan, members[plan.name])
+        for deployed_network in self.deployed_networks.values():
+            if deployed_network.subnet and deployed_network.driver.has_subnet_per_node:
+                self._assign_per_node(deployed_network, members[deployed_network.name])
+            elif deployed_network.subnet:
+                self._assign_shared_subnet(deployed_network, members[deployed_network.name])
 
     def report_full_subnets(self, problems: ModelProblems) -> None:
         """Report each subnet that ran out of addresses."""
         for name, node in self.full_subnets.items():
-            plan, is_declared = self.plans[name], name in problems.scenario.networks
+            deployed_network, is_declared = (
+                self.deployed_networks[name],
+                name in problems.scenario.networks,
+            )
             problems.report(
                 ("networks", name) if is_declared else ("swarm", "default_addr_pool_mask_length"),
                 "SUBNET_FULL",
-                f'network "{name}"{node and f" on {node}"} needs {plan.requested_counts[node]} IP '
-                f"addresses, but its subnet {plan.subnet} has {usable_address_count(plan.subnet)}",
+                f'network "{name}"{node and f" on {node}"} needs {deployed_network.requested_address_counts[node]} IP '
+                f"addresses, but its subnet {deployed_network.subnet} has {usable_address_count(deployed_network.subnet)}",
                 "give the network a larger subnet"
                 if is_declared
                 else "set swarm.default_addr_pool_mask_length: 20",
             )
 
-    def _assign_per_node(self, plan: DeployedNetwork, members: list[Task]) -> None:
+    def _assign_per_node(self, deployed_network: DeployedNetwork, members: list[Task]) -> None:
         by_node: dict[str, list[Task]] = {}
         for task in members:
             by_node.setdefault(task.node.name, []).append(task)
         for node, tasks in by_node.items():
-            allocator = _SubnetAllocator(plan, tasks, node)
-            if plan.name == GWBRIDGE_NAME:
+            allocator = _SubnetAllocator(deployed_network, tasks, node)
+            if deployed_network.name == GWBRIDGE_NAME:
                 allocator.allocate(1)  # The ingress sandbox has the address after the gateway's.
             self._assign_to_tasks(allocator, tasks)
 
-    def _assign_shared_subnet(self, plan: DeployedNetwork, members: list[Task]) -> None:
-        allocator = _SubnetAllocator(plan, members)
+    def _assign_shared_subnet(self, deployed_network: DeployedNetwork, members: list[Task]) -> None:
+        allocator = _SubnetAllocator(deployed_network, members)
         unserved: set[str] = set()
-        requests = list(self._vips_and_load_balancers(plan, members))
+        requests = list(self._vips_and_load_balancers(deployed_network, members))
         addresses = allocator.allocate(len(requests))
         for (table, owner), address in zip(requests, addresses, strict=True):
             if address is None:
-                self.full_subnets[plan.name] = ""
+                self.full_subnets[deployed_network.name] = ""
                 unserved.add(owner)
             else:
                 table[owner] = address
@@ -212,21 +233,24 @@ class AddressAssigner:
         self._assign_to_tasks(allocator, [task for task in members if task.name not in blocked])
 
     def _vips_and_load_balancers(
-        self, plan: DeployedNetwork, members: list[Task]
+        self, deployed_network: DeployedNetwork, members: list[Task]
     ) -> Iterator[tuple[dict[str, str], str]]:
-        """Yield each service and node that needs an address, after the table that will hold it."""
-        if not plan.driver.has_load_balancer or not self.is_swarm_mode:
+        """Yield a (dictionary, name) pair for each service VIP and node load balancer on a network.
+
+        The caller allocates an IP address and stores it in the dictionary under that name.
+        """
+        if not deployed_network.driver.has_load_balancer or not self.is_swarm_mode:
             return
         for service in dict.fromkeys(
             task.service for task in members if task.service and _has_vip(task)
         ):
-            yield plan.vips, service
+            yield deployed_network.vips, service
         nodes_with_tasks = {task.node.name for task in members}
         # Every node takes part in the routing mesh, even if it runs no task.
-        is_on_all_nodes = plan.name == self.ingress_network and self.ingress_services
+        is_on_all_nodes = deployed_network.name == self.ingress_network and self.ingress_services
         for node in self.nodes:
             if node in nodes_with_tasks or is_on_all_nodes:
-                yield plan.load_balancer_ips, node
+                yield deployed_network.load_balancer_ips, node
 
     def _assign_to_tasks(self, allocator: _SubnetAllocator, tasks: list[Task]) -> None:
         static = allocator.static_addresses
@@ -234,10 +258,10 @@ class AddressAssigner:
         for task in tasks:
             address = static.get(task.name) or next(dynamic)
             if address is None:
-                self.full_subnets[allocator.plan.name] = allocator.node
+                self.full_subnets[allocator.network.name] = allocator.node
                 self.tasks_without_address.add(task.name)
             else:
-                task.addresses[allocator.plan.name] = address
+                task.addresses[allocator.network.name] = address
 
 
 def attached_networks(

@@ -167,7 +167,7 @@ class Task:
 
     @property
     def endpoint(self) -> str:
-        """The name by which calls and workloads refer to the task: its service's, or its own."""
+        """The name that calls and workloads use for this task: its service or container name."""
         return self.service or self.name
 
 
@@ -192,9 +192,9 @@ class DeployedNetwork:
         gateway: The gateway address. Empty if the subnet is.
         vips: The virtual IP of each service.
         load_balancer_ips: The address of each node's load-balancer sandbox.
-        requested_counts: The number of addresses requested, including any that did not fit. The
+        requested_address_counts: The number of addresses requested, including any that did not fit. The
             key is the node name if each node has its own subnet, and "" otherwise.
-        pools: The address allocators, with the same keys as `requested_counts`.
+        pools: The address allocators, with the same keys as `requested_address_counts`.
         driver: The network's driver.
     """
 
@@ -204,7 +204,7 @@ class DeployedNetwork:
     gateway: str = ""
     vips: dict[str, str] = field(default_factory=dict)
     load_balancer_ips: dict[str, str] = field(default_factory=dict)
-    requested_counts: dict[str, int] = field(default_factory=dict)
+    requested_address_counts: dict[str, int] = field(default_factory=dict)
     pools: dict[str, AddressPool] = field(default_factory=dict)
     driver: Driver = field(init=False)
 

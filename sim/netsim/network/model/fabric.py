@@ -22,7 +22,10 @@ BACKPLANE_RESOURCE_NAME = "switch/fabric"
 
 
 def fabric_port_name(rack_or_site: str, direction: str) -> str:
-    """Return the resource name of an `DIRECTION_UPLINK`, `DIRECTION_DOWNLINK` or `DIRECTION_WAN` port, without the spine number."""
+    """Return the resource name of a rack's uplink or downlink, or of a site's WAN link.
+
+    For a rack, the caller appends the number of the spine switch.
+    """
     return f"switch/{rack_or_site}.{direction}"
 
 

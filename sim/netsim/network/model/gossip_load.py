@@ -32,14 +32,14 @@ class NetworkDbSizes:
         self.nodes: dict[str, set[int]] = {}
         if model.scenario.cluster_store is not None:
             return
-        for name, plan in model.networks.items():
-            if plan.driver.scope != "swarm":
+        for name, deployed_network in model.networks.items():
+            if deployed_network.driver.scope != "swarm":
                 continue
             is_ingress = name == model.ingress_network
             counts = model.endpoint_counts.get(name, Counter())
             members = {model.nodes[node].index for node in (model.nodes if is_ingress else counts)}
             entries = 2 * counts.total() + (
-                len(members) if plan.load_balancer_ips or is_ingress else 0
+                len(members) if deployed_network.load_balancer_ips or is_ingress else 0
             )
             self.nodes[name] = members
             self.bits[name] = (

@@ -24,12 +24,12 @@ class LargestPacket(NamedTuple):
     """The largest IP packet that a network sends between nodes.
 
     Attributes:
-        plan: The network.
+        network: The network.
         node: The node whose MTU is smallest relative to the packet.
         size_bytes: The size on the wire, including tunnel headers.
     """
 
-    plan: DeployedNetwork
+    network: DeployedNetwork
     node: SwarmNode
     size_bytes: int
 
@@ -39,13 +39,15 @@ class LargestPacket(NamedTuple):
         return self.size_bytes > self.node.effective_mtu_bytes
 
 
-def pmtu_black_hole_threshold_bytes(plan: DeployedNetwork, node: SwarmNode) -> int | None:
+def pmtu_black_hole_threshold_bytes(
+    deployed_network: DeployedNetwork, node: SwarmNode
+) -> int | None:
     """Return the inner packet size above which a node's tunnel silently drops TCP packets.
 
     This happens on kernels that send the tunnel's ICMP errors with a bad checksum, so that TCP
     ignores them. The result is None if the kernel is not affected or all packets fit.
     """
-    driver, network = plan.driver, plan.spec
+    driver, network = deployed_network.driver, deployed_network.spec
     relies_on_icmp = driver.reports_path_mtu(network) and driver.can_fragment(network)
     if not relies_on_icmp or not has_pmtu_checksum_bug(node.profile.kernel["version"]):
         return None
@@ -54,9 +56,9 @@ def pmtu_black_hole_threshold_bytes(plan: DeployedNetwork, node: SwarmNode) -> i
 
 
 def fragmented_packets(model: Model) -> Iterator[LargestPacket]:
-    """Yield the worst case of each network whose full-size packets the sender has to fragment."""
-    for plan, nodes in _iter_distinct_sending_nodes(model):
-        driver, network, packets = plan.driver, plan.spec, []
+    """Yield the largest packet of each network whose full-size packets the sender must fragment."""
+    for deployed_network, nodes in _iter_distinct_sending_nodes(model):
+        driver, network, packets = deployed_network.driver, deployed_network.spec, []
         if not driver.can_fragment(network):
             continue
         for node in nodes:
@@ -67,22 +69,25 @@ def fragmented_packets(model: Model) -> Iterator[LargestPacket]:
             ):
                 inner = min(inner, driver.reported_mtu(network, nic_mtu))
             if inner + overhead > nic_mtu:
-                packets.append(LargestPacket(plan, node, inner + overhead))
+                packets.append(LargestPacket(deployed_network, node, inner + overhead))
         if packets:
             yield max(packets, key=lambda packet: packet.size_bytes - packet.node.nic.mtu)
 
 
 def _iter_distinct_sending_nodes(model: Model) -> Iterator[tuple[DeployedNetwork, list[SwarmNode]]]:
-    """Yield each network that uses the NICs, with one of its nodes for each distinct NIC setup."""
-    for name, plan in model.networks.items():
+    """Yield (network, node) pairs for the networks that send packets between nodes.
+
+    Nodes with the same NIC settings behave alike, so only one of them is yielded per network.
+    """
+    for name, deployed_network in model.networks.items():
         nodes = list(map(model.nodes.__getitem__, model.endpoint_counts.get(name, ())))
         if name == model.ingress_network and nodes:
             nodes = list(model.nodes.values())
-        if len(nodes) >= 2 or plan.driver.is_on_underlay:
+        if len(nodes) >= 2 or deployed_network.driver.is_on_underlay:
             kinds: dict[tuple[str, bool], SwarmNode] = {}
             for node in nodes:
                 kinds.setdefault((node.group, node.is_guest), node)
-            yield plan, list(kinds.values())
+            yield deployed_network, list(kinds.values())
 
 
 def largest_packets(model: Model) -> Iterator[LargestPacket]:
@@ -90,17 +95,23 @@ def largest_packets(model: Model) -> Iterator[LargestPacket]:
 
     Path MTU discovery and fragmentation limit a packet to the MTU of its sender's NIC.
     """
-    for plan, nodes in _iter_distinct_sending_nodes(model):
-        sizes = [(plan.driver.underlay_mtu(plan.spec, node.nic.mtu), node) for node in nodes]
+    for deployed_network, nodes in _iter_distinct_sending_nodes(model):
+        sizes = [
+            (deployed_network.driver.underlay_mtu(deployed_network.spec, node.nic.mtu), node)
+            for node in nodes
+        ]
         if sizes and (
-            plan.driver.reports_path_mtu(plan.spec) or plan.driver.can_fragment(plan.spec)
+            deployed_network.driver.reports_path_mtu(deployed_network.spec)
+            or deployed_network.driver.can_fragment(deployed_network.spec)
         ):
             max_bytes = max(
-                size if pmtu_black_hole_threshold_bytes(plan, node) else min(size, node.nic.mtu)
+                size
+                if pmtu_black_hole_threshold_bytes(deployed_network, node)
+                else min(size, node.nic.mtu)
                 for size, node in sizes
             )
             sizes = [(max_bytes, node) for _, node in sizes]
-        packets = [LargestPacket(plan, node, size) for size, node in sizes if size]
+        packets = [LargestPacket(deployed_network, node, size) for size, node in sizes if size]
         if packets:
             yield max(
                 packets, key=lambda packet: packet.size_bytes - packet.node.effective_mtu_bytes
@@ -111,10 +122,10 @@ def check_packet_sizes(model: Model, problems: ModelProblems) -> None:
     """Report oversize packets, unless the scenario tolerates them and simulates the drops."""
     for packet in largest_packets(model):
         if packet.is_oversize and not model.scenario.ignores_limits:
-            name, node = packet.plan.name, packet.node
+            name, node = packet.network.name, packet.node
             device = node.name if node.effective_mtu_bytes == node.nic.mtu else "the fabric"
             help = f"set networks.{name}.mtu: {largest_fitting_mtu(packet)}"
-            if pmtu_black_hole_threshold_bytes(packet.plan, node) is not None:
+            if pmtu_black_hole_threshold_bytes(packet.network, node) is not None:
                 fixed = ", ".join(
                     f"{major}.{minor}.{patch}"
                     for (major, minor), patch in PMTU_CHECKSUM_FIXED_IN.items()
@@ -137,8 +148,8 @@ def check_packet_sizes(model: Model, problems: ModelProblems) -> None:
 def largest_fitting_mtu(packet: LargestPacket) -> int:
     """Return the largest MTU for the packet's network, in bytes, at which its packets fit."""
     driver, network, max_bytes = (
-        packet.plan.driver,
-        packet.plan.spec,
+        packet.network.driver,
+        packet.network.spec,
         packet.node.effective_mtu_bytes,
     )
     mtu = driver.mtu(network, max_bytes) - (packet.size_bytes - max_bytes)

@@ -212,7 +212,10 @@ class NodeRanking:
         self.reserve_resources(node, service, count)
 
     def count_tasks(self, node: SwarmNode, tasks_by_node: Counter[str], count: int) -> None:
-        """Change the task counts that rank a node. A negative count removes tasks."""
+        """Add `count` to a node's recorded number of tasks, which sets its placement rank.
+
+        A negative count removes tasks.
+        """
         tasks_by_node[node.name] += count
         self.task_counts[node.name] += count
 

@@ -108,7 +108,7 @@ class SwarmConstants:
     bulk_sync_interval_ps: int
     reconnect_interval_ps: int
 
-    def stands_still(self, stolen_fraction: float) -> bool:
+    def is_machine_frozen(self, stolen_fraction: float) -> bool:
         """Return whether a machine stalls completely if it loses this fraction of its CPU time.
 
         The remainder is rounded as in the data plane, so that 99% leaves exactly 1%.

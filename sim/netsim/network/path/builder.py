@@ -52,7 +52,7 @@ HEADER_BYTES_BY_SEND_STAGE = {"tcp.send": TCP_IP_HEADER_BYTES, "udp.send": UDP_I
 
 
 class VmToVmSegmentation(Enum):
-    """The form in which a virtual switch passes a GSO skb between two guests of a hypervisor."""
+    """Whether a large TCP buffer (GSO skb) is split into packets between VMs on one hypervisor."""
 
     UNSEGMENTED = "unsegmented"
     SEGMENTED = "segmented"
@@ -65,7 +65,7 @@ class PathBuilder:
         self,
         model: Model,
         mtu_bytes: int = 0,
-        plan: DeployedNetwork | None = None,
+        deployed_network: DeployedNetwork | None = None,
         *,
         udp: bool = False,
         is_new: bool = False,
@@ -75,7 +75,7 @@ class PathBuilder:
         Args:
             model: The swarm.
             mtu_bytes: The largest IP packet that the sender creates.
-            plan: The network, if its tunnel may fragment or drop oversize packets.
+            deployed_network: The network, if its tunnel may fragment or drop oversize packets.
             udp: Whether the path is for a datagram, which is never segmented or merged.
             is_new: Whether it is for a connection's first packet, which also creates a socket.
         """
@@ -84,7 +84,7 @@ class PathBuilder:
         self.creates_socket = is_new and not udp
         self.header_bytes = UDP_IP_HEADER_BYTES if udp else TCP_IP_HEADER_BYTES
         self.mss_bytes = mtu_bytes - self.header_bytes
-        self.plan = plan
+        self.network = deployed_network
         self.stages: list[PacketStage] = []
         # The payload size above which the most recent tunnel drops packets, or -1.
         self.black_hole_bytes = -1
@@ -145,8 +145,12 @@ class PathBuilder:
                     header_bytes_added_by_stage(name),
                     selects_backend=name == "ipvs.new" or (self.udp and name == "ipvs.hit"),
                     max_payload_bytes=self._take_receive_limit(node) if name == "nic.rx" else None,
-                    per_core_ppt=cost.per_core_ppt if is_softirq else 0,
-                    conntrack_chain_ps=cost.conntrack_chain_ps if is_softirq else 0,
+                    per_core_slowdown_per_mille=cost.per_core_slowdown_per_mille
+                    if is_softirq
+                    else 0,
+                    conntrack_collision_cost_ps=cost.conntrack_collision_cost_ps
+                    if is_softirq
+                    else 0,
                     cold_start_ps=cost.cold_start_ps,
                     split_write_ps=cost.split_write_ps,
                 )
@@ -164,7 +168,11 @@ class PathBuilder:
         return self
 
     def _take_receive_limit(self, node: SwarmNode) -> int | None:
-        """Return the largest payload in bytes that arrives at a NIC, and clear any black hole."""
+        """Return the largest payload in bytes that can reach a node's NIC, or None if unlimited.
+
+        If the preceding tunnel silently drops large packets, its limit is included and then reset,
+        so that it applies to this hop only.
+        """
         fragments_fit = self.fragments > 1 and node.effective_mtu_bytes >= self.fragment_mtu_bytes
         limits = [] if fragments_fit else [node.effective_mtu_bytes - self._current_header_bytes()]
         if self.black_hole_bytes > 0:
@@ -173,7 +181,11 @@ class PathBuilder:
         return min(limits, default=None)
 
     def _is_receiving(self) -> bool:
-        """Return false if the last stage was vhost on the transmit side, and true otherwise."""
+        """Return whether the most recently added stage processes an incoming packet.
+
+        Only the hypervisor's vhost stage is ambiguous: it is outgoing if it directly follows
+        `nic.xmit`.
+        """
         return self.stages[-1].stage != "vhost" or self.stages[-2].stage != "nic.xmit"
 
     def _add_rps(self, node: SwarmNode, context: StageContext) -> None:
@@ -203,23 +215,25 @@ class PathBuilder:
         (ip_finish_output_gso in net/ipv4/ip_output.c). Fragment payloads are multiples of 8 bytes
         (RFC 791).
         """
-        plan = self.plan
-        if plan is None or not {stage.stage for stage in self._stages_on_this_node()} & set(
-            ENCAP_STAGES
-        ):
+        deployed_network = self.network
+        if deployed_network is None or not {
+            stage.stage for stage in self._stages_on_this_node()
+        } & set(ENCAP_STAGES):
             return
         headers, payload_bytes = (
             self._current_header_bytes() + ETHERNET_OVERHEAD_BYTES,
             self.mss_bytes,
         )
-        black_hole_bytes = None if self.udp else pmtu_black_hole_threshold_bytes(plan, node)
+        black_hole_bytes = (
+            None if self.udp else pmtu_black_hole_threshold_bytes(deployed_network, node)
+        )
         if black_hole_bytes is not None:
             payload_bytes = self.black_hole_bytes = min(
                 payload_bytes, black_hole_bytes - self.header_bytes
             )
         fragment_bytes = (node.nic.mtu - IP_HEADER_BYTES) // 8 * 8
         if (
-            not plan.driver.can_fragment(plan.spec)
+            not deployed_network.driver.can_fragment(deployed_network.spec)
             or payload_bytes + headers <= node.nic.mtu
             or fragment_bytes <= 0
         ):
@@ -230,7 +244,10 @@ class PathBuilder:
         self._add_per_fragment_stage(node, context, "ip.fragment")
 
     def _add_reassembly(self, node: SwarmNode, context: StageContext) -> None:
-        """Add reassembly before the tunnel ends. GRO skips fragments (inet_gro_receive)."""
+        """Add IP reassembly at the receiving node if the packet was fragmented.
+
+        GRO does not merge fragments (inet_gro_receive).
+        """
         if self.fragments > 1:
             self._add_per_fragment_stage(node, context, "ip.reassemble")
             self.unfragmented_bytes, self.fragments = -1, 1
@@ -261,16 +278,16 @@ class PathBuilder:
             cost = replace(cost, fixed_ps=0, per_packet_ps=cost.per_packet_ps + cost.fixed_ps)
         if (
             is_destination
-            and cost.cross_core_ppt
+            and cost.cross_core_slowdown_per_mille
             and node.cores > 1
             and "rfs" not in node.nic.offloads
         ):
-            factor_ppt = 1000 + cost.cross_core_ppt
+            factor_per_mille = 1000 + cost.cross_core_slowdown_per_mille
             cost = replace(
                 cost,
-                fixed_ps=cost.fixed_ps * factor_ppt // 1000,
-                per_packet_ps=cost.per_packet_ps * factor_ppt // 1000,
-                per_byte_fs=cost.per_byte_fs * factor_ppt // 1000,
+                fixed_ps=cost.fixed_ps * factor_per_mille // 1000,
+                per_packet_ps=cost.per_packet_ps * factor_per_mille // 1000,
+                per_byte_fs=cost.per_byte_fs * factor_per_mille // 1000,
             )
         return cost
 
@@ -460,7 +477,10 @@ class PathBuilder:
         return self.leave_node(source).cross_fabric(source, target).enter_node(target)
 
     def cross_fabric(self, source: SwarmNode | None, target: SwarmNode | None) -> PathBuilder:
-        """Add the switches between two nodes. None stands for external hosts, at the spines."""
+        """Add the switch ports and links between two nodes.
+
+        A `source` or `target` of None means an external host, which connects to the spine switches.
+        """
         model, fabric = self.model, self.model.fabric
         if (
             source is not None
@@ -550,8 +570,12 @@ def is_node_forwarding_packets(model: Model, node: SwarmNode) -> bool:
 
 
 def _insert_follow_up_stages(node: SwarmNode, names: tuple[str, ...]) -> list[str]:
-    """Return the stages, each followed by the companion stages that apply on this node."""
-    companions = {
+    """Return the stage names with the extra stages inserted that this node runs after them.
+
+    `data/stages.yaml` defines these with `after`. An example is the hypervisor's vhost processing,
+    which follows a virtual machine's NIC stages.
+    """
+    follow_ups = {
         stage: after
         for stage, (after, guests) in FOLLOW_UP_STAGE_RULES.items()
         if (node.hypervisor_nic is not None if guests else node.profile.cost(stage).has_cost)
@@ -559,7 +583,7 @@ def _insert_follow_up_stages(node: SwarmNode, names: tuple[str, ...]) -> list[st
     return [
         step
         for name in names
-        for step in (name, *(stage for stage, after in companions.items() if name in after))
+        for step in (name, *(stage for stage, after in follow_ups.items() if name in after))
     ]
 
 

@@ -66,7 +66,7 @@ class DnsLookup:
         upstream_ps: The time until an external resolver responds, or 0 if none is queried.
         max_udp_records: The number of records above which the query is repeated over TCP.
         record_count: The number of records at the start of the simulation.
-        unknown_name_ps: The time until the client learns that the name has no records.
+        unknown_name_delay_ps: The time until the client learns that the name has no records.
     """
 
     node: str
@@ -74,7 +74,7 @@ class DnsLookup:
     upstream_ps: int
     max_udp_records: int = 1
     record_count: int = 1
-    unknown_name_ps: int = 0
+    unknown_name_delay_ps: int = 0
 
 
 class DnsLookupCost(NamedTuple):
@@ -86,7 +86,7 @@ class DnsLookupCost(NamedTuple):
         answer_ps: CPU time of dockerd.
         wake_ps: Delay for waking up the threads involved.
         upstream_ps: Delay for the external resolver.
-        race_ppb: Probability, in parts per billion, that the A and AAAA queries race to create the
+        query_race_probability_ppb: Probability, in parts per billion, that the A and AAAA queries race to create the
             same conntrack entry. One is dropped (nf_conntrack_confirm), and the client retries.
     """
 
@@ -95,7 +95,7 @@ class DnsLookupCost(NamedTuple):
     answer_ps: int
     wake_ps: int
     upstream_ps: int = 0
-    race_ppb: int = 0
+    query_race_probability_ppb: int = 0
 
 
 def plan_dns_lookup(
@@ -142,7 +142,7 @@ def plan_dns_lookup(
         upstream_ps=upstream_ps,
         max_udp_records=max_records,
         record_count=count if reachability.balancer is None else min(1, count),  # One for a VIP.
-        unknown_name_ps=_unknown_name_delay_ps(model, source),
+        unknown_name_delay_ps=_unknown_name_delay_ps(model, source),
     )
 
 
@@ -184,6 +184,6 @@ def compute_dns_lookup_cost(
         if lookup.uses_embedded_dns
         else 0,
         profile.cost("core.wake").fixed_ps * wakes,
-        lookup.upstream_ps or (0 if records else lookup.unknown_name_ps),
+        lookup.upstream_ps or (0 if records else lookup.unknown_name_delay_ps),
         round(1e9 * profile.kernel["insert_race"]) if lookup.uses_embedded_dns else 0,
     )

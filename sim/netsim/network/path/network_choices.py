@@ -32,7 +32,10 @@ class NetworkSelectionMethod(Enum):
 
 
 def get_network_selection_method(model: Model, src: str, target: str) -> NetworkSelectionMethod:
-    """Return the mechanism that selects the network from a task, node or "outside" to a target."""
+    """Return how the network between a source and a target is chosen, such as by DNS name.
+
+    The source is the name of a task or a node, or "outside".
+    """
     name = target.partition(":")[0]
     if src == OUTSIDE_ENDPOINT:
         return (

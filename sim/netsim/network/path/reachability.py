@@ -190,11 +190,11 @@ def _resolve_from_outside(
         raise (
             _no_publishing_network_error(name) if reachability else _unpublished_error(model, name)
         )
-    plan = model.networks[network]
+    deployed_network = model.networks[network]
     # A macvlan or ipvlan address is reachable on any node, a published port only on entry nodes.
     entries = set(
         model.nodes
-        if plan.driver.is_on_underlay and network != HOST_NETWORK_NAME
+        if deployed_network.driver.is_on_underlay and network != HOST_NETWORK_NAME
         else model.entry_nodes()
     )
     local = Reachability(
@@ -244,26 +244,26 @@ def _find_port_publishing_network(
 
 def can_publish_ports(model: Model, network: str) -> bool:
     """Return whether a container with its default route on this network can publish ports."""
-    plan = model.networks[network]
-    return plan.driver.publishes_ports and not plan.spec.internal
+    deployed_network = model.networks[network]
+    return deployed_network.driver.publishes_ports and not deployed_network.spec.internal
 
 
 def _find_externally_reachable_network(model: Model, tasks: list[Task]) -> str | None:
     """Return the network on which the tasks are reachable without a published port, if any."""
     for name in tasks[0].networks if tasks else ():
-        plan = model.networks[name]
+        deployed_network = model.networks[name]
         if (
-            plan.driver.is_on_underlay
-            and plan.driver.provides_gateway(plan.spec)
-            and _is_vlan_routed(model, plan)
+            deployed_network.driver.is_on_underlay
+            and deployed_network.driver.provides_gateway(deployed_network.spec)
+            and _is_vlan_routed(model, deployed_network)
         ):
             return name
     return None
 
 
-def _is_vlan_routed(model: Model, plan: DeployedNetwork) -> bool:
+def _is_vlan_routed(model: Model, deployed_network: DeployedNetwork) -> bool:
     """Return whether the fabric routes the network's VLAN. Untagged networks are always routed."""
-    number = plan.driver.vlan(plan.spec)
+    number = deployed_network.driver.vlan(deployed_network.spec)
     vlans = model.fabric.vlans
     return number is None or not vlans or (str(number) in vlans and vlans[str(number)].gateway)
 
@@ -310,7 +310,10 @@ def _resolve_node_to_routing_mesh(model: Model, tasks: list[Task]) -> Reachabili
 
 
 def _resolve_node_to_host_mode_port(model: Model, tasks: list[Task]) -> Reachability:
-    """Resolve a host-mode port for a process on the same node: DNAT in OUTPUT, then the bridge."""
+    """Work out how a process on a node reaches a host-mode published port on that same node.
+
+    The packet is translated (DNAT) in the iptables OUTPUT chain and then crosses the bridge.
+    """
     network, names = _find_port_publishing_network(model, tasks), tuple(task.name for task in tasks)
     if network == HOST_NETWORK_NAME:
         return Reachability("loopback", None, names)
@@ -323,11 +326,16 @@ def _resolve_node_to_local_tasks(model: Model, src: str, tasks: list[Task]) -> R
     names = tuple(task.name for task in tasks)
     isolation = None
     for network in filter(None, dict.fromkeys((*tasks[0].networks, tasks[0].gateway_network))):
-        plan = model.networks[network]
+        deployed_network = model.networks[network]
         if network == HOST_NETWORK_NAME:
             return Reachability("loopback", None, names)
-        isolation = plan.driver.host_isolation_reason(plan.spec) or isolation
-        if plan.driver.publishes_ports and plan.driver.host_isolation_reason(plan.spec) is None:
+        isolation = (
+            deployed_network.driver.host_isolation_reason(deployed_network.spec) or isolation
+        )
+        if (
+            deployed_network.driver.publishes_ports
+            and deployed_network.driver.host_isolation_reason(deployed_network.spec) is None
+        ):
             return Reachability("node", None, names, (), network)
     raise UnreachableError(
         f"network {tasks[0].networks[0]} {isolation}"
@@ -364,17 +372,17 @@ def _resolve_container_to_underlay(
     if gateway is None:
         only = "a loopback interface" if "none" in source.networks else "internal networks"
         raise UnreachableError(f"{source.name} has no default route, because it has only {only}")
-    plan = model.networks[gateway]
+    deployed_network = model.networks[gateway]
     if name == source.node.name:
-        isolation = plan.driver.host_isolation_reason(plan.spec)
+        isolation = deployed_network.driver.host_isolation_reason(deployed_network.spec)
         if isolation is not None:
             raise UnreachableError(f"network {gateway} {isolation}")
         if gateway == HOST_NETWORK_NAME:
             return Reachability("loopback", None, (name,))
-    elif not _is_vlan_routed(model, plan):
-        number = plan.driver.vlan(plan.spec)
+    elif not _is_vlan_routed(model, deployed_network):
+        number = deployed_network.driver.vlan(deployed_network.spec)
         raise UnreachableError(f"the switch does not route VLAN {number} (see fabric.vlans)")
-    stages = plan.driver.egress_stages(plan.spec, is_new=False)
+    stages = deployed_network.driver.egress_stages(deployed_network.spec, is_new=False)
     nat = name != source.node.name and "nat.snat" in stages
     return Reachability("nat" if nat else "routed", None, (name,), (), gateway)
 
@@ -420,9 +428,9 @@ def _resolve_through_shared_network(
         )
     first_reason: str | None = None
     for network in shared if requested_network is None else [requested_network]:
-        plan = model.networks[network]
-        near = _isolation_reason(model, plan, same_node=True)
-        far = _isolation_reason(model, plan, same_node=False)
+        deployed_network = model.networks[network]
+        near = _isolation_reason(model, deployed_network, same_node=True)
+        far = _isolation_reason(model, deployed_network, same_node=False)
         # The source's node rarely matters, so thousands of tasks can share one cached result.
         known = _reachability_cache(model)
         key = (name, network, use_vip, source.node.name if near != far else "")
@@ -436,7 +444,10 @@ def _resolve_through_shared_network(
         reachable = [task for task, isolation in attached if isolation is None]
         if reachable or not tasks:
             return known.setdefault(
-                key, _resolve_vip_or_task_addresses(model, plan, name, reachable, use_vip=use_vip)
+                key,
+                _resolve_vip_or_task_addresses(
+                    model, deployed_network, name, reachable, use_vip=use_vip
+                ),
             )
         for _, isolation in attached[:1]:
             first_reason = first_reason or f"network {network} {isolation}"
@@ -446,7 +457,7 @@ def _resolve_through_shared_network(
 
 @cached_per_model
 def _reachability_cache(model: Model) -> dict[tuple[str, str, bool, str], Reachability]:
-    """Return the model's cache for the results of `_resolve_through_shared_network`."""
+    """Return the model's cache of how containers reach their targets over shared networks."""
     return {}
 
 
@@ -473,27 +484,37 @@ def shared_networks(model: Model, source: Task, name: str) -> list[str]:
 
 
 def _resolve_vip_or_task_addresses(
-    model: Model, plan: DeployedNetwork, name: str, tasks: list[Task], *, use_vip: bool
+    model: Model, deployed_network: DeployedNetwork, name: str, tasks: list[Task], *, use_vip: bool
 ) -> Reachability:
     """Reach a service at its VIP if it has one, and any other target at its own addresses."""
     service = model.scenario.services.get(name) if use_vip else None
-    if service is not None and plan.driver.has_load_balancer and service.endpoint_mode == "vip":
-        return Reachability("vip", "ipvs", _task_names_newest_first(tasks), (), plan.name)
-    return Reachability("direct", None, tuple(task.name for task in tasks), (), plan.name)
+    if (
+        service is not None
+        and deployed_network.driver.has_load_balancer
+        and service.endpoint_mode == "vip"
+    ):
+        return Reachability(
+            "vip", "ipvs", _task_names_newest_first(tasks), (), deployed_network.name
+        )
+    return Reachability(
+        "direct", None, tuple(task.name for task in tasks), (), deployed_network.name
+    )
 
 
-def _isolation_reason(model: Model, plan: DeployedNetwork, *, same_node: bool) -> str | None:
+def _isolation_reason(
+    model: Model, deployed_network: DeployedNetwork, *, same_node: bool
+) -> str | None:
     """Explain why the driver or the fabric separates two endpoints, or return None."""
-    isolation = plan.driver.isolation_reason(plan.spec, same_node=same_node)
+    isolation = deployed_network.driver.isolation_reason(deployed_network.spec, same_node=same_node)
     if (
         isolation is None
         and same_node
-        and plan.driver.needs_hairpin(plan.spec)
+        and deployed_network.driver.needs_hairpin(deployed_network.spec)
         and not model.fabric.reflective_relay
     ):
         return "needs a switch with reflective relay (set fabric.reflective_relay: true)"
     if isolation is None and not same_node and model.fabric.vlans:
-        number = plan.driver.vlan(plan.spec)
+        number = deployed_network.driver.vlan(deployed_network.spec)
         if number is not None and str(number) not in model.fabric.vlans:
             return f"uses VLAN {number}, which is not listed in fabric.vlans"
     return isolation
@@ -518,7 +539,7 @@ def _networks_of_services(model: Model) -> dict[str, set[str]]:
 
 
 def _task_names_newest_first(tasks: list[Task]) -> tuple[str, ...]:
-    """Return task names in IPVS order: it adds each backend at the head (see ip_vs_ctl.c)."""
+    """Return the task names newest first, because IPVS adds backends at the head (ip_vs_ctl.c)."""
     return tuple(task.name for task in reversed(tasks))
 
 

@@ -24,7 +24,11 @@ def check_reachability(model: Model, problems: ModelProblems) -> None:
 
 
 def _connections_to_check(model: Model) -> Iterator[tuple[PathTuple, str, str]]:
-    """Yield key path, source and target, except between overlay VIP services, which connect."""
+    """Yield the scenario path, source and target of each connection whose reachability is in doubt.
+
+    Calls between services that have VIPs and use only overlay networks need no check and are
+    skipped.
+    """
     for name, load in model.scenario.load.items():
         yield ("load", name, "to"), load.from_, load.to
     for section, specs in (

@@ -53,17 +53,22 @@ def request_path(
     """
     client, server = _node_of(model, src), _node_of(model, dst)
     entry = model.nodes[entry_node] if entry_node else None
-    plan, egress = model.networks[reachability.network], model.networks[reachability.egress_network]
-    driver, network, kind = plan.driver, plan.spec, reachability.kind
+    deployed_network, egress = (
+        model.networks[reachability.network],
+        model.networks[reachability.egress_network],
+    )
+    driver, network, kind = deployed_network.driver, deployed_network.spec, reachability.kind
     mtu_bytes = _path_mtu_bytes(model, reachability, client, server, entry, udp=udp)
-    builder = PathBuilder(model, mtu_bytes, plan, udp=udp, is_new=is_new)
+    builder = PathBuilder(model, mtu_bytes, deployed_network, udp=udp, is_new=is_new)
     # These take a container to a port of a remote or local node. Nodes need no such stages.
     to_remote_port = egress.driver.egress_stages(egress.spec, is_new=is_new)
     to_local_port = egress.driver.to_host_stages(egress.spec, is_new=is_new)
     if kind == "ingress":
         assert entry is not None
         assert server is not None
-        _add_mesh_request(builder, plan, client, to_remote_port, entry, server, is_new=is_new)
+        _add_mesh_request(
+            builder, deployed_network, client, to_remote_port, entry, server, is_new=is_new
+        )
     elif kind == "host":
         published = driver.published_port_stages(network, is_new=is_new)
         _add_remote_path(builder, client, server, to_remote_port, published)
@@ -73,13 +78,13 @@ def request_path(
             driver.sandbox_stages(network, is_new=is_new)
         )
         _add_network_path(
-            builder, plan, client, server, before, driver.redirect_stages(is_new=is_new)
+            builder, deployed_network, client, server, before, driver.redirect_stages(is_new=is_new)
         )
     elif kind in ("vip", "direct"):
         before = driver.vip_stages(network, is_new=is_new) if kind == "vip" else ()
-        _add_network_path(builder, plan, client, server, before, ())
+        _add_network_path(builder, deployed_network, client, server, before, ())
     elif client is not None and client is server:
-        stages = _same_node_stages(plan, kind, is_new=is_new)
+        stages = _same_node_stages(deployed_network, kind, is_new=is_new)
         builder.send(client, *to_local_port, *stages, "ip.recv").deliver(client)
     else:
         _add_remote_path(builder, client, server, driver.egress_stages(network, is_new=is_new), ())
@@ -92,56 +97,65 @@ def reply_path(
     """Build the path of the reply from `dst` to `src`. The arguments are as for `request_path`."""
     client, server = _node_of(model, src), _node_of(model, dst)
     entry = model.nodes[entry_node] if entry_node else None
-    plan, egress = model.networks[reachability.network], model.networks[reachability.egress_network]
-    driver, network, kind = plan.driver, plan.spec, reachability.kind
-    builder = PathBuilder(model, _path_mtu_bytes(model, reachability, server, client, entry), plan)
+    deployed_network, egress = (
+        model.networks[reachability.network],
+        model.networks[reachability.egress_network],
+    )
+    driver, network, kind = deployed_network.driver, deployed_network.spec, reachability.kind
+    builder = PathBuilder(
+        model, _path_mtu_bytes(model, reachability, server, client, entry), deployed_network
+    )
     from_remote_port = egress.driver.egress_reply_stages(egress.spec)
     from_local_port = egress.driver.from_host_stages(egress.spec, is_new=False)
     if kind == "ingress":
         assert entry is not None
         assert server is not None
-        _add_mesh_reply(builder, plan, client, from_remote_port, entry, server)
+        _add_mesh_reply(builder, deployed_network, client, from_remote_port, entry, server)
     elif kind == "host":
         published = driver.published_port_reply_stages(network)
         _add_remote_path(builder, server, client, published, from_remote_port)
     elif kind == "vip" and isinstance(driver, IngressDriver):
         after = _remove_forwarding_stages(driver.sandbox_reply_stages(network)) + from_local_port
-        _add_network_path(builder, plan, server, client, driver.redirect_reply_stages(), after)
+        _add_network_path(
+            builder, deployed_network, server, client, driver.redirect_reply_stages(), after
+        )
     elif kind in ("vip", "direct"):
         after = driver.vip_reply_stages(network) if kind == "vip" else ()
-        _add_network_path(builder, plan, server, client, (), after)
+        _add_network_path(builder, deployed_network, server, client, (), after)
     elif client is not None and client is server:
-        stages = _same_node_reply_stages(plan, kind)
+        stages = _same_node_reply_stages(deployed_network, kind)
         builder.send(client, *stages, *from_local_port, "ip.recv").deliver(client)
     else:
         _add_remote_path(builder, server, client, (), driver.egress_reply_stages(network))
     return builder.build()
 
 
-def _same_node_stages(plan: DeployedNetwork, kind: str, *, is_new: bool) -> Stages:
+def _same_node_stages(deployed_network: DeployedNetwork, kind: str, *, is_new: bool) -> Stages:
     """Return the stages of a request between a node and a container on it, in either direction."""
     if kind == "loopback":
         return ()
     if kind == "own":
         return _remove_forwarding_stages(
-            plan.driver.published_port_stages(plan.spec, is_new=is_new)
+            deployed_network.driver.published_port_stages(deployed_network.spec, is_new=is_new)
         )
     if kind in ("node", "proxy"):
-        stages = plan.driver.from_host_stages(plan.spec, is_new=is_new)
+        stages = deployed_network.driver.from_host_stages(deployed_network.spec, is_new=is_new)
         return stages if kind == "node" else ("ip.recv", "proxy", *stages)
-    return plan.driver.to_host_stages(plan.spec, is_new=is_new)
+    return deployed_network.driver.to_host_stages(deployed_network.spec, is_new=is_new)
 
 
-def _same_node_reply_stages(plan: DeployedNetwork, kind: str) -> Stages:
+def _same_node_reply_stages(deployed_network: DeployedNetwork, kind: str) -> Stages:
     """Return the stages of a reply between a node and a container on it, in either direction."""
     if kind == "loopback":
         return ()
     if kind == "own":
-        return _remove_forwarding_stages(plan.driver.published_port_reply_stages(plan.spec))
+        return _remove_forwarding_stages(
+            deployed_network.driver.published_port_reply_stages(deployed_network.spec)
+        )
     if kind in ("node", "proxy"):
-        stages = plan.driver.to_host_stages(plan.spec, is_new=False)
+        stages = deployed_network.driver.to_host_stages(deployed_network.spec, is_new=False)
         return stages if kind == "node" else (*stages, "ip.recv", "proxy")
-    return plan.driver.from_host_stages(plan.spec, is_new=False)
+    return deployed_network.driver.from_host_stages(deployed_network.spec, is_new=False)
 
 
 def _remove_forwarding_stages(stages: Stages) -> Stages:
@@ -151,14 +165,14 @@ def _remove_forwarding_stages(stages: Stages) -> Stages:
 
 def _add_network_path(
     builder: PathBuilder,
-    plan: DeployedNetwork,
+    deployed_network: DeployedNetwork,
     sender: SwarmNode | None,
     receiver: SwarmNode | None,
     before: Stages,
     after: Stages,
 ) -> None:
     """Add the path between two endpoints of one network, with extra stages at each end."""
-    driver, network = plan.driver, plan.spec
+    driver, network = deployed_network.driver, deployed_network.spec
     if sender is not None and sender is receiver and not driver.needs_hairpin(network):
         # The kernel processes a veth's backlog in the sender's context.
         local = driver.local_stages(network)
@@ -198,7 +212,7 @@ def _add_links_between_nics(
 
 def _add_mesh_request(
     builder: PathBuilder,
-    plan: DeployedNetwork,
+    deployed_network: DeployedNetwork,
     client: SwarmNode | None,
     client_stages: Stages,
     entry: SwarmNode,
@@ -206,7 +220,7 @@ def _add_mesh_request(
     *,
     is_new: bool,
 ) -> None:
-    driver, network = plan.driver, plan.spec
+    driver, network = deployed_network.driver, deployed_network.spec
     assert isinstance(driver, IngressDriver)
     if client is not None:
         builder.send(client, *client_stages, "nic.xmit")
@@ -228,13 +242,13 @@ def _add_mesh_request(
 
 def _add_mesh_reply(
     builder: PathBuilder,
-    plan: DeployedNetwork,
+    deployed_network: DeployedNetwork,
     client: SwarmNode | None,
     client_stages: Stages,
     entry: SwarmNode,
     server: SwarmNode,
 ) -> None:
-    driver, network = plan.driver, plan.spec
+    driver, network = deployed_network.driver, deployed_network.spec
     assert isinstance(driver, IngressDriver)
     redirect, sandbox = driver.redirect_reply_stages(), driver.sandbox_reply_stages(network)
     if entry is server:
@@ -271,8 +285,8 @@ def _path_mtu_bytes(
     Both ends announce an MSS, and the smaller one applies (RFC 9293, 3.7.1). The sender also learns
     its local NIC's MTU if the packet is routed there (RFC 1191), or if a tunnel reports it.
     """
-    plan, kind = model.networks[reachability.network], reachability.kind
-    driver, network = plan.driver, plan.spec
+    deployed_network, kind = model.networks[reachability.network], reachability.kind
+    driver, network = deployed_network.driver, deployed_network.spec
     if kind == "loopback" or (
         kind == "direct" and driver.name == HOST_NETWORK_NAME and sender is receiver
     ):
@@ -293,7 +307,9 @@ def _path_mtu_bytes(
     if sender is not None and sender is not receiver and driver.reports_path_mtu(network):
         kernel = sender.profile.kernel["version"]
         is_reported = not driver.can_fragment(network) or has_tunnel_pmtu_discovery(kernel)
-        if is_reported and (udp or pmtu_black_hole_threshold_bytes(plan, sender) is None):
+        if is_reported and (
+            udp or pmtu_black_hole_threshold_bytes(deployed_network, sender) is None
+        ):
             mtus.append(driver.reported_mtu(network, sender.nic.mtu))
     return min(mtus)
 

@@ -83,8 +83,8 @@ class PacketStage:
         max_payload_bytes: The largest payload that a NIC accepts, or that crosses a link without
             fragmentation. None means unlimited.
         link_count: The number of parallel links. If above 1, their names end in 1, 2 and so on.
-        per_core_ppt: See `StageCost`. Zero outside softirq.
-        conntrack_chain_ps: See `StageCost`. Zero outside softirq.
+        per_core_slowdown_per_mille: See `StageCost`. Zero outside softirq.
+        conntrack_collision_cost_ps: See `StageCost`. Zero outside softirq.
         cold_start_ps: Extra time in softirq if the CPU was idle, or in a sender for each message.
         split_write_ps: Extra time for the sender if TCP splits the end of a write.
         fragments: The number of IP fragments of a packet above `max_payload_bytes` on a link.
@@ -104,8 +104,8 @@ class PacketStage:
     selects_backend: bool = False
     max_payload_bytes: int | None = None
     link_count: int = 1
-    per_core_ppt: int = 0
-    conntrack_chain_ps: int = 0
+    per_core_slowdown_per_mille: int = 0
+    conntrack_collision_cost_ps: int = 0
     cold_start_ps: int = 0
     split_write_ps: int = 0
     fragments: int = 1
@@ -115,7 +115,7 @@ class PacketStage:
     @property
     def has_contention_cost(self) -> bool:
         """Whether the cost depends on other CPUs' activity or on the conntrack table's size."""
-        return bool(self.per_core_ppt or self.conntrack_chain_ps)
+        return bool(self.per_core_slowdown_per_mille or self.conntrack_collision_cost_ps)
 
 
 class PacketPath(NamedTuple):

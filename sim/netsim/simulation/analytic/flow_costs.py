@@ -203,6 +203,6 @@ class FlowCostCalculator:
         for stage, (_, ps) in zip(
             hop.stages, hop.get_stage_costs(payload_bytes, packets), strict=True
         ):
-            contention_ps = ps * stage.per_core_ppt * other_load / 1000
-            cpu_ps += ps + contention_ps + stage.conntrack_chain_ps * entries / buckets
+            contention_ps = ps * stage.per_core_slowdown_per_mille * other_load / 1000
+            cpu_ps += ps + contention_ps + stage.conntrack_collision_cost_ps * entries / buckets
         return cores[core].name, cpu_ps

@@ -52,7 +52,10 @@ def reset_state(flow: CongestionState) -> None:
 
 
 def get_pacing_gain(flow: CongestionState) -> int:
-    """Return the factor on the pacing rate in the current mode, in 256ths."""
+    """Return the factor by which BBR multiplies its bandwidth estimate to get the pacing rate.
+
+    The factor depends on the current mode and is in fixed point: 256 means 1.
+    """
     mode = flow.bbr.mode
     if mode == MODE_STARTUP:
         return STARTUP_GAIN
@@ -66,7 +69,10 @@ def get_pacing_gain(flow: CongestionState) -> int:
 
 
 def get_cwnd_gain(flow: CongestionState) -> int:
-    """Return the factor on the BDP in the current mode, in 256ths."""
+    """Return the factor by which BBR multiplies the bandwidth-delay product to get its window.
+
+    The factor depends on the current mode and is in fixed point: 256 means 1.
+    """
     mode = flow.bbr.mode
     if mode == MODE_PROBE_BW:
         return PROBE_BW_CWND_GAIN
@@ -85,7 +91,10 @@ def compute_bdp(flow: CongestionState, gain: int) -> int:
 
 
 def add_cwnd_headroom(flow: CongestionState, packets: int) -> int:
-    """Add headroom for three skbs and for probing to a window (bbr_quantization_budget)."""
+    """Return a congestion window enlarged by room for three send buffers (skbs) and for probing.
+
+    The window is in packets. The kernel's function is bbr_quantization_budget.
+    """
     packets = (packets + 3 * compute_tso_packets_per_skb(flow) + 1) // 2 * 2
     return packets + 2 if flow.bbr.mode == MODE_PROBE_BW and flow.bbr.cycle_phase == 0 else packets
 
@@ -99,7 +108,10 @@ def predict_in_flight(flow: CongestionState, now_ps: int, in_flight: int) -> int
 
 
 def set_pacing_rate(flow: CongestionState, gain: int) -> None:
-    """Set the pacing rate, which only rises until the pipe is full (bbr_set_pacing_rate)."""
+    """Set the pacing rate to the estimated bandwidth times `gain` (bbr_set_pacing_rate).
+
+    The rate is never lowered until BBR has found the path's full bandwidth.
+    """
     rate = (flow.bbr.best.rate * gain >> 8) * PACING_PERCENT_OF_BANDWIDTH // 100
     if flow.bbr.is_pipe_full or rate > flow.bbr.pacing_rate:
         flow.bbr.pacing_rate = max(rate, 1)
@@ -168,7 +180,10 @@ def enter_probe_bw(flow: CongestionState, now_ps: int) -> None:
 
 
 def update_pipe_full_flag(flow: CongestionState) -> None:
-    """Mark the pipe as full after 3 rounds without 25% growth (bbr_check_full_bw_reached)."""
+    """Mark the path as saturated if the bandwidth grew by less than 25% in three round trips.
+
+    The kernel's function is bbr_check_full_bw_reached.
+    """
     if flow.bbr.is_pipe_full or not flow.bbr.is_round_start or flow.bbr.app_limited_until > 0:
         return
     if flow.bbr.best.rate >= flow.bbr.full_bw * 5 // 4:
@@ -263,7 +278,10 @@ def on_loss(flow: CongestionState, packets: int) -> None:
 
 
 def on_recovery_start(flow: CongestionState, in_flight: int) -> None:
-    """Start packet conservation for one round (bbr_set_cwnd_to_recover_or_restore)."""
+    """Start loss recovery: for one round trip, send only as many packets as are acknowledged.
+
+    The kernel's function is bbr_set_cwnd_to_recover_or_restore.
+    """
     save_cwnd(flow)
     flow.bbr.is_conserving_packets = 1
     flow.bbr.next_round_delivered = flow.bbr.delivered

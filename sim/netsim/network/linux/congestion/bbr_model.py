@@ -26,17 +26,25 @@ NO_RATE_SAMPLE = -1
 
 
 def pack_delivery_snapshot(flow: CongestionState) -> int:
-    """Encode the delivered count and the application-limited flag in one integer for an skb."""
+    """Encode the sender's delivery state in one integer, to be stored with the data being sent.
+
+    The state is the number of packets delivered so far, and whether the application had run out of
+    data. BBR uses it to compute a delivery rate when the data is acknowledged.
+    """
     return 2 * flow.bbr.delivered + (1 if flow.bbr.app_limited_until > 0 else 0)
 
 
 def unpack_delivery_snapshot(snapshot: int) -> tuple[int, int]:
-    """Return the delivered count and the application-limited flag of a snapshot."""
+    """Decode the result of `pack_delivery_snapshot`.
+
+    Returns:
+        The number of packets delivered, and 1 if the application had run out of data, else 0.
+    """
     return snapshot // 2, snapshot % 2
 
 
 def reset_bbr_measurements(flow: CongestionState) -> None:
-    """Discard all measurements."""
+    """Reset all of a connection's BBR state, including its bandwidth and RTT estimates, to zero."""
     clear_row(flow.bbr)
 
 
@@ -103,13 +111,16 @@ def update_max_bandwidth_filter(flow: CongestionState, rate: int) -> None:
 
 
 def store_rate_sample(best: RateSample, rate: int, round: int) -> None:
-    """Store a rate and its round in a slot of the maximum filter."""
+    """Store a delivery rate and its round number in a slot of BBR's maximum bandwidth filter."""
     best.rate = rate
     best.round = round
 
 
 def update_ack_aggregation(flow: CongestionState, now_ps: int, packets: int) -> None:
-    """Measure the packets acknowledged in excess of the rate (bbr_update_ack_aggregation)."""
+    """Measure how many more packets were acknowledged than the bandwidth estimate predicts.
+
+    The excess shows that ACKs arrive in bursts (bbr_update_ack_aggregation).
+    """
     if flow.bbr.is_round_start:
         flow.bbr.extra_acked_rounds += 1
         if flow.bbr.extra_acked_rounds >= ACK_AGGREGATION_WINDOW_ROUNDS:

@@ -25,7 +25,7 @@ def reset_state(flow: CongestionState) -> None:
 
 
 def on_rtt_sample(flow: CongestionState, now_ps: int, sent_ps: int, rtt_ps: int) -> None:
-    """Pass an RTT sample to the algorithm."""
+    """Pass a measured round-trip time to the connection's congestion control algorithm."""
     if flow.algorithm == ALGORITHM_CUBIC:
         cubic.on_rtt_sample(flow, now_ps, sent_ps, rtt_ps)
 

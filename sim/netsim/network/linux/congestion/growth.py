@@ -6,7 +6,11 @@ from netsim.network.linux.congestion.window import CongestionState
 
 
 def grow_in_slow_start(flow: CongestionState, packets: int) -> int:
-    """Add one packet per ACKed packet up to ssthresh, and return the unused ACKs."""
+    """Grow the congestion window by one packet per acknowledged packet, up to ssthresh.
+
+    Returns:
+        The number of acknowledged packets left over after the window has reached ssthresh.
+    """
     window = min(flow.cwnd + packets, flow.ssthresh)
     left = packets - (window - flow.cwnd)
     flow.cwnd = window

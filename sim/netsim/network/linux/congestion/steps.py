@@ -32,6 +32,11 @@ SKB_PACING_TIME_PS = 10**12 // 1024
 MAX_SKB_PACKETS = 48
 #: A window is sent in at most this many skbs.
 MAX_SKBS_PER_WINDOW = 64
+#: Short paths get up to one full skb of extra packets. The bonus halves for each 512 us of minimum
+#: RTT (net.ipv4.tcp_tso_rtt_log is 9).
+SKB_BONUS_HALVING_RTT_PS = 512 * 10**6
+#: Compiled code cannot shift a 64-bit integer by 64 bits or more, so shifts are capped.
+MAX_SHIFT_BITS = 60
 
 
 def init_connection(flow: CongestionState, algorithm: int, packets: int, random_key: int) -> None:
@@ -78,7 +83,9 @@ def compute_skb_packets(flow: CongestionState) -> int:
         if flow.algorithm == ALGORITHM_BBR
         else count_packets_per_ms(flow)
     )
-    packets += PACKETS_PER_FULL_SKB >> min((flow.min_rtt_ps // 1_000_000) >> 9, 60)
+    packets += PACKETS_PER_FULL_SKB >> min(
+        flow.min_rtt_ps // SKB_BONUS_HALVING_RTT_PS, MAX_SHIFT_BITS
+    )
     return min(max(packets, 2, flow.cwnd // MAX_SKBS_PER_WINDOW), MAX_SKB_PACKETS)
 
 
@@ -118,7 +125,7 @@ def on_send(flow: CongestionState, now_ps: int, is_only_skb: int) -> int:
 
 
 def needs_rate_samples(flow: CongestionState) -> bool:
-    """Return whether the algorithm needs a delivery snapshot for each skb in flight."""
+    """Return whether the congestion control measures delivery rates, which only BBR does."""
     return flow.algorithm == ALGORITHM_BBR
 
 
@@ -142,7 +149,7 @@ def on_ack(
     in_flight: int,
     sent_ps: int,
     rtt_ps: int,
-    was_lost: int,
+    is_retransmission: int,
 ) -> None:
     """Process an ACK.
 
@@ -153,7 +160,7 @@ def on_ack(
         in_flight: The packets in flight before this ACK.
         sent_ps: When the acknowledged packets were sent.
         rtt_ps: The RTT sample, or -1 if the ACK gives none.
-        was_lost: Nonzero if the packets were retransmissions.
+        is_retransmission: Nonzero if the packets were retransmissions.
     """
     flow.newest_acked_sent_ps = max(flow.newest_acked_sent_ps, sent_ps)
     if rtt_ps >= 0:
@@ -163,7 +170,7 @@ def on_ack(
             flow.min_rtt_ps = max(rtt_ps, 1)
         dispatch.on_rtt_sample(flow, now_ps, sent_ps, rtt_ps)
     if flow.ca_state != CA_STATE_OPEN:
-        _update_recovery(flow, packets if was_lost else 0, in_flight - packets)
+        _update_recovery(flow, packets if is_retransmission else 0, in_flight - packets)
     if flow.algorithm == ALGORITHM_BBR:
         bbr.on_ack(flow, now_ps, packets, in_flight, sent_ps, rtt_ps)
         return
@@ -195,12 +202,16 @@ def _update_recovery(flow: CongestionState, packets: int, in_flight: int) -> Non
 
 
 def on_loss(
-    flow: CongestionState, packets: int, in_flight: int, sent_ps: int, was_lost: int
+    flow: CongestionState, packets: int, in_flight: int, sent_ps: int, is_retransmission: int
 ) -> None:
-    """Record lost packets and start a recovery if needed. `was_lost` marks a repeated loss."""
+    """Record lost packets, and start loss recovery unless it is already in progress.
+
+    `is_retransmission` is nonzero if the lost packets were retransmissions, whose loss is already
+    counted.
+    """
     if flow.algorithm == ALGORITHM_BBR:
         bbr.on_loss(flow, packets)
-    if not was_lost:
+    if not is_retransmission:
         if flow.ca_state != CA_STATE_OPEN and sent_ps > flow.recovery_point_ps:
             flow.next_unrepaired_packets += packets
         else:
@@ -215,7 +226,7 @@ def on_loss(
 
 
 def _start_recovery(flow: CongestionState, in_flight: int) -> None:
-    """Start a recovery, reducing the window once for everything in flight."""
+    """Enter loss recovery. The window is reduced only once for all packets now in flight."""
     flow.recovery_point_ps = flow.last_sent_ps + 1
     if flow.algorithm == ALGORITHM_BBR:
         bbr.on_recovery_start(flow, in_flight)
@@ -250,7 +261,7 @@ def compute_loss_probe_time(
         delayed_ack_ps: The margin for a single packet in flight, whose ACK can be delayed.
 
     Returns:
-        The time, or `NEVER` during recovery and while the last probe is unanswered.
+        The time, or `NEVER_PS` during recovery and while the last probe is unanswered.
     """
     if (
         flow.ca_state != CA_STATE_OPEN

@@ -15,7 +15,7 @@ class CubicState(Row, line=False):
     last_max_cwnd: int  # The window before the last loss, or 0 if unknown.
     last_cwnd: int  # The window when the slope was last updated.
     last_jiffy: int  # The jiffy of that update.
-    epoch_start_ps: int  # When growth after the last loss began, or -NEVER.
+    epoch_start_ps: int  # When growth after the last loss began, or -NEVER_PS.
     time_to_origin: int  # K: the time until the window is back at its origin, in 1/1024 s.
     origin_cwnd: int  # The plateau of the cubic function.
     acked_packets: int  # Packets acknowledged toward the next increment of `reno_cwnd`.
@@ -54,10 +54,10 @@ class BbrState(Row, line=False):
     extra_acked: int  # The most packets acknowledged in excess of the rate, in this period.
     previous_extra_acked: int  # The same for the previous period of five rounds.
     extra_acked_rounds: int  # The rounds in the current period.
-    mode: int  # STARTUP, DRAIN, PROBE_BW or PROBE_RTT.
-    min_rtt_ps: int  # The lowest RTT of the last ten seconds, or NEVER.
+    mode: int  # One of the MODE_* constants in `bbr`.
+    min_rtt_ps: int  # The lowest RTT of the last ten seconds, or NEVER_PS.
     min_rtt_at_ps: int  # When it was measured.
-    probe_rtt_end_ps: int  # NEVER if it is not known yet.
+    probe_rtt_end_ps: int  # NEVER_PS if it is not known yet.
     is_probe_rtt_round_done: int
     cycle_phase: int  # The phase within PROBE_BW.
     cycle_start_ps: int
@@ -73,12 +73,12 @@ class BbrState(Row, line=False):
 class CongestionState(Row):
     """The congestion window of a sender, with its RTT estimate and recovery state."""
 
-    algorithm: int  # The position of the algorithm in `dispatch.ALGORITHMS`.
+    algorithm: int  # The position of the algorithm in `dispatch.ALGORITHM_MODULES`.
     cwnd: int
     ssthresh: int
     cwnd_count: int  # Packets acknowledged toward the next increment (snd_cwnd_cnt).
     recovery_point_ps: int  # Losses of skbs sent up to this time belong to the current recovery.
-    ca_state: int  # OPEN, RECOVERY or LOSS.
+    ca_state: int  # One of the CA_STATE_* constants.
     unrepaired_packets: int  # Unrepaired lost packets of the current recovery.
     next_unrepaired_packets: int  # Lost packets that were sent after the recovery began.
     cwnd_limited_at_ps: int  # When the window last limited the sender.
@@ -88,7 +88,7 @@ class CongestionState(Row):
     min_rtt_ps: int  # 0 if there is no sample.
     random_key: int  # The key for this connection's random numbers.
     next_send_ps: int  # With pacing, the earliest time for the next skb.
-    prior_delivered: int  # The delivery snapshot of the skb being acknowledged, or NO_SAMPLE.
+    prior_delivered: int  # The delivery snapshot of the skb being acknowledged, or NO_RATE_SAMPLE.
     prior_delivered_at_ps: int  # `bbr.delivered_at_ps` when that skb was sent.
     prior_first_sent_ps: int  # `bbr.first_sent_ps` when that skb was sent.
     rate_snapshots: QueueEnds  # The snapshots of the skbs in flight.

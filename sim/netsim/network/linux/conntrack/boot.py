@@ -34,7 +34,7 @@ FLOW_RECORD_WIDTH = TrackedFlow.WIDTH
 
 
 def clear_node_flows_with_timers(tables: ConntrackState, node_id: int, now_ps: int) -> None:
-    """Remove a node's entries from the flows that have a timer, in list order."""
+    """Remove a rebooted node's conntrack and IPVS entries from flows that have a timer running."""
     tables.now_ps = now_ps
     for state in range(TIMED_STATE_COUNT):
         flow_id = timer_list_at(tables, state).flows.head
@@ -47,7 +47,10 @@ def clear_node_flows_with_timers(tables: ConntrackState, node_id: int, now_ps: i
 def clear_node_flows_without_timers(
     tables: ConntrackState, first: int, rows: int, node_id: int
 ) -> None:
-    """Remove a node's entries from the flows in a chunk that are in no timer list."""
+    """Remove a rebooted node's conntrack and IPVS entries from flows that have no timeout running.
+
+    Such flows are in no list, so this scans `rows` consecutive records, starting at offset `first`.
+    """
     for i in range(rows):
         flow = tracked_flow_at(tables, first + i * FLOW_RECORD_WIDTH)
         if flow.port:

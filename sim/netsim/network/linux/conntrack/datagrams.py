@@ -70,7 +70,10 @@ def match_datagram(tables: ConntrackState, flow_id: int, now_ps: int) -> int:
 def track_datagram(
     tables: ConntrackState, flow_id: int, namespaces: int, nat_space: int, now_ps: int
 ) -> int:
-    """Create the entries of a datagram as for a SYN. IPVS counts them as inactive."""
+    """Create the conntrack and IPVS entries for the first datagram of a UDP flow.
+
+    The steps are those for a TCP SYN, except that IPVS counts the flow as an inactive connection.
+    """
     result = track_connection(tables, flow_id, namespaces, nat_space, now_ps)
     if result == RESULT_ACCEPTED:
         move_flow_to_inactive_state(tables, flow_id, STATE_UDP_ACTIVE, now_ps)

@@ -36,7 +36,7 @@ def draw_random(tables: ConntrackState, key: int) -> int:
 
 
 def make_client_port_key(client: int, server: int, port: int) -> int:
-    """Return the hash key of a client's port toward a server."""
+    """Return the hash table key of a connection, given its client, server and source port."""
     return hash_pair(hash_pair(client, server), (port << 2) | KEY_KIND_CLIENT_PORT)
 
 
@@ -72,7 +72,11 @@ def _matches_key(
 def _find_record(
     tables: ConntrackState, key: int, kind: int, first_part: int, second_part: int, port: int
 ) -> int:
-    """Return the record for a key, or `NO_ROW`. The last arguments are the key's parts."""
+    """Look up a hash key and return the ID of its record, or `NO_ROW` if there is none.
+
+    `kind`, `first_part`, `second_part` and `port` are the values from which the key was computed.
+    They are compared with the record to rule out hash collisions.
+    """
     slots, mask, fingerprint = (
         view_ints_at(tables, tables.slots),
         tables.mask,

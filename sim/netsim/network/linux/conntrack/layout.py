@@ -16,8 +16,8 @@ class ConntrackState(Row, line=False):
 
     next_due_ps: int  # The earliest time at which a timeout or scan is due.
     now_ps: int  # The time of the operation in progress.
-    next_scan_ps: int  # The next garbage collector scan that a full table waits for, or NEVER.
-    next_random_drop_ps: int  # The next pass of IPVS's drop_entry, or NEVER.
+    next_scan_ps: int  # The next garbage collector scan that a full table waits for, or NEVER_PS.
+    next_random_drop_ps: int  # The next pass of IPVS's drop_entry, or NEVER_PS.
     first_free_id: int  # The first free record. The others are linked by `next`.
     free_count: int  # The number of free records.
     slots: int  # The offset of the hash table.
@@ -45,20 +45,26 @@ class ConntrackState(Row, line=False):
 
 
 class TimerList(Row, line=False):
-    """The flows in one state. They share a timeout, so the list is sorted by expiry."""
+    """The list of all tracked flows that are in one conntrack state, such as TIME_WAIT.
+
+    All flows in a state have the same timeout, so appending keeps the list sorted by expiry time.
+    """
 
     timeout_ps: int
     flows: QueueEnds
 
 
 class TimedRecord(ListNode, line=False):
-    """A record from the pool that has a due time."""
+    """Base of the conntrack records that expire or take effect at a certain time."""
 
     due_ps: int
 
 
 class HashedRecord(TimedRecord, line=False):
-    """A record that the hash table can refer to. The most used fields share a cache line."""
+    """Base of the records that the conntrack hash table indexes: flows and persistence templates.
+
+    The most frequently used fields are here, so that they share a CPU cache line.
+    """
 
     state: int  # One of the states listed below.
     dest_id: int  # The IPVS destination.
@@ -74,7 +80,7 @@ class TrackedFlow(HashedRecord, line=False):
     server: int  # Identifies the server. A port is unique for each client and server.
     nat_space: int  # Identifies the tuples among which `nat_port` is unique. 0 without NAT.
     close_state: int  # NOT_CLOSED, CLOSED_BY_CLIENT or CLOSED_BY_SERVER.
-    active: int  # 1 if IPVS counts it as active. DELAYED if its first SYN will be dropped.
+    active: int  # 1 if IPVS counts it as active. RESULT_SYN_DELAYED if its SYN is dropped.
     entry_mask: int  # One bit for each namespace of its set in which it has an entry.
     namespaces: int  # The offset of the IDs of the namespaces that it passes.
     template_id: int  # Its persistence template.
@@ -94,9 +100,9 @@ class PersistenceTemplate(HashedRecord, line=False):
 
 
 class DestinationChange(TimedRecord, line=False):
-    """A scheduled change to the destinations of a balancer."""
+    """A scheduled addition, removal or weight change of one backend of an IPVS virtual service."""
 
-    kind: int  # ADD, WEIGHT, REMOVE
+    kind: int  # One of the CHANGE_* constants.
     dest_id: int
     weight: int
 
@@ -119,7 +125,7 @@ class ConntrackNode(Row, line=False):
     count: int
     peak: int
     previous_node_id: int  # The node that was added before this one, or 0.
-    next_scan_ps: int  # The next garbage collector scan, or NEVER if no table is full.
+    next_scan_ps: int  # The next garbage collector scan, or NEVER_PS if no table is full.
 
 
 class IpvsBalancer(Row, line=False):

@@ -21,7 +21,10 @@ DESTINATION_RECORD_WIDTH = Destination.WIDTH
 
 
 def has_dns_record(tables: ConntrackState, first: int, index: int) -> bool:
-    """Return whether the destination at an index is in DNS. `first` is the ID of index 0."""
+    """Return whether a backend has a DNS record, which requires a positive weight.
+
+    `index` is the backend's position, and `first` is the record ID of the service's first backend.
+    """
     dest = dest_at(tables, first + index * DESTINATION_RECORD_WIDTH)
     return dest.flags & DEST_FLAG_AVAILABLE != 0 and dest.weight > 0
 
@@ -29,7 +32,7 @@ def has_dns_record(tables: ConntrackState, first: int, index: int) -> bool:
 def count_dns_records(
     tables: ConntrackState, balancer_id: int, dest_count: int, now_ps: int
 ) -> int:
-    """Return the number of addresses in a DNS response, out of `dest_count`."""
+    """Return how many of a service's `dest_count` backends a DNS response currently lists."""
     apply_due_destination_changes(tables, balancer_id, now_ps)
     first, count = balancer_at(tables, balancer_id).first_dest_id, 0
     for index in range(dest_count):

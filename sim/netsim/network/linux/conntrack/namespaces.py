@@ -34,12 +34,12 @@ GC_THRESHOLD_PERCENT = 95
 
 
 def get_flow_namespace(tables: ConntrackState, flow: TrackedFlow, i: int) -> ConntrackNamespace:
-    """Return one of the namespaces that a flow passes."""
+    """Return the `i`-th of the network namespaces that a flow's packets pass through."""
     return namespace_at(tables, view_ints_at(tables, flow.namespaces)[i])
 
 
 def is_almost_full(namespace: ConntrackNamespace) -> bool:
-    """Return whether the garbage collector evicts entries from a namespace."""
+    """Return whether a namespace's conntrack table is 95% full, which triggers eviction."""
     return namespace.count >= namespace.max_entries // 100 * GC_THRESHOLD_PERCENT
 
 
@@ -85,7 +85,10 @@ def schedule_gc_scan(tables: ConntrackState, namespace: ConntrackNamespace, now_
 
 
 def add_conntrack_entries(tables: ConntrackState, flow: TrackedFlow) -> None:
-    """Add an unassured entry in each namespace that a flow passes."""
+    """Create a flow's conntrack entry in each network namespace that its packets pass through.
+
+    The entries start as unassured, which means that a full table may evict them.
+    """
     flow.entry_mask = 0
     ids = view_ints_at(tables, flow.namespaces)
     for i in range(MAX_NAMESPACES_PER_FLOW):
@@ -110,7 +113,10 @@ def mark_entries_assured(tables: ConntrackState, flow: TrackedFlow) -> None:
 def remove_conntrack_entry(
     tables: ConntrackState, flow: TrackedFlow, i: int, unassured: int
 ) -> None:
-    """Remove a flow's entry in one namespace. `unassured` is 1 or 0."""
+    """Remove a flow's conntrack entry from the `i`-th network namespace that it passes through.
+
+    `unassured` is 1 if the entry was still counted as evictable, and otherwise 0.
+    """
     namespace = get_flow_namespace(tables, flow, i)
     namespace.count -= 1
     namespace.unassured_count -= unassured
@@ -121,7 +127,10 @@ def remove_conntrack_entry(
 def remove_conntrack_entries(
     tables: ConntrackState, flow: TrackedFlow, *, unassured: int, only_ipvs_namespaces: bool = False
 ) -> None:
-    """Remove a flow's entries, or only those in IPVS namespaces. `unassured` is 1 or 0."""
+    """Remove a flow's conntrack entries from all namespaces, or only from those that run IPVS.
+
+    `unassured` is 1 if the entries were still counted as evictable, and otherwise 0.
+    """
     for i in range(MAX_NAMESPACES_PER_FLOW):
         if flow.entry_mask >> i & 1 and (
             get_flow_namespace(tables, flow, i).has_ipvs or not only_ipvs_namespaces

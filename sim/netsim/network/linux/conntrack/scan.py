@@ -82,7 +82,10 @@ def _evict_entries_in_state(tables: ConntrackState, node_id: int, state: int) ->
 
 
 def drop_random_ipvs_entries(tables: ConntrackState) -> None:
-    """Run one second's pass of drop_entry (ip_vs_random_dropentry in ip_vs_conn.c)."""
+    """Drop randomly chosen IPVS entries, as the `drop_entry` overload defense does once per second.
+
+    The kernel's function is ip_vs_random_dropentry in ip_vs_conn.c.
+    """
     now_ps = tables.next_random_drop_ps
     tables.next_random_drop_ps += PS_PER_S
     for state in (STATE_SYN_RECV, STATE_ESTABLISHED, STATE_UDP_IPVS_ONLY):
@@ -111,7 +114,7 @@ def drop_random_ipvs_entries(tables: ConntrackState) -> None:
 
 
 def _is_visited_by_random_drop(tables: ConntrackState, flow: TrackedFlow) -> bool:
-    """Return whether the random scan visits a flow's entry."""
+    """Draw whether this second's pass of the IPVS `drop_entry` defense examines a flow's entry."""
     balancer = balancer_at(tables, flow.balancer_id)
     return (
         balancer.drop_entry != 0
@@ -120,7 +123,11 @@ def _is_visited_by_random_drop(tables: ConntrackState, flow: TrackedFlow) -> boo
 
 
 def _should_drop_idle_entry(tables: ConntrackState, packets: int) -> bool:
-    """Select one of every n entries that have n packets, for n up to 8 (todrop_entry)."""
+    """Decide whether the IPVS `drop_entry` defense drops an idle entry (todrop_entry).
+
+    Of the entries that have seen n packets, every n-th is dropped. Entries with more than 8 packets
+    are always kept.
+    """
     if packets < 1 or packets > RANDOM_DROP_MAX_PACKETS:
         return False
     rates = view_ints_at(tables, tables.drop_entry_counters)

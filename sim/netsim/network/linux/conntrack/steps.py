@@ -108,7 +108,10 @@ def expire_entries(tables: ConntrackState, now_ps: int) -> None:
 
 
 def _is_port_reusable(tables: ConntrackState, flow: TrackedFlow, now_ps: int) -> bool:
-    """Return whether a client can reuse a flow's port, because it is not in TIME_WAIT."""
+    """Return whether a client can reuse the source port of an earlier flow for a new connection.
+
+    It cannot while the earlier connection is open or in TIME_WAIT at the client.
+    """
     if flow.close_state == CLOSED_BY_SERVER:
         return True
     time_wait = timer_list_at(tables, STATE_TIME_WAIT).timeout_ps
@@ -273,7 +276,7 @@ def _bind_destination(tables: ConntrackState, flow: TrackedFlow, dest_id: int) -
 
 
 def _release_replaced_entry(tables: ConntrackState, flow: TrackedFlow) -> None:
-    """Stop counting the entry that a flow has replaced."""
+    """Stop counting the old IPVS entry that a new connection replaced by reusing its port."""
     if flow.replaced_dest_id:
         unbind_connection(dest_at(tables, flow.replaced_dest_id), 0)
         flow.replaced_dest_id = 0
@@ -282,7 +285,11 @@ def _release_replaced_entry(tables: ConntrackState, flow: TrackedFlow) -> None:
 def schedule_destination_change(
     tables: ConntrackState, balancer_id: int, dest_id: int, kind: int, weight: int, due_ps: int
 ) -> None:
-    """Schedule a change to a balancer. In a lazy list, `dest_id` is the destination number."""
+    """Schedule the addition, removal or weight change of an IPVS backend for time `due_ps`.
+
+    `dest_id` is the backend's record ID. If the service allocates backend records only on first
+    use, it is the backend's number instead.
+    """
     change_id = allocate_record(tables)
     if balancer_at(tables, balancer_id).first_dest_id == NO_ROW:
         tables.free_count -= RECORDS_PER_DESTINATION_CHANGE
@@ -294,7 +301,7 @@ def schedule_destination_change(
 
 
 def choose_destination(tables: ConntrackState, flow_id: int, now_ps: int) -> int:
-    """Schedule a SYN. A retransmitted SYN keeps its destination unless that was removed.
+    """Let IPVS choose the backend for a SYN. A retransmission keeps a backend that still exists.
 
     Returns:
         The number of the destination, `RESULT_NO_DESTINATION`, or `RESULT_SYN_DELAYED` if the SYN is dropped.
@@ -337,7 +344,7 @@ def choose_destination(tables: ConntrackState, flow_id: int, now_ps: int) -> int
 
 
 def _choose_persistent_destination(tables: ConntrackState, flow_id: int, now_ps: int) -> int:
-    """Return the destination in the client's template, creating the template if needed."""
+    """Return the backend that IPVS persistence remembers for a client, choosing one if needed."""
     flow = tracked_flow_at(tables, flow_id)
     expire_templates(tables, flow.balancer_id, now_ps)
     template_id = find_valid_template(tables, flow.balancer_id, flow.source)
@@ -409,7 +416,11 @@ def track_connection(
 
 
 def send_request_on_connection(tables: ConntrackState, flow_id: int, now_ps: int) -> bool:
-    """Send a request on an open connection. Return False if IPVS has lost it and sends an RST."""
+    """Pass a request on an open connection through IPVS.
+
+    Returns:
+        False if IPVS no longer has an entry for the connection, so that the client gets an RST.
+    """
     expire_entries(tables, now_ps)
     flow = tracked_flow_at(tables, flow_id)
     if flow.state == STATE_ESTABLISHED:

@@ -44,7 +44,7 @@ FLOW_RECORD_WIDTH, DESTINATION_RECORD_WIDTH = layout.TrackedFlow.WIDTH, Destinat
 
 @entry_point
 def _start_virtual_service(table: Ints, service_id: int, first: int, weights: Ints) -> None:
-    """Start a service and add the destinations that have a weight."""
+    """Start an IPVS virtual service's scheduler and add the service's initial backends."""
     tables = layout.conntrack_state_at(table)
     notify_scheduler(tables, service_id, -1, EVENT_SERVICE_STARTED)
     for index in range(len(weights) - 1, -1, -1):
@@ -170,7 +170,7 @@ class FlowTable:
 
     @property
     def tables(self) -> layout.ConntrackState:
-        """The global fields and counters."""
+        """The header record of the conntrack state, with the global settings and counters."""
         return layout.conntrack_state_at(self.memory)
 
     def _reserve(self, cells: int) -> int:
@@ -229,7 +229,10 @@ class FlowTable:
         return namespace_id
 
     def intern_namespace_set(self, namespaces: Sequence[int]) -> int:
-        """Return the offset of a shared list of up to four namespace IDs."""
+        """Store a list of up to four network namespace IDs and return its memory offset.
+
+        Equal lists are stored once and shared by all flows that pass through those namespaces.
+        """
         set_id = self._sets.get(key := tuple(namespaces))
         if set_id is None:
             assert len(key) <= layout.MAX_NAMESPACES_PER_FLOW
@@ -361,7 +364,10 @@ class FlowTable:
     def schedule_change(
         self, balancers: int | Ints, index: int, kind: int, weight: int, due_ps: int | Ints
     ) -> None:
-        """Schedule a change to a destination in one or more balancers, each at its time."""
+        """Schedule a backend's addition, removal or weight change in one or more IPVS balancers.
+
+        Each balancer can have its own due time.
+        """
         lists, dues = (
             np.atleast_1d(np.asarray(balancers, np.int64)),
             np.atleast_1d(np.asarray(due_ps, np.int64)),

@@ -61,7 +61,7 @@ def expire_templates(tables: ConntrackState, balancer_id: int, now_ps: int) -> N
 
 
 def drop_all_templates(tables: ConntrackState, templates: QueueEnds) -> None:
-    """Remove all templates in a list."""
+    """Remove all IPVS persistence templates (remembered client-to-backend mappings) in a list."""
     while templates.head != NO_ROW:
         template_id = templates.head
         remove_from_list(tables, templates, template_id)

@@ -102,7 +102,10 @@ def free_nat_tuple(tables: ConntrackState, flow_id: int) -> None:
 
 
 def _expire_unanswered_syn(tables: ConntrackState, flow_id: int) -> None:
-    """Expire the IPVS entry of an unanswered SYN. Other namespaces keep theirs longer."""
+    """Expire the IPVS entry of a SYN that got no reply.
+
+    Conntrack entries in namespaces without IPVS have a longer timeout, so they remain.
+    """
     flow = tracked_flow_at(tables, flow_id)
     remove_ipvs_entry(tables, flow)
     free_nat_tuple(tables, flow_id)
@@ -135,7 +138,10 @@ def _change_state_or_forget_flow(
 
 
 def evict_flow(tables: ConntrackState, flow_id: int) -> None:
-    """Evict a flow's unassured entries. A UDP flow keeps its IPVS entry."""
+    """Evict the conntrack entries of a flow that has seen no reply, to make room in a full table.
+
+    A UDP flow keeps its IPVS entry.
+    """
     if tracked_flow_at(tables, flow_id).state == STATE_UDP_ACTIVE:
         _expire_udp_conntrack(tables, flow_id)
     else:
@@ -174,7 +180,7 @@ def forget_flow(tables: ConntrackState, flow_id: int) -> None:
 
 
 def establish_connection(tables: ConntrackState, flow_id: int, now_ps: int) -> None:
-    """Mark a connection as established. Its entries become assured."""
+    """Mark a connection as established, which protects its conntrack entries from eviction."""
     flow = tracked_flow_at(tables, flow_id)
     if (
         flow.state != STATE_SYN_RECV

@@ -20,7 +20,10 @@ BUCKET_COUNT = 1 << BUCKET_BITS
 
 
 def fill_buckets(tables: RowMemory, service: VirtualService, *, weighted: bool) -> None:
-    """Assign the buckets to the destinations in turn, one each or as many as their weight."""
+    """Fill a hashing scheduler's lookup table by assigning its buckets to the backends in turn.
+
+    In each turn, a backend gets one bucket, or as many as its weight if `weighted` is true.
+    """
     buckets, dest_id, filled = view_scheduler_state(tables, service), service.destinations.head, 0
     for bucket in range(BUCKET_COUNT):
         buckets[bucket] = dest_id
@@ -33,7 +36,11 @@ def fill_buckets(tables: RowMemory, service: VirtualService, *, weighted: bool) 
 
 
 def hash_to_bucket(address: int, port: int, offset: int, count: int) -> int:
-    """Return the bucket of an address and port, as in sh or, for a larger table, in mh."""
+    """Hash an IP address and port to one of `count` buckets.
+
+    A table of 256 buckets uses the hash of the source hashing scheduler (sh). Any other size uses
+    that of the Maglev scheduler (mh).
+    """
     if count == BUCKET_COUNT:
         return (hash_32(address + port, BUCKET_BITS) + offset) % count
     return hsiphash((offset + port + address) & MASK_32, MAGLEV_OFFSET_KEY) % count

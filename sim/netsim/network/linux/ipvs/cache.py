@@ -34,7 +34,10 @@ def count_cache_integers(entry_count: int, servers: int) -> int:
 
 
 def init_locality_cache(tables: RowMemory, service: VirtualService, entry_count: int) -> None:
-    """Initialize an empty cache. All unused entries start in bucket 0."""
+    """Initialize the empty address-to-backend cache of the lblc or lblcr scheduler.
+
+    All unused entries are chained into hash bucket 0, from which they are taken when needed.
+    """
     buckets = view_scheduler_state(tables, service)
     for bucket in range(BUCKET_COUNT):
         buckets[bucket] = NO_ROW

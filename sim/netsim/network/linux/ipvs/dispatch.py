@@ -71,7 +71,11 @@ SCHEDULER_CALL_ADAPTERS = {"schedule": _schedule_adapter, "changed": _changed_ad
 
 
 def make_scheduler_adapter(function_name: str, scheduler_function: Any) -> Callable[..., Any]:
-    """Bind an adapter to a scheduler's function through a global, since closures do not compile."""
+    """Wrap a scheduler's function so that compiled code can call it with record IDs as arguments.
+
+    The wrapper refers to the function through a global variable, because the compiler does not
+    support closures.
+    """
     adapter = FunctionType(
         SCHEDULER_CALL_ADAPTERS[function_name].__code__,
         {**globals(), "function": scheduler_function},

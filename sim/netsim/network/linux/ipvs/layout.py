@@ -21,7 +21,7 @@ from netsim.network.linux.linked_list import ListNode
 class VirtualService(Row, line=False):
     """An IPVS virtual service (struct ip_vs_service)."""
 
-    flags: int  # FALLBACK | BY_PORT
+    flags: int  # A combination of the SCHEDULER_FLAG_* constants.
     destinations: QueueEnds  # The newest first (list_add_rcu in net/netfilter/ipvs/ip_vs_ctl.c).
     num_dests: int
     last_dest_id: int  # The destination that rr or wrr chose last, or NO_ROW for the list head.
@@ -41,12 +41,12 @@ class Destination(ListNode, line=False):
 
     A removed destination keeps its counters and its `prev`, to which round robin steps back.
 
-    Lazily allocated destinations share a pool with `Flow` records. The two thresholds, which are 0
+    Lazily allocated destinations share a pool with flow records. The two thresholds, which are 0
     then, are at the offsets of a flow's ports, so that such a record is never taken for a flow.
     """
 
     number: int  # The caller's identifier of this destination.
-    flags: int  # AVAILABLE | OVERLOADED | KEPT
+    flags: int  # A combination of the DEST_FLAG_* constants.
     weight: int  # With 0, the destination gets no new connections.
     last_weight: int  # The most recent weight above 0.
     addr: int  # 32 bits in host order.
@@ -82,7 +82,7 @@ first_packet_at = make_row_accessor(FirstPacket)
 
 
 def view_scheduler_state(tables: RowMemory, service: VirtualService) -> IntView:
-    """Return the private integers of a service's scheduler."""
+    """Return the integer array in which a virtual service's scheduler keeps its own state."""
     return view_ints_at(tables, service.sched_data)
 
 

@@ -70,7 +70,10 @@ def find_destination(tables: RowMemory, service: VirtualService, number: int) ->
 
 
 def allocate_next_destination(tables: RowMemory, service: VirtualService, dest_id: int) -> None:
-    """Allocate the destination after `dest_id`, so that the list can change there."""
+    """Allocate the record of the backend that follows `dest_id`, if it has none yet.
+
+    Backend records are created on first use. The list can only be changed between two that exist.
+    """
     if (
         service.unallocated_count
         if dest_id == NO_ROW

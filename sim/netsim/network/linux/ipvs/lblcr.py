@@ -39,7 +39,7 @@ def changed(tables: RowMemory, service: VirtualService, dest_id: int, event: int
 
 
 def _find_least_loaded(tables: RowMemory, entry: LocalityCacheEntry) -> int:
-    """Return the least loaded available server of a set, or `NO_ROW`."""
+    """Return the least loaded available backend among those cached for an address, or `NO_ROW`."""
     servers, best_id, lowest_load = view_ints_after(entry), NO_ROW, 0
     for index in range(entry.server_count - 1, -1, -1):
         dest = dest_at(tables, servers[index])
@@ -52,7 +52,7 @@ def _find_least_loaded(tables: RowMemory, entry: LocalityCacheEntry) -> int:
 
 
 def _remove_most_loaded(tables: RowMemory, entry: LocalityCacheEntry) -> None:
-    """Remove the most loaded server with a positive weight from a set."""
+    """Remove the most loaded backend with a positive weight from those cached for an address."""
     servers, worst, highest_load, weight = view_ints_after(entry), -1, 0, 0
     for index in range(entry.server_count - 1, -1, -1):
         dest = dest_at(tables, servers[index])
@@ -78,7 +78,11 @@ def _add_server(entry: LocalityCacheEntry, dest_id: int) -> None:
 
 
 def schedule(tables: RowMemory, service: VirtualService, packet: FirstPacket) -> int:
-    """Return the least loaded server of the set, adding a server if that one is overloaded."""
+    """Return the least loaded of the backends cached for the packet's target address.
+
+    If that backend is overloaded, the service's least loaded backend is added to the cache and
+    returned.
+    """
     entry = cache.get_or_create_cache_entry(tables, service, packet)
     dest_id = _find_least_loaded(tables, entry)
     if (

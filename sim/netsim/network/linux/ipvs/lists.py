@@ -21,12 +21,18 @@ def accepts_new_connections(dest: Destination) -> bool:
 
 
 def compute_connection_overhead(dest: Destination) -> int:
-    """Return ip_vs_dest_conn_overhead, in which an active connection counts 256 times."""
+    """Return a backend's load as 256 times its active connections plus its inactive connections.
+
+    The kernel's function is ip_vs_dest_conn_overhead.
+    """
     return (dest.activeconns << 8) + dest.inactconns
 
 
 def get_next_destination(tables: RowMemory, service: VirtualService, dest_id: int) -> int:
-    """Return the next destination. `NO_ROW` stands for both the head and the end."""
+    """Return the ID of the backend after `dest_id` in a service's list, or `NO_ROW` at the end.
+
+    Passing `NO_ROW` as `dest_id` returns the first backend.
+    """
     if dest_id == NO_ROW:
         return (
             allocate_destination(tables, service, NO_ROW, 0)
@@ -81,7 +87,11 @@ def find_least_loaded_destination(tables: RowMemory, service: VirtualService) ->
 def should_rebalance_from_destination(
     tables: RowMemory, service: VirtualService, dest: Destination
 ) -> bool:
-    """Return whether a destination is above its weight while another is below half of its."""
+    """Return whether a backend is overloaded while another backend is lightly loaded.
+
+    Overloaded means more active connections than its weight. Lightly loaded means fewer than half
+    its weight.
+    """
     if dest.activeconns <= dest.weight:
         return False
     other_id = service.destinations.head

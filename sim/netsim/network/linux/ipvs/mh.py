@@ -49,7 +49,11 @@ def changed(tables: RowMemory, service: VirtualService, dest_id: int, event: int
 def _compute_permutations(
     tables: RowMemory, service: VirtualService, divisor: int, greatest: int
 ) -> None:
-    """Compute each destination's first cell, step and number of turns per round."""
+    """Compute the order in which each backend claims slots of the Maglev lookup table.
+
+    Each backend gets a first slot, a step between slots, and a number of slots per round that
+    reflects its weight.
+    """
     bits = 0
     while greatest // divisor >> bits:
         bits += 1
@@ -64,5 +68,8 @@ def _compute_permutations(
 
 
 def schedule(tables: RowMemory, service: VirtualService, packet: FirstPacket) -> int:
-    """Return the destination in the source's cell, trying other cells if fallback is on."""
+    """Return the backend that the Maglev lookup table assigns to the packet's source address.
+
+    If that backend is unavailable and the fallback flag is set, other slots of the table are tried.
+    """
     return choose_destination_by_source_hash(tables, service, packet)

@@ -59,7 +59,7 @@ def load_plugin_scheduler(name: str) -> PluginScheduler:
 
 
 def count_scheduler_state_integers(scheduler: str, max_destinations: int) -> int:
-    """Return how many private integers a scheduler needs for a number of destinations."""
+    """Return how many integers a scheduler needs for its state, given the number of backends."""
     module = (
         dispatch.BUILT_IN_SCHEDULERS[scheduler]
         if scheduler in dispatch.BUILT_IN_SCHEDULERS
@@ -72,7 +72,10 @@ def count_scheduler_state_integers(scheduler: str, max_destinations: int) -> int
 def init_virtual_service(
     memory: Any, service_id: int, scheduler: str, flags: int, sched_data: int, cells: int
 ) -> None:
-    """Initialize a virtual service. The caller must then send its scheduler `EVENT_SERVICE_STARTED`."""
+    """Initialize the record of an IPVS virtual service that has no backends yet.
+
+    The caller must then notify the scheduler with `EVENT_SERVICE_STARTED`.
+    """
     service = virtual_service_at(memory, service_id)
     service.flags = flags
     service.destinations.head = service.destinations.tail = service.last_dest_id = (

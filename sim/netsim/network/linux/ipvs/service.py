@@ -32,7 +32,10 @@ def add_destination(
     upper_threshold: int,
     lower_threshold: int,
 ) -> None:
-    """Insert a destination at the head. One that was removed earlier keeps its counters."""
+    """Add a backend at the head of a virtual service's list.
+
+    A backend that was removed earlier and is now added again keeps its connection counters.
+    """
     dest = dest_at(tables, dest_id)
     _set_weight_and_thresholds(dest, weight, upper_threshold, lower_threshold)
     dest.last_weight = weight

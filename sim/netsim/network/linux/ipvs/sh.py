@@ -23,5 +23,8 @@ def changed(tables: RowMemory, service: VirtualService, dest_id: int, event: int
 
 
 def schedule(tables: RowMemory, service: VirtualService, packet: FirstPacket) -> int:
-    """Return the destination in the source's bucket, trying others if fallback is on."""
+    """Return the backend that the hash of the packet's source address selects.
+
+    If that backend is unavailable and the fallback flag is set, other hash buckets are tried.
+    """
     return choose_destination_by_source_hash(tables, service, packet)

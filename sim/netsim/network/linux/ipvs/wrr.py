@@ -44,7 +44,11 @@ def changed(tables: RowMemory, service: VirtualService, dest_id: int, event: int
 
 
 def schedule(tables: RowMemory, service: VirtualService, packet: FirstPacket) -> int:
-    """Return the next destination that has at least the current weight."""
+    """Return the next backend in weighted round-robin order, or `NO_ROW` if none is available.
+
+    Each pass over the list skips the backends whose weight is below a threshold, which falls from
+    pass to pass.
+    """
     mark, last = cycle_position_at(tables, service.sched_data), service.last_dest_id
     if mark.max_weight == 0:
         return NO_ROW

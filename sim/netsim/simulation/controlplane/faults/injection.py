@@ -201,7 +201,7 @@ class FaultInjector(SwarmComponent):
         """Take a fraction of the nodes' CPU time. Close to 100%, freeze the nodes."""
         cpus = self.swarm.cpus
         fraction = DEFAULT_STEAL_FRACTION if fault.share is None else fault.share
-        freezes = self.constants.stands_still(fraction)
+        freezes = self.constants.is_machine_frozen(fraction)
         self._start_failover(fault.label, nodes if freezes else ())
         if freezes:
             fraction = 1

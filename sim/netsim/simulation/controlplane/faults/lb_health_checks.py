@@ -110,7 +110,7 @@ def _find_outages(commands: list[DataPlaneCommand]) -> Iterator[tuple[int, int]]
         if command.kind in (CommandKind.NODE_DOWN, CommandKind.NODE_UP):
             is_broken["power"] = command.kind == CommandKind.NODE_DOWN
         elif command.kind == CommandKind.CPU_STEAL:
-            is_broken["cpu"] = load_swarm_constants().stands_still(command.value / 1e6)
+            is_broken["cpu"] = load_swarm_constants().is_machine_frozen(command.value / 1e6)
         elif command.kind == CommandKind.LINK_STATE and command.link is not None:
             is_broken[command.link.direction] = not command.link.up
         is_down = any(is_broken.values())

@@ -184,9 +184,9 @@ def compute_contended_stage_ps(
     entries = tracked_at(conntrack_state_at(run.flow_tables_address), node.conntrack_node_id).count
     return add_contention_ps(
         cost_ps,
-        stage.per_core_ppt,
+        stage.per_core_slowdown_per_mille,
         other_cores,
-        stage.conntrack_chain_ps,
+        stage.conntrack_collision_cost_ps,
         entries,
         node.conntrack_buckets,
     )

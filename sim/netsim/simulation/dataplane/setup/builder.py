@@ -528,7 +528,7 @@ class TableBuilder:
                 upstream_delay_ps=single_cost.upstream_ps,
                 nxdomain_delay_ps=empty_cost.upstream_ps,
                 max_udp_records=max_udp_records,
-                race_loss_ppb=single_cost.race_ppb,
+                race_loss_ppb=single_cost.query_race_probability_ppb,
                 max_forwarded_queries=load_dns_constants().max_forwarded_queries
                 if lookup.uses_embedded_dns
                 else 0,

@@ -50,8 +50,8 @@ class StageRow(Row):
     fixed_ps: int
     per_packet_ps: int
     per_byte_fs: int
-    per_core_ppt: int  # The slowdown for each other core that is in softirq.
-    conntrack_chain_ps: int  # For each entry visited in a hash chain.
+    per_core_slowdown_per_mille: int  # The slowdown for each other core that is in softirq.
+    conntrack_collision_cost_ps: int  # For each entry visited in a hash chain.
     free_up_to_bytes: int  # Smaller payloads skip the stage.
     cold_start_ps: int  # Once per message, because the thread's caches are cold.
     split_write_ps: int  # When the end of a write is split over two skbs.
