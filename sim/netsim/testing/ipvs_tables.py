@@ -65,7 +65,7 @@ class TimedTraceReplayer:
         self.trace = trace
         self.now_ps = 0
         self.table = table = FlowStepper(256)
-        table.tables.draw_count = seed << 32
+        table.tables.random_draw_count = seed << 32
         self.namespaces = table.intern_namespace_set(
             [table.add_namespace(table.add_node(), UNLIMITED_CONNTRACK_ENTRIES, has_ipvs=True)]
         )

@@ -96,7 +96,7 @@ def test_connection_expires_after_900_s_idle_unless_it_is_used() -> None:
     assert node.stepper.use_connection(used, 899 * SECOND_PS)
     assert node.stepper.use_connection(used, 1700 * SECOND_PS)
     assert not node.stepper.use_connection(idle, 1701 * SECOND_PS)
-    assert node.stepper.tables.idle_timeouts == 1
+    assert node.stepper.tables.idle_timeout_count == 1
     assert node.stepper.tables.orphaned_packets == 1
 
 
@@ -435,11 +435,11 @@ def test_syn_retransmitted_after_backend_removal_is_rescheduled_without_corrupti
     flow_id = node.begin_connection(1, 0)
     first = node.send_syn(flow_id, 0)
     constant_fields = [
-        "slots",
-        "mask",
+        "hash_table_offset",
+        "hash_slot_mask",
         "packet_id",
-        "cursors",
-        "cursor_mask",
+        "port_cursors_offset",
+        "port_cursor_index_mask",
         "last_node_id",
         "client_time_wait_ps",
         "scan_interval_ps",

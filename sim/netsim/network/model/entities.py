@@ -249,7 +249,7 @@ class Model:
         ingress_network: The name of the routing mesh's network.
         tasks_without_address: Names of the tasks that never start because a subnet is full. They
             appear in no other attribute.
-        cache: Storage for `cached_per_model`.
+        cached_function_results: Storage for `cached_per_model`.
     """
 
     scenario: Scenario
@@ -263,7 +263,9 @@ class Model:
     ports: tuple[PublishedPort, ...]
     ingress_network: str = INGRESS_NETWORK_NAME
     tasks_without_address: tuple[str, ...] = ()
-    cache: dict[str, Any] = field(default_factory=dict, init=False, repr=False, compare=False)
+    cached_function_results: dict[str, Any] = field(
+        default_factory=dict, init=False, repr=False, compare=False
+    )
 
     @property
     def endpoint_counts(self) -> dict[str, Counter[str]]:
@@ -304,9 +306,9 @@ def cached_per_model(compute: Callable[[Model], CachedValue]) -> Callable[[Model
 
     @wraps(compute)
     def cached(model: Model) -> CachedValue:
-        if key not in model.cache:
-            model.cache[key] = compute(model)
-        value: CachedValue = model.cache[key]
+        if key not in model.cached_function_results:
+            model.cached_function_results[key] = compute(model)
+        value: CachedValue = model.cached_function_results[key]
         return value
 
     return cached

@@ -144,7 +144,9 @@ class PathBuilder:
                     cost.per_byte_fs,
                     header_bytes_added_by_stage(name),
                     selects_backend=name == "ipvs.new" or (self.udp and name == "ipvs.hit"),
-                    max_payload_bytes=self._take_receive_limit(node) if name == "nic.rx" else None,
+                    max_payload_bytes=self._consume_payload_limit_bytes(node)
+                    if name == "nic.rx"
+                    else None,
                     per_core_slowdown_per_mille=cost.per_core_slowdown_per_mille
                     if is_softirq
                     else 0,
@@ -167,7 +169,7 @@ class PathBuilder:
                 self._add_rps(node, context)
         return self
 
-    def _take_receive_limit(self, node: SwarmNode) -> int | None:
+    def _consume_payload_limit_bytes(self, node: SwarmNode) -> int | None:
         """Return the largest payload in bytes that can reach a node's NIC, or None if unlimited.
 
         If the preceding tunnel silently drops large packets, its limit is included and then reset,
@@ -445,12 +447,12 @@ class PathBuilder:
     def leave_node(self, node: SwarmNode) -> PathBuilder:
         """Add transmission by a node's NIC."""
         self.packets_per_rx_batch = 0  # The receiver's offloads set this again.
-        self._apply_tsq(node)
+        self._apply_tcp_small_queues(node)
         return self.add_link(
             node.name, "nic.tx", node.tx_resource, ETHERNET_OVERHEAD_BYTES, node.link_count
         )
 
-    def _apply_tsq(self, node: SwarmNode) -> None:
+    def _apply_tcp_small_queues(self, node: SwarmNode) -> None:
         """Apply TCP Small Queues if the skb still belongs to its socket when it reaches the NIC.
 
         It does across veths, bridges and tunnels (since Linux 4.19, commit 9c4c325252c5), but not

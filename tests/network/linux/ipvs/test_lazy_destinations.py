@@ -50,7 +50,7 @@ def list_chosen_backends(
             stepper.schedule_change(balancer, number % backend_count, action, weight, now)
     if is_lazy:  # Check that the records of applied changes return to the free list.
         stepper.expire_entries(len(steps) + 1, balancer)
-        free_records, row = 0, stepper.tables.first_free_id
+        free_records, row = 0, stepper.tables.first_free_record_id
         cells, next_offset = memoryview(stepper.memory), layout.TimedRecord.PLACES["next"]
         while row >= 0:
             free_records, row = free_records + 1, cells[row + next_offset]

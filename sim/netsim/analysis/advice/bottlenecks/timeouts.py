@@ -114,7 +114,7 @@ def find_oversized_packets(trial: TrialMeasurements) -> Iterator[BottleneckCandi
     for packet in largest_packets(trial.model):
         if not packet.is_oversize:
             continue
-        network = packet.plan.name
+        network = packet.network.name
         max_mtu = max(spec.nic.mtu for spec in scenario.nodes.values())
         relief: dict[PathTuple, Any] = {
             ("nodes", group, "nic", "mtu"): max_mtu for group in scenario.nodes

@@ -40,15 +40,15 @@ def reset_state(flow: CongestionState) -> None:
     flow.bbr.min_rtt_at_ps = -NEVER_PS
     flow.bbr.probe_rtt_end_ps = NEVER_PS
     flow.bbr.is_probe_rtt_round_done = 0
-    flow.bbr.cycle_phase = 0
-    flow.bbr.cycle_start_ps = 0
-    flow.bbr.full_bw = 0
-    flow.bbr.full_bw_rounds = 0
+    flow.bbr.gain_cycle_phase = 0
+    flow.bbr.gain_phase_start_ps = 0
+    flow.bbr.startup_baseline_rate = 0
+    flow.bbr.rounds_without_rate_growth = 0
     flow.bbr.is_pipe_full = 0
-    flow.bbr.prior_cwnd = 0
+    flow.bbr.cwnd_to_restore = 0
     flow.bbr.is_conserving_packets = 0
     flow.bbr.is_idle_restart = 0
-    flow.bbr.draw_count = 0
+    flow.bbr.random_draw_count = 0
 
 
 def get_pacing_gain(flow: CongestionState) -> int:
@@ -61,9 +61,9 @@ def get_pacing_gain(flow: CongestionState) -> int:
         return STARTUP_GAIN
     if mode == MODE_DRAIN:
         return DRAIN_GAIN
-    if mode == MODE_PROBE_BW and flow.bbr.cycle_phase == 0:
+    if mode == MODE_PROBE_BW and flow.bbr.gain_cycle_phase == 0:
         return GAIN_FIXED_POINT_SCALE * 5 // 4
-    if mode == MODE_PROBE_BW and flow.bbr.cycle_phase == 1:
+    if mode == MODE_PROBE_BW and flow.bbr.gain_cycle_phase == 1:
         return GAIN_FIXED_POINT_SCALE * 3 // 4
     return GAIN_FIXED_POINT_SCALE
 
@@ -84,7 +84,7 @@ def compute_bdp(flow: CongestionState, gain: int) -> int:
     if flow.bbr.min_rtt_ps == NEVER_PS:
         return INITIAL_CWND_PACKETS
     return (
-        (flow.bbr.best.rate * gain >> 8) * (flow.bbr.min_rtt_ps // 1000)
+        (flow.bbr.max_rate_sample.delivery_rate * gain >> 8) * (flow.bbr.min_rtt_ps // 1000)
         + (1 << RATE_FIXED_POINT_BITS)
         - 1
     ) >> RATE_FIXED_POINT_BITS
@@ -96,7 +96,11 @@ def add_cwnd_headroom(flow: CongestionState, packets: int) -> int:
     The window is in packets. The kernel's function is bbr_quantization_budget.
     """
     packets = (packets + 3 * compute_tso_packets_per_skb(flow) + 1) // 2 * 2
-    return packets + 2 if flow.bbr.mode == MODE_PROBE_BW and flow.bbr.cycle_phase == 0 else packets
+    return (
+        packets + 2
+        if flow.bbr.mode == MODE_PROBE_BW and flow.bbr.gain_cycle_phase == 0
+        else packets
+    )
 
 
 def predict_in_flight(flow: CongestionState, now_ps: int, in_flight: int) -> int:
@@ -104,7 +108,9 @@ def predict_in_flight(flow: CongestionState, now_ps: int, in_flight: int) -> int
     ahead = max(flow.next_send_ps - now_ps, 0) // 1000
     if get_pacing_gain(flow) > GAIN_FIXED_POINT_SCALE:
         in_flight += compute_tso_packets_per_skb(flow)
-    return max(in_flight - (flow.bbr.best.rate * ahead >> RATE_FIXED_POINT_BITS), 0)
+    return max(
+        in_flight - (flow.bbr.max_rate_sample.delivery_rate * ahead >> RATE_FIXED_POINT_BITS), 0
+    )
 
 
 def set_pacing_rate(flow: CongestionState, gain: int) -> None:
@@ -112,7 +118,7 @@ def set_pacing_rate(flow: CongestionState, gain: int) -> None:
 
     The rate is never lowered until BBR has found the path's full bandwidth.
     """
-    rate = (flow.bbr.best.rate * gain >> 8) * PACING_PERCENT_OF_BANDWIDTH // 100
+    rate = (flow.bbr.max_rate_sample.delivery_rate * gain >> 8) * PACING_PERCENT_OF_BANDWIDTH // 100
     if flow.bbr.is_pipe_full or rate > flow.bbr.pacing_rate:
         flow.bbr.pacing_rate = max(rate, 1)
 
@@ -149,8 +155,8 @@ def update_cycle_phase(flow: CongestionState, now_ps: int, in_flight: int) -> No
     """
     if flow.bbr.mode != MODE_PROBE_BW:
         return
-    is_over = now_ps - flow.bbr.cycle_start_ps > flow.bbr.min_rtt_ps
-    phase = flow.bbr.cycle_phase
+    is_over = now_ps - flow.bbr.gain_phase_start_ps > flow.bbr.min_rtt_ps
+    phase = flow.bbr.gain_cycle_phase
     if phase == 0:
         gain = GAIN_FIXED_POINT_SCALE * 5 // 4
         lossy = flow.ca_state != CA_STATE_OPEN
@@ -164,19 +170,19 @@ def update_cycle_phase(flow: CongestionState, now_ps: int, in_flight: int) -> No
             flow, compute_bdp(flow, GAIN_FIXED_POINT_SCALE)
         )
     if is_over:
-        flow.bbr.cycle_phase = (phase + 1) % GAIN_CYCLE_PHASE_COUNT
-        flow.bbr.cycle_start_ps = now_ps
+        flow.bbr.gain_cycle_phase = (phase + 1) % GAIN_CYCLE_PHASE_COUNT
+        flow.bbr.gain_phase_start_ps = now_ps
 
 
 def enter_probe_bw(flow: CongestionState, now_ps: int) -> None:
     """Enter PROBE_BW in a random phase other than draining (bbr_reset_probe_bw_mode)."""
     flow.bbr.mode = MODE_PROBE_BW
-    flow.bbr.draw_count += 1
-    draw = (hash_pair(flow.random_key, flow.bbr.draw_count) >> 8 & 0xFFFF) % (
+    flow.bbr.random_draw_count += 1
+    draw = (hash_pair(flow.random_key, flow.bbr.random_draw_count) >> 8 & 0xFFFF) % (
         GAIN_CYCLE_PHASE_COUNT - 1
     )
-    flow.bbr.cycle_phase = (GAIN_CYCLE_PHASE_COUNT - draw) % GAIN_CYCLE_PHASE_COUNT
-    flow.bbr.cycle_start_ps = now_ps
+    flow.bbr.gain_cycle_phase = (GAIN_CYCLE_PHASE_COUNT - draw) % GAIN_CYCLE_PHASE_COUNT
+    flow.bbr.gain_phase_start_ps = now_ps
 
 
 def update_pipe_full_flag(flow: CongestionState) -> None:
@@ -184,14 +190,18 @@ def update_pipe_full_flag(flow: CongestionState) -> None:
 
     The kernel's function is bbr_check_full_bw_reached.
     """
-    if flow.bbr.is_pipe_full or not flow.bbr.is_round_start or flow.bbr.app_limited_until > 0:
+    if (
+        flow.bbr.is_pipe_full
+        or not flow.bbr.is_round_start
+        or flow.bbr.app_limited_until_packet > 0
+    ):
         return
-    if flow.bbr.best.rate >= flow.bbr.full_bw * 5 // 4:
-        flow.bbr.full_bw = flow.bbr.best.rate
-        flow.bbr.full_bw_rounds = 0
+    if flow.bbr.max_rate_sample.delivery_rate >= flow.bbr.startup_baseline_rate * 5 // 4:
+        flow.bbr.startup_baseline_rate = flow.bbr.max_rate_sample.delivery_rate
+        flow.bbr.rounds_without_rate_growth = 0
         return
-    flow.bbr.full_bw_rounds += 1
-    if flow.bbr.full_bw_rounds >= 3:
+    flow.bbr.rounds_without_rate_growth += 1
+    if flow.bbr.rounds_without_rate_growth >= 3:
         flow.bbr.is_pipe_full = 1
 
 
@@ -218,12 +228,12 @@ def update_min_rtt(flow: CongestionState, now_ps: int, rtt_ps: int, in_flight: i
         flow.bbr.mode = MODE_PROBE_RTT
         flow.bbr.probe_rtt_end_ps = NEVER_PS
     if flow.bbr.mode == MODE_PROBE_RTT:
-        flow.bbr.app_limited_until = max(flow.bbr.delivered + in_flight, 1)
+        flow.bbr.app_limited_until_packet = max(flow.bbr.delivered_packets + in_flight, 1)
         if flow.bbr.probe_rtt_end_ps == NEVER_PS:
             if in_flight <= MIN_CWND_PACKETS:
                 flow.bbr.probe_rtt_end_ps = now_ps + PROBE_RTT_DURATION_PS
                 flow.bbr.is_probe_rtt_round_done = 0
-                flow.bbr.next_round_delivered = flow.bbr.delivered
+                flow.bbr.next_round_start_packet = flow.bbr.delivered_packets
         else:
             if flow.bbr.is_round_start:
                 flow.bbr.is_probe_rtt_round_done = 1
@@ -237,7 +247,7 @@ def leave_probe_rtt_if_done(flow: CongestionState, now_ps: int) -> None:
     if flow.bbr.probe_rtt_end_ps == NEVER_PS or now_ps <= flow.bbr.probe_rtt_end_ps:
         return
     flow.bbr.min_rtt_at_ps = now_ps
-    flow.cwnd = max(flow.cwnd, flow.bbr.prior_cwnd)
+    flow.cwnd = max(flow.cwnd, flow.bbr.cwnd_to_restore)
     if flow.bbr.is_pipe_full:
         enter_probe_bw(flow, now_ps)
     else:
@@ -247,9 +257,9 @@ def leave_probe_rtt_if_done(flow: CongestionState, now_ps: int) -> None:
 def save_cwnd(flow: CongestionState) -> None:
     """Remember the window to restore after recovery or PROBE_RTT (bbr_save_cwnd)."""
     if flow.ca_state == CA_STATE_OPEN and flow.bbr.mode != MODE_PROBE_RTT:
-        flow.bbr.prior_cwnd = flow.cwnd
+        flow.bbr.cwnd_to_restore = flow.cwnd
     else:
-        flow.bbr.prior_cwnd = max(flow.bbr.prior_cwnd, flow.cwnd)
+        flow.bbr.cwnd_to_restore = max(flow.bbr.cwnd_to_restore, flow.cwnd)
 
 
 def set_cwnd(flow: CongestionState, packets: int, in_flight: int) -> None:
@@ -264,7 +274,7 @@ def set_cwnd(flow: CongestionState, packets: int, in_flight: int) -> None:
         target = add_cwnd_headroom(flow, target)
         if flow.bbr.is_pipe_full:
             window = min(window + packets, target)
-        elif window < target or flow.bbr.delivered < INITIAL_CWND_PACKETS:
+        elif window < target or flow.bbr.delivered_packets < INITIAL_CWND_PACKETS:
             window += packets
         window = max(window, MIN_CWND_PACKETS)
     if flow.bbr.mode == MODE_PROBE_RTT:
@@ -284,20 +294,20 @@ def on_recovery_start(flow: CongestionState, in_flight: int) -> None:
     """
     save_cwnd(flow)
     flow.bbr.is_conserving_packets = 1
-    flow.bbr.next_round_delivered = flow.bbr.delivered
+    flow.bbr.next_round_start_packet = flow.bbr.delivered_packets
     flow.cwnd = max(in_flight + 1, 1)
 
 
 def on_recovery_end(flow: CongestionState) -> None:
     """Restore the window at the end of a recovery."""
     flow.bbr.is_conserving_packets = 0
-    flow.cwnd = max(flow.cwnd, flow.bbr.prior_cwnd)
+    flow.cwnd = max(flow.cwnd, flow.bbr.cwnd_to_restore)
 
 
 def on_timeout(flow: CongestionState) -> None:
     """Handle a retransmission timeout (bbr_set_state with TCP_CA_Loss)."""
     save_cwnd(flow)
-    flow.bbr.full_bw = 0
+    flow.bbr.startup_baseline_rate = 0
     flow.bbr.is_conserving_packets = 0
 
 
@@ -305,11 +315,11 @@ def on_idle_restart(flow: CongestionState, now_ps: int) -> None:
     """Handle a restart after an idle period (bbr_cwnd_event with CA_EVENT_TX_START)."""
     if flow.bbr.pacing_rate == 0:
         init_pacing_rate(flow)
-    if flow.bbr.app_limited_until == 0:
+    if flow.bbr.app_limited_until_packet == 0:
         return
     flow.bbr.is_idle_restart = 1
     flow.bbr.ack_epoch_start_ps = now_ps
-    flow.bbr.ack_epoch_acked = 0
+    flow.bbr.ack_epoch_packet_count = 0
     flow.bbr.delivered_at_ps = now_ps
     if flow.bbr.mode == MODE_PROBE_BW:
         set_pacing_rate(flow, GAIN_FIXED_POINT_SCALE)

@@ -31,7 +31,7 @@ def pack_delivery_snapshot(flow: CongestionState) -> int:
     The state is the number of packets delivered so far, and whether the application had run out of
     data. BBR uses it to compute a delivery rate when the data is acknowledged.
     """
-    return 2 * flow.bbr.delivered + (1 if flow.bbr.app_limited_until > 0 else 0)
+    return 2 * flow.bbr.delivered_packets + (1 if flow.bbr.app_limited_until_packet > 0 else 0)
 
 
 def unpack_delivery_snapshot(snapshot: int) -> tuple[int, int]:
@@ -58,11 +58,14 @@ def compute_tso_packets_per_skb(flow: CongestionState) -> int:
 
 def update_bandwidth(flow: CongestionState, now_ps: int, packets: int, sent_ps: int) -> None:
     """Take a delivery rate sample from an ACK (tcp_rate_gen, bbr_update_bw)."""
-    flow.bbr.delivered += packets
+    flow.bbr.delivered_packets += packets
     flow.bbr.delivered_at_ps = now_ps
     flow.bbr.is_round_start = 0
-    if flow.bbr.app_limited_until > 0 and flow.bbr.delivered > flow.bbr.app_limited_until:
-        flow.bbr.app_limited_until = 0
+    if (
+        flow.bbr.app_limited_until_packet > 0
+        and flow.bbr.delivered_packets > flow.bbr.app_limited_until_packet
+    ):
+        flow.bbr.app_limited_until_packet = 0
     if flow.prior_delivered == NO_RATE_SAMPLE:
         return
     prior, limited = unpack_delivery_snapshot(flow.prior_delivered)
@@ -70,15 +73,15 @@ def update_bandwidth(flow: CongestionState, now_ps: int, packets: int, sent_ps: 
     interval = max(sent_ps - flow.prior_first_sent_ps, now_ps - flow.prior_delivered_at_ps)
     if interval < flow.min_rtt_ps:
         return  # Both ends of the interval were in one aggregated ACK.
-    if prior >= flow.bbr.next_round_delivered:
-        flow.bbr.next_round_delivered = flow.bbr.delivered
+    if prior >= flow.bbr.next_round_start_packet:
+        flow.bbr.next_round_start_packet = flow.bbr.delivered_packets
         flow.bbr.round_count += 1
         flow.bbr.is_round_start = 1
     rate = min(
-        (flow.bbr.delivered - prior << RATE_FIXED_POINT_BITS) // max(interval // 1000, 1),
+        (flow.bbr.delivered_packets - prior << RATE_FIXED_POINT_BITS) // max(interval // 1000, 1),
         MAX_DELIVERY_RATE,
     )
-    if not limited or rate >= flow.bbr.best.rate:
+    if not limited or rate >= flow.bbr.max_rate_sample.delivery_rate:
         update_max_bandwidth_filter(flow, rate)
     update_ack_aggregation(flow, now_ps, packets)
 
@@ -86,34 +89,46 @@ def update_bandwidth(flow: CongestionState, now_ps: int, packets: int, sent_ps: 
 def update_max_bandwidth_filter(flow: CongestionState, rate: int) -> None:
     """Update the maximum rate over ten rounds, using the filter in lib/minmax.c."""
     bbr = flow.bbr
-    round_count, first, second, third = bbr.round_count, bbr.best, bbr.second, bbr.third
-    if rate >= first.rate or round_count - third.round > BANDWIDTH_FILTER_ROUNDS:
+    round_count, first, second, third = (
+        bbr.round_count,
+        bbr.max_rate_sample,
+        bbr.second_max_rate_sample,
+        bbr.third_max_rate_sample,
+    )
+    if (
+        rate >= first.delivery_rate
+        or round_count - third.round_trip_number > BANDWIDTH_FILTER_ROUNDS
+    ):
         store_rate_sample(first, rate, round_count)
         store_rate_sample(second, rate, round_count)
         store_rate_sample(third, rate, round_count)
         return
-    if rate >= second.rate:
+    if rate >= second.delivery_rate:
         store_rate_sample(second, rate, round_count)
-    if rate >= third.rate:
+    if rate >= third.delivery_rate:
         store_rate_sample(third, rate, round_count)
-    since = round_count - first.round
+    since = round_count - first.round_trip_number
     if since > BANDWIDTH_FILTER_ROUNDS:
         for _ in range(2):
-            if round_count - first.round > BANDWIDTH_FILTER_ROUNDS:
-                store_rate_sample(first, second.rate, second.round)
-                store_rate_sample(second, third.rate, third.round)
+            if round_count - first.round_trip_number > BANDWIDTH_FILTER_ROUNDS:
+                store_rate_sample(first, second.delivery_rate, second.round_trip_number)
+                store_rate_sample(second, third.delivery_rate, third.round_trip_number)
                 store_rate_sample(third, rate, round_count)
-    elif second.round == first.round and since > BANDWIDTH_FILTER_ROUNDS // 4:
+    elif (
+        second.round_trip_number == first.round_trip_number and since > BANDWIDTH_FILTER_ROUNDS // 4
+    ):
         store_rate_sample(second, rate, round_count)
         store_rate_sample(third, rate, round_count)
-    elif third.round == second.round and since > BANDWIDTH_FILTER_ROUNDS // 2:
+    elif (
+        third.round_trip_number == second.round_trip_number and since > BANDWIDTH_FILTER_ROUNDS // 2
+    ):
         store_rate_sample(third, rate, round_count)
 
 
 def store_rate_sample(best: RateSample, rate: int, round: int) -> None:
     """Store a delivery rate and its round number in a slot of BBR's maximum bandwidth filter."""
-    best.rate = rate
-    best.round = round
+    best.delivery_rate = rate
+    best.round_trip_number = round
 
 
 def update_ack_aggregation(flow: CongestionState, now_ps: int, packets: int) -> None:
@@ -122,23 +137,28 @@ def update_ack_aggregation(flow: CongestionState, now_ps: int, packets: int) -> 
     The excess shows that ACKs arrive in bursts (bbr_update_ack_aggregation).
     """
     if flow.bbr.is_round_start:
-        flow.bbr.extra_acked_rounds += 1
-        if flow.bbr.extra_acked_rounds >= ACK_AGGREGATION_WINDOW_ROUNDS:
-            flow.bbr.extra_acked_rounds = 0
-            flow.bbr.previous_extra_acked = flow.bbr.extra_acked
-            flow.bbr.extra_acked = 0
+        flow.bbr.rounds_in_excess_ack_period += 1
+        if flow.bbr.rounds_in_excess_ack_period >= ACK_AGGREGATION_WINDOW_ROUNDS:
+            flow.bbr.rounds_in_excess_ack_period = 0
+            flow.bbr.previous_max_excess_acked_packets = flow.bbr.max_excess_acked_packets
+            flow.bbr.max_excess_acked_packets = 0
     passed = min((now_ps - flow.bbr.ack_epoch_start_ps) // 1000, MAX_ACK_EPOCH_NS)
-    expected = flow.bbr.best.rate * passed >> RATE_FIXED_POINT_BITS
-    if flow.bbr.ack_epoch_acked <= expected or flow.bbr.ack_epoch_acked + packets >= 1 << 20:
-        flow.bbr.ack_epoch_acked = 0
+    expected = flow.bbr.max_rate_sample.delivery_rate * passed >> RATE_FIXED_POINT_BITS
+    if (
+        flow.bbr.ack_epoch_packet_count <= expected
+        or flow.bbr.ack_epoch_packet_count + packets >= 1 << 20
+    ):
+        flow.bbr.ack_epoch_packet_count = 0
         flow.bbr.ack_epoch_start_ps = now_ps
         expected = 0
-    flow.bbr.ack_epoch_acked += packets
-    extra = min(flow.bbr.ack_epoch_acked - expected, flow.cwnd)
-    flow.bbr.extra_acked = max(flow.bbr.extra_acked, extra)
+    flow.bbr.ack_epoch_packet_count += packets
+    extra = min(flow.bbr.ack_epoch_packet_count - expected, flow.cwnd)
+    flow.bbr.max_excess_acked_packets = max(flow.bbr.max_excess_acked_packets, extra)
 
 
 def compute_aggregation_cwnd(flow: CongestionState) -> int:
     """Return the extra window for ACK aggregation in packets (bbr_ack_aggregation_cwnd)."""
-    limit = flow.bbr.best.rate * MAX_ACK_AGGREGATION_NS >> RATE_FIXED_POINT_BITS
-    return min(max(flow.bbr.extra_acked, flow.bbr.previous_extra_acked), limit)
+    limit = flow.bbr.max_rate_sample.delivery_rate * MAX_ACK_AGGREGATION_NS >> RATE_FIXED_POINT_BITS
+    return min(
+        max(flow.bbr.max_excess_acked_packets, flow.bbr.previous_max_excess_acked_packets), limit
+    )

@@ -40,11 +40,11 @@ HYSTART_MIN_RTT_INCREASE_PS, HYSTART_MAX_RTT_INCREASE_PS = (
 def reset_state(flow: CongestionState) -> None:
     """Forget all losses and RTT samples (bictcp_reset, bictcp_hystart_reset)."""
     flow.cubic.last_max_cwnd = 0
-    flow.cubic.last_cwnd = 0
-    flow.cubic.last_jiffy = -NEVER_PS
+    flow.cubic.cwnd_at_last_update = 0
+    flow.cubic.last_update_jiffy = -NEVER_PS
     flow.cubic.epoch_start_ps = -NEVER_PS
-    flow.cubic.time_to_origin = 0
-    flow.cubic.origin_cwnd = 0
+    flow.cubic.time_to_plateau = 0
+    flow.cubic.plateau_cwnd = 0
     flow.cubic.acked_packets = 0
     flow.cubic.reno_cwnd = 0
     flow.cubic.acks_per_increment = 0
@@ -52,7 +52,7 @@ def reset_state(flow: CongestionState) -> None:
     flow.cubic.round_start_ps = NEVER_PS
     flow.cubic.last_train_ack_ps = -NEVER_PS
     flow.cubic.round_min_rtt_ps = NEVER_PS
-    flow.cubic.sample_count = 0
+    flow.cubic.round_rtt_sample_count = 0
 
 
 def compute_cube_root(number: int) -> int:
@@ -87,15 +87,15 @@ def update_hystart(flow: CongestionState, now_ps: int, sent_ps: int, rtt_ps: int
         flow.cubic.round_start_ps = now_ps
         flow.cubic.last_train_ack_ps = now_ps
         flow.cubic.round_min_rtt_ps = NEVER_PS
-        flow.cubic.sample_count = 0
+        flow.cubic.round_rtt_sample_count = 0
     should_exit = False
     if now_ps - flow.cubic.last_train_ack_ps <= HYSTART_ACK_DELTA_PS:
         flow.cubic.last_train_ack_ps = now_ps
         spread = min(PS_PER_MS, HYSTART_ACK_DELAY_PACKETS * flow.srtt_ps // (2 * flow.cwnd))
         should_exit = now_ps - flow.cubic.round_start_ps > (flow.cubic.min_rtt_ps + spread) // 2
     flow.cubic.round_min_rtt_ps = min(flow.cubic.round_min_rtt_ps, rtt_ps)
-    if flow.cubic.sample_count < HYSTART_MIN_SAMPLES:
-        flow.cubic.sample_count += 1
+    if flow.cubic.round_rtt_sample_count < HYSTART_MIN_SAMPLES:
+        flow.cubic.round_rtt_sample_count += 1
     else:
         slack = min(
             max(flow.cubic.min_rtt_ps // 8, HYSTART_MIN_RTT_INCREASE_PS),
@@ -120,27 +120,30 @@ def update_growth_rate(flow: CongestionState, now_ps: int, packets: int) -> None
     """Compute how many ACKed packets increase the window by one (bictcp_update)."""
     window, jiffy = flow.cwnd, now_ps // JIFFY_PS
     flow.cubic.acked_packets += packets
-    if flow.cubic.last_cwnd == window and jiffy - flow.cubic.last_jiffy <= 250 // 32:
+    if (
+        flow.cubic.cwnd_at_last_update == window
+        and jiffy - flow.cubic.last_update_jiffy <= 250 // 32
+    ):
         return
-    if flow.cubic.epoch_start_ps == -NEVER_PS or jiffy != flow.cubic.last_jiffy:
-        flow.cubic.last_cwnd = window
-        flow.cubic.last_jiffy = jiffy
+    if flow.cubic.epoch_start_ps == -NEVER_PS or jiffy != flow.cubic.last_update_jiffy:
+        flow.cubic.cwnd_at_last_update = window
+        flow.cubic.last_update_jiffy = jiffy
         if flow.cubic.epoch_start_ps == -NEVER_PS:
             flow.cubic.epoch_start_ps = now_ps
             flow.cubic.acked_packets = packets
             flow.cubic.reno_cwnd = window
-            flow.cubic.origin_cwnd = max(window, flow.cubic.last_max_cwnd)
-            flow.cubic.time_to_origin = compute_cube_root(
+            flow.cubic.plateau_cwnd = max(window, flow.cubic.last_max_cwnd)
+            flow.cubic.time_to_plateau = compute_cube_root(
                 (1 << CUBIC_FIXED_POINT_BITS)
                 // (CUBIC_GROWTH_COEFFICIENT * 10)
-                * (flow.cubic.origin_cwnd - window)
+                * (flow.cubic.plateau_cwnd - window)
             )
         steps = (
             now_ps - flow.cubic.epoch_start_ps + flow.cubic.min_rtt_ps
-        ) // CUBIC_TIME_UNIT_PS - flow.cubic.time_to_origin
+        ) // CUBIC_TIME_UNIT_PS - flow.cubic.time_to_plateau
         offset = min(abs(steps), MAX_CUBIC_TIME_OFFSET)
         delta = CUBIC_GROWTH_COEFFICIENT * 10 * offset * offset * offset >> CUBIC_FIXED_POINT_BITS
-        target = flow.cubic.origin_cwnd - delta if steps < 0 else flow.cubic.origin_cwnd + delta
+        target = flow.cubic.plateau_cwnd - delta if steps < 0 else flow.cubic.plateau_cwnd + delta
         flow.cubic.acks_per_increment = (
             window // (target - window) if target > window else 100 * window
         )

@@ -19,11 +19,13 @@ def grow_in_slow_start(flow: CongestionState, packets: int) -> int:
 
 def grow_additively(flow: CongestionState, acks_per_increment: int, packets: int) -> None:
     """Add one packet to the window for every `acks_per_increment` ACKed packets."""
-    if flow.cwnd_count >= acks_per_increment:  # Credit that accumulated while growth was slower.
-        flow.cwnd_count = 0
+    if (
+        flow.acks_toward_cwnd_increment >= acks_per_increment
+    ):  # Credit that accumulated while growth was slower.
+        flow.acks_toward_cwnd_increment = 0
         flow.cwnd += 1
-    flow.cwnd_count += packets
-    if flow.cwnd_count >= acks_per_increment:
-        more = flow.cwnd_count // acks_per_increment
-        flow.cwnd_count -= more * acks_per_increment
+    flow.acks_toward_cwnd_increment += packets
+    if flow.acks_toward_cwnd_increment >= acks_per_increment:
+        more = flow.acks_toward_cwnd_increment // acks_per_increment
+        flow.acks_toward_cwnd_increment -= more * acks_per_increment
         flow.cwnd += more

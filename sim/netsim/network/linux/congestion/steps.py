@@ -51,7 +51,7 @@ def init_connection(flow: CongestionState, algorithm: int, packets: int, random_
     flow.algorithm = algorithm
     flow.cwnd = packets
     flow.ssthresh = INFINITE_SSTHRESH
-    flow.cwnd_count = 0
+    flow.acks_toward_cwnd_increment = 0
     flow.recovery_point_ps = -NEVER_PS
     flow.cwnd_limited_at_ps = -NEVER_PS
     flow.srtt_ps = 0
@@ -64,7 +64,7 @@ def init_connection(flow: CongestionState, algorithm: int, packets: int, random_
     flow.rate_snapshots.head = -1
     flow.ca_state = CA_STATE_OPEN
     flow.unrepaired_packets = 0
-    flow.next_unrepaired_packets = 0
+    flow.lost_packets_for_next_recovery = 0
     dispatch.reset_state(flow)
 
 
@@ -139,7 +139,7 @@ def advance_pacing(flow: CongestionState, now_ps: int, packets: int) -> None:
 def on_app_limited(flow: CongestionState, in_flight: int) -> None:
     """Record that the application has no data to send (tcp_rate_check_app_limited)."""
     if flow.algorithm == ALGORITHM_BBR and in_flight < flow.cwnd:
-        flow.bbr.app_limited_until = max(flow.bbr.delivered + in_flight, 1)
+        flow.bbr.app_limited_until_packet = max(flow.bbr.delivered_packets + in_flight, 1)
 
 
 def on_ack(
@@ -190,14 +190,14 @@ def _update_recovery(flow: CongestionState, packets: int, in_flight: int) -> Non
     """
     old = min(packets, flow.unrepaired_packets)
     flow.unrepaired_packets -= old
-    flow.next_unrepaired_packets -= min(packets - old, flow.next_unrepaired_packets)
+    flow.lost_packets_for_next_recovery -= min(packets - old, flow.lost_packets_for_next_recovery)
     if flow.unrepaired_packets == 0 and flow.newest_acked_sent_ps > flow.recovery_point_ps:
         flow.ca_state = CA_STATE_OPEN
         if flow.algorithm == ALGORITHM_BBR:
             bbr.on_recovery_end(flow)
-        if flow.next_unrepaired_packets > 0:
-            flow.unrepaired_packets = flow.next_unrepaired_packets
-            flow.next_unrepaired_packets = 0
+        if flow.lost_packets_for_next_recovery > 0:
+            flow.unrepaired_packets = flow.lost_packets_for_next_recovery
+            flow.lost_packets_for_next_recovery = 0
             _start_recovery(flow, in_flight)
 
 
@@ -213,7 +213,7 @@ def on_loss(
         bbr.on_loss(flow, packets)
     if not is_retransmission:
         if flow.ca_state != CA_STATE_OPEN and sent_ps > flow.recovery_point_ps:
-            flow.next_unrepaired_packets += packets
+            flow.lost_packets_for_next_recovery += packets
         else:
             flow.unrepaired_packets += packets
     if flow.ca_state != CA_STATE_OPEN:
@@ -239,7 +239,7 @@ def _start_recovery(flow: CongestionState, in_flight: int) -> None:
 def _reduce_ssthresh(flow: CongestionState) -> None:
     """Lower the slow start threshold after a loss."""
     flow.ssthresh = dispatch.on_loss(flow)
-    flow.cwnd_count = 0
+    flow.acks_toward_cwnd_increment = 0
 
 
 def compute_loss_probe_time(
@@ -289,11 +289,11 @@ def on_timeout(flow: CongestionState) -> None:
     elif flow.ca_state == CA_STATE_OPEN:
         _reduce_ssthresh(flow)
     flow.cwnd = 1
-    flow.cwnd_count = 0
+    flow.acks_toward_cwnd_increment = 0
     flow.recovery_point_ps = flow.last_sent_ps + 1
     flow.ca_state = CA_STATE_LOSS
-    flow.unrepaired_packets += flow.next_unrepaired_packets
-    flow.next_unrepaired_packets = 0
+    flow.unrepaired_packets += flow.lost_packets_for_next_recovery
+    flow.lost_packets_for_next_recovery = 0
     dispatch.on_timeout(flow)
 
 
@@ -304,7 +304,7 @@ def on_idle_restart(
     if flow.ca_state != CA_STATE_OPEN:
         flow.ca_state = CA_STATE_OPEN
         flow.unrepaired_packets = 0
-        flow.next_unrepaired_packets = 0
+        flow.lost_packets_for_next_recovery = 0
         if flow.algorithm == ALGORITHM_BBR:
             bbr.on_recovery_end(flow)
     if flow.algorithm == ALGORITHM_BBR:

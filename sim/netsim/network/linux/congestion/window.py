@@ -13,11 +13,11 @@ class CubicState(Row, line=False):
     """The state of CUBIC (struct bictcp in net/ipv4/tcp_cubic.c)."""
 
     last_max_cwnd: int  # The window before the last loss, or 0 if unknown.
-    last_cwnd: int  # The window when the slope was last updated.
-    last_jiffy: int  # The jiffy of that update.
+    cwnd_at_last_update: int  # The window when the slope was last updated.
+    last_update_jiffy: int  # The jiffy of that update.
     epoch_start_ps: int  # When growth after the last loss began, or -NEVER_PS.
-    time_to_origin: int  # K: the time until the window is back at its origin, in 1/1024 s.
-    origin_cwnd: int  # The plateau of the cubic function.
+    time_to_plateau: int  # K: the time until the window is back at its origin, in 1/1024 s.
+    plateau_cwnd: int  # The plateau of the cubic function.
     acked_packets: int  # Packets acknowledged toward the next increment of `reno_cwnd`.
     reno_cwnd: int  # The window that Reno would have.
     acks_per_increment: int  # The packets to acknowledge for the window to grow by one.
@@ -25,49 +25,53 @@ class CubicState(Row, line=False):
     round_start_ps: int  # HyStart: when the current round began.
     last_train_ack_ps: int  # HyStart: the last ACK of the round's ACK train.
     round_min_rtt_ps: int  # HyStart: the lowest RTT of the round.
-    sample_count: int  # HyStart: the number of RTT samples in the round.
+    round_rtt_sample_count: int  # HyStart: the number of RTT samples in the round.
 
 
 class RateSample(Row, line=False):
     """A delivery rate and the round in which it was measured."""
 
-    rate: int
-    round: int
+    delivery_rate: int
+    round_trip_number: int
 
 
 class BbrState(Row, line=False):
     """The state of BBR (struct bbr in net/ipv4/tcp_bbr.c)."""
 
-    delivered: int  # The total number of packets delivered.
+    delivered_packets: int  # The total number of packets delivered.
     delivered_at_ps: int  # When the last of them was delivered.
     first_sent_ps: int  # When the most recently acknowledged skb was sent.
-    app_limited_until: int  # Samples are application-limited up to this `delivered`. 0: none are.
+    app_limited_until_packet: (
+        int  # Samples are application-limited up to this `delivered_packets`. 0: none are.
+    )
     pacing_rate: int
     round_count: int
-    next_round_delivered: int  # The value of `delivered` at which the next round starts.
+    next_round_start_packet: int  # The value of `delivered_packets` at which the next round starts.
     is_round_start: int  # 1 if the current ACK starts a round.
-    best: RateSample  # The three slots of the maximum filter over ten rounds.
-    second: RateSample
-    third: RateSample
+    max_rate_sample: RateSample  # The three slots of the maximum filter over ten rounds.
+    second_max_rate_sample: RateSample
+    third_max_rate_sample: RateSample
     ack_epoch_start_ps: int  # The start of the current ACK aggregation measurement.
-    ack_epoch_acked: int  # Packets acknowledged since then.
-    extra_acked: int  # The most packets acknowledged in excess of the rate, in this period.
-    previous_extra_acked: int  # The same for the previous period of five rounds.
-    extra_acked_rounds: int  # The rounds in the current period.
+    ack_epoch_packet_count: int  # Packets acknowledged since then.
+    max_excess_acked_packets: (
+        int  # The most packets acknowledged in excess of the rate, in this period.
+    )
+    previous_max_excess_acked_packets: int  # The same for the previous period of five rounds.
+    rounds_in_excess_ack_period: int  # The rounds in the current period.
     mode: int  # One of the MODE_* constants in `bbr`.
     min_rtt_ps: int  # The lowest RTT of the last ten seconds, or NEVER_PS.
     min_rtt_at_ps: int  # When it was measured.
     probe_rtt_end_ps: int  # NEVER_PS if it is not known yet.
     is_probe_rtt_round_done: int
-    cycle_phase: int  # The phase within PROBE_BW.
-    cycle_start_ps: int
-    full_bw: int  # The rate that must grow by 25% for STARTUP to continue.
-    full_bw_rounds: int  # The rounds in which it did not.
+    gain_cycle_phase: int  # The phase within PROBE_BW.
+    gain_phase_start_ps: int
+    startup_baseline_rate: int  # The rate that must grow by 25% for STARTUP to continue.
+    rounds_without_rate_growth: int  # The rounds in which it did not.
     is_pipe_full: int
-    prior_cwnd: int  # The window to restore after recovery or PROBE_RTT.
+    cwnd_to_restore: int  # The window to restore after recovery or PROBE_RTT.
     is_conserving_packets: int
     is_idle_restart: int
-    draw_count: int  # The number of random numbers drawn.
+    random_draw_count: int  # The number of random numbers drawn.
 
 
 class CongestionState(Row):
@@ -76,11 +80,13 @@ class CongestionState(Row):
     algorithm: int  # The position of the algorithm in `dispatch.ALGORITHM_MODULES`.
     cwnd: int
     ssthresh: int
-    cwnd_count: int  # Packets acknowledged toward the next increment (snd_cwnd_cnt).
+    acks_toward_cwnd_increment: (
+        int  # Packets acknowledged toward the next increment (snd_cwnd_cnt).
+    )
     recovery_point_ps: int  # Losses of skbs sent up to this time belong to the current recovery.
     ca_state: int  # One of the CA_STATE_* constants.
     unrepaired_packets: int  # Unrepaired lost packets of the current recovery.
-    next_unrepaired_packets: int  # Lost packets that were sent after the recovery began.
+    lost_packets_for_next_recovery: int  # Lost packets that were sent after the recovery began.
     cwnd_limited_at_ps: int  # When the window last limited the sender.
     srtt_ps: int  # The smoothed RTT, or 0 if unknown.
     last_sent_ps: int  # When the last skb was sent.

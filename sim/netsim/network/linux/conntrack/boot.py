@@ -79,7 +79,10 @@ def _remove_node_entries(
     """Remove a flow's conntrack entries on a node. Return whether there were any."""
     found = False
     for i in range(MAX_NAMESPACES_PER_FLOW):
-        if flow.entry_mask >> i & 1 and get_flow_namespace(tables, flow, i).node_id == node_id:
+        if (
+            flow.namespace_entry_bits >> i & 1
+            and get_flow_namespace(tables, flow, i).node_id == node_id
+        ):
             remove_conntrack_entry(tables, flow, i, unassured)
             found = True
     return found
@@ -103,10 +106,10 @@ def _clear_flow_state_on_node(
         if state == STATE_ESTABLISHED:
             stop_timer(tables, flow_id)
             flow.state = STATE_UNTRACKED
-        elif flow.entry_mask == 0:
+        elif flow.namespace_entry_bits == 0:
             forget_flow(tables, flow_id)
         elif state == STATE_SYN_RECV:
             stop_timer(tables, flow_id)
             start_timer(tables, flow_id, STATE_SYN_CONNTRACK_ONLY, now_ps)
-    elif found and flow.entry_mask == 0 and flow.dest_id == NO_ROW:
+    elif found and flow.namespace_entry_bits == 0 and flow.dest_id == NO_ROW:
         forget_flow(tables, flow_id)

@@ -60,10 +60,10 @@ def match_datagram(tables: ConntrackState, flow_id: int, now_ps: int) -> int:
     stop_timer(tables, flow_id)
     if flow.state == STATE_UDP_IPVS_ONLY:  # IPVS still has an entry, but conntrack does not.
         flow.state = STATE_NEW
-        flow.in_pkts = 0
+        flow.client_packet_count = 0
         return RESULT_NO_CONNTRACK_ENTRY
     start_timer(tables, flow_id, STATE_UDP_ACTIVE, now_ps)
-    flow.in_pkts += 1
+    flow.client_packet_count += 1
     return RESULT_ACCEPTED
 
 
@@ -77,5 +77,5 @@ def track_datagram(
     result = track_connection(tables, flow_id, namespaces, nat_space, now_ps)
     if result == RESULT_ACCEPTED:
         move_flow_to_inactive_state(tables, flow_id, STATE_UDP_ACTIVE, now_ps)
-        tracked_flow_at(tables, flow_id).in_pkts = 1
+        tracked_flow_at(tables, flow_id).client_packet_count = 1
     return result

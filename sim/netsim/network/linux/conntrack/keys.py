@@ -31,8 +31,8 @@ def hash_pair(a: int, b: int) -> int:
 
 def draw_random(tables: ConntrackState, key: int) -> int:
     """Return the next 62-bit random number."""
-    tables.draw_count += 1
-    return hash_pair(tables.draw_count, key)
+    tables.random_draw_count += 1
+    return hash_pair(tables.random_draw_count, key)
 
 
 def make_client_port_key(client: int, server: int, port: int) -> int:
@@ -78,8 +78,8 @@ def _find_record(
     They are compared with the record to rule out hash collisions.
     """
     slots, mask, fingerprint = (
-        view_ints_at(tables, tables.slots),
-        tables.mask,
+        view_ints_at(tables, tables.hash_table_offset),
+        tables.hash_slot_mask,
         key >> 1 & FINGERPRINT_MASK,
     )
     i = fingerprint & mask
@@ -121,8 +121,8 @@ def find_persistence_template(tables: ConntrackState, balancer_id: int, network:
 def insert_key(tables: ConntrackState, key: int, entry_id: int) -> None:
     """Insert a key that is not in the hash table yet."""
     slots, mask, fingerprint = (
-        view_ints_at(tables, tables.slots),
-        tables.mask,
+        view_ints_at(tables, tables.hash_table_offset),
+        tables.hash_slot_mask,
         key >> 1 & FINGERPRINT_MASK,
     )
     i = fingerprint & mask
@@ -134,8 +134,8 @@ def insert_key(tables: ConntrackState, key: int, entry_id: int) -> None:
 def remove_key(tables: ConntrackState, key: int, entry_id: int) -> None:
     """Delete a key, shifting later entries back so that no tombstone is needed."""
     slots, mask, fingerprint = (
-        view_ints_at(tables, tables.slots),
-        tables.mask,
+        view_ints_at(tables, tables.hash_table_offset),
+        tables.hash_slot_mask,
         key >> 1 & FINGERPRINT_MASK,
     )
     i, slot = fingerprint & mask, fingerprint << RECORD_ID_BITS | entry_id

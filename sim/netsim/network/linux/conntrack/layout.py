@@ -16,23 +16,29 @@ class ConntrackState(Row, line=False):
 
     next_due_ps: int  # The earliest time at which a timeout or scan is due.
     now_ps: int  # The time of the operation in progress.
-    next_scan_ps: int  # The next garbage collector scan that a full table waits for, or NEVER_PS.
+    next_gc_scan_ps: (
+        int  # The next garbage collector scan that a full table waits for, or NEVER_PS.
+    )
     next_random_drop_ps: int  # The next pass of IPVS's drop_entry, or NEVER_PS.
-    first_free_id: int  # The first free record. The others are linked by `next`.
+    first_free_record_id: int  # The first free record. The others are linked by `next`.
     free_count: int  # The number of free records.
-    slots: int  # The offset of the hash table.
-    mask: int  # The number of hash slots minus one.
-    draw_count: int  # The number of random numbers drawn.
+    hash_table_offset: int  # The offset of the hash table.
+    hash_slot_mask: int  # The number of hash slots minus one.
+    random_draw_count: int  # The number of random numbers drawn.
     packet_id: int  # The ID of the record that describes a packet to a scheduler.
-    cursors: int  # The offset of the clients' ephemeral port cursors.
-    cursor_mask: int  # The number of cursors minus one.
-    port_search_cache: int  # The offset of each client's cached result of a failed port search.
-    port_free_epoch: int  # Incremented when a port becomes free, which invalidates those results.
+    port_cursors_offset: int  # The offset of the clients' ephemeral port cursors.
+    port_cursor_index_mask: int  # The number of cursors minus one.
+    failed_port_searches_offset: (
+        int  # The offset of each client's cached result of a failed port search.
+    )
+    freed_port_generation: (
+        int  # Incremented when a port becomes free, which invalidates those results.
+    )
     last_node_id: int  # The most recently added node, or 0.
-    drop_entry_counters: int  # The offset of the nine counters of drop_entry.
+    random_drop_counters_offset: int  # The offset of the nine counters of drop_entry.
     client_time_wait_ps: int  # The duration of TIME_WAIT at a client.
     scan_interval_ps: int  # The time between garbage collector scans.
-    idle_timeouts: int  # IPVS entries that reached the idle timeout.
+    idle_timeout_count: int  # IPVS entries that reached the idle timeout.
     orphaned_packets: int  # Packets of open connections that had no IPVS entry.
     drop: int  # SYNs dropped because the table was full.
     early_drop: int  # Entries evicted to make room.
@@ -81,11 +87,11 @@ class TrackedFlow(HashedRecord, line=False):
     nat_space: int  # Identifies the tuples among which `nat_port` is unique. 0 without NAT.
     close_state: int  # NOT_CLOSED, CLOSED_BY_CLIENT or CLOSED_BY_SERVER.
     active: int  # 1 if IPVS counts it as active. RESULT_SYN_DELAYED if its SYN is dropped.
-    entry_mask: int  # One bit for each namespace of its set in which it has an entry.
+    namespace_entry_bits: int  # One bit for each namespace of its set in which it has an entry.
     namespaces: int  # The offset of the IDs of the namespaces that it passes.
     template_id: int  # Its persistence template.
     source: int  # The client's address, 32 bits in host order.
-    in_pkts: int  # The packets from the client that IPVS has counted.
+    client_packet_count: int  # The packets from the client that IPVS has counted.
     replaced_dest_id: (
         int  # The destination that still counts the entry that this flow replaced, or 0.
     )
@@ -94,7 +100,7 @@ class TrackedFlow(HashedRecord, line=False):
 class PersistenceTemplate(HashedRecord, line=False):
     """The destination that a persistent service remembers for a client network."""
 
-    n_control: int  # The number of connections that use it.
+    connection_count: int  # The number of connections that use it.
     idle_since_ps: int  # When the last of them ended.
     timeout_ps: int  # Its lifetime after the last new connection.
 
@@ -125,7 +131,7 @@ class ConntrackNode(Row, line=False):
     count: int
     peak: int
     previous_node_id: int  # The node that was added before this one, or 0.
-    next_scan_ps: int  # The next garbage collector scan, or NEVER_PS if no table is full.
+    next_gc_scan_ps: int  # The next garbage collector scan, or NEVER_PS if no table is full.
 
 
 class IpvsBalancer(Row, line=False):
@@ -144,7 +150,7 @@ class IpvsBalancer(Row, line=False):
         int  # 1 if entries of a removed destination stay until a packet hits them.
     )
     timeout_ps: int  # How long a client keeps its destination. 0 without persistence.
-    netmask: int  # The bits of the client address that persistence uses.
+    persistence_netmask: int  # The bits of the client address that persistence uses.
     node_id: int
     changes: QueueEnds  # Sorted by due time.
     templates: QueueEnds  # Sorted by due time.

@@ -47,7 +47,7 @@ def has_entry_in_namespace(tables: ConntrackState, flow: TrackedFlow, namespace_
     """Return whether a flow has an entry in a namespace."""
     held, ids = False, view_ints_at(tables, flow.namespaces)
     for i in range(MAX_NAMESPACES_PER_FLOW):
-        held |= flow.entry_mask >> i & 1 == 1 and ids[i] == namespace_id
+        held |= flow.namespace_entry_bits >> i & 1 == 1 and ids[i] == namespace_id
     return held
 
 
@@ -78,10 +78,10 @@ def find_early_drop_victim(tables: ConntrackState, namespace_id: int) -> int:
 def schedule_gc_scan(tables: ConntrackState, namespace: ConntrackNamespace, now_ps: int) -> None:
     """Schedule a garbage collector scan after a drop, at the next multiple of its interval."""
     node = conntrack_node_at(tables, namespace.node_id)
-    if node.next_scan_ps == NEVER_PS:
-        node.next_scan_ps = (now_ps // tables.scan_interval_ps + 1) * tables.scan_interval_ps
-        tables.next_scan_ps = min(tables.next_scan_ps, node.next_scan_ps)
-        tables.next_due_ps = min(tables.next_due_ps, node.next_scan_ps)
+    if node.next_gc_scan_ps == NEVER_PS:
+        node.next_gc_scan_ps = (now_ps // tables.scan_interval_ps + 1) * tables.scan_interval_ps
+        tables.next_gc_scan_ps = min(tables.next_gc_scan_ps, node.next_gc_scan_ps)
+        tables.next_due_ps = min(tables.next_due_ps, node.next_gc_scan_ps)
 
 
 def add_conntrack_entries(tables: ConntrackState, flow: TrackedFlow) -> None:
@@ -89,11 +89,11 @@ def add_conntrack_entries(tables: ConntrackState, flow: TrackedFlow) -> None:
 
     The entries start as unassured, which means that a full table may evict them.
     """
-    flow.entry_mask = 0
+    flow.namespace_entry_bits = 0
     ids = view_ints_at(tables, flow.namespaces)
     for i in range(MAX_NAMESPACES_PER_FLOW):
         if ids[i]:
-            flow.entry_mask |= 1 << i
+            flow.namespace_entry_bits |= 1 << i
             namespace = namespace_at(tables, ids[i])
             namespace.count += 1
             namespace.unassured_count += 1
@@ -106,7 +106,7 @@ def add_conntrack_entries(tables: ConntrackState, flow: TrackedFlow) -> None:
 def mark_entries_assured(tables: ConntrackState, flow: TrackedFlow) -> None:
     """Mark a flow's entries as assured after a reply, so that they cannot be evicted."""
     for i in range(MAX_NAMESPACES_PER_FLOW):
-        if flow.entry_mask >> i & 1:
+        if flow.namespace_entry_bits >> i & 1:
             get_flow_namespace(tables, flow, i).unassured_count -= 1
 
 
@@ -121,7 +121,7 @@ def remove_conntrack_entry(
     namespace.count -= 1
     namespace.unassured_count -= unassured
     conntrack_node_at(tables, namespace.node_id).count -= 1
-    flow.entry_mask &= ~(1 << i)
+    flow.namespace_entry_bits &= ~(1 << i)
 
 
 def remove_conntrack_entries(
@@ -132,7 +132,7 @@ def remove_conntrack_entries(
     `unassured` is 1 if the entries were still counted as evictable, and otherwise 0.
     """
     for i in range(MAX_NAMESPACES_PER_FLOW):
-        if flow.entry_mask >> i & 1 and (
+        if flow.namespace_entry_bits >> i & 1 and (
             get_flow_namespace(tables, flow, i).has_ipvs or not only_ipvs_namespaces
         ):
             remove_conntrack_entry(tables, flow, i, unassured)

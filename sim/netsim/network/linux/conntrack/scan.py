@@ -43,15 +43,15 @@ RANDOM_DROP_MIN_IDLE_PS, RANDOM_DROP_MAX_PACKETS = 60 * PS_PER_S, 8
 
 def run_gc_scan(tables: ConntrackState) -> None:
     """Run the garbage collector on each node on which it is due."""
-    due_ps, tables.next_scan_ps = tables.next_scan_ps, NEVER_PS
+    due_ps, tables.next_gc_scan_ps = tables.next_gc_scan_ps, NEVER_PS
     node_id = tables.last_node_id
     while node_id:
         node = conntrack_node_at(tables, node_id)
-        if node.next_scan_ps <= due_ps:
+        if node.next_gc_scan_ps <= due_ps:
             for state in (*UNASSURED_STATES, STATE_TIME_WAIT, STATE_CLOSE):
                 _evict_entries_in_state(tables, node_id, state)
-            node.next_scan_ps = NEVER_PS
-        tables.next_scan_ps = min(tables.next_scan_ps, node.next_scan_ps)
+            node.next_gc_scan_ps = NEVER_PS
+        tables.next_gc_scan_ps = min(tables.next_gc_scan_ps, node.next_gc_scan_ps)
         node_id = node.previous_node_id
 
 
@@ -62,7 +62,7 @@ def _evict_entries_in_state(tables: ConntrackState, node_id: int, state: int) ->
         flow = tracked_flow_at(tables, flow_id)
         after_id = flow.next
         for i in range(MAX_NAMESPACES_PER_FLOW):
-            if flow.entry_mask >> i & 1:
+            if flow.namespace_entry_bits >> i & 1:
                 namespace = get_flow_namespace(tables, flow, i)
                 if namespace.node_id == node_id and is_almost_full(namespace):
                     tables.early_drop += 1
@@ -74,7 +74,7 @@ def _evict_entries_in_state(tables: ConntrackState, node_id: int, state: int) ->
                         free_nat_tuple(tables, flow_id)
         if (
             state in (STATE_TIME_WAIT, STATE_CLOSE)
-            and flow.entry_mask == 0
+            and flow.namespace_entry_bits == 0
             and flow.dest_id == NO_ROW
         ):
             forget_flow(tables, flow_id)
@@ -103,7 +103,7 @@ def drop_random_ipvs_entries(tables: ConntrackState) -> None:
             flow = tracked_flow_at(tables, flow_id)
             after_id = flow.next
             if _is_visited_by_random_drop(tables, flow) and (
-                state == STATE_SYN_RECV or _should_drop_idle_entry(tables, flow.in_pkts)
+                state == STATE_SYN_RECV or _should_drop_idle_entry(tables, flow.client_packet_count)
             ):
                 tables.random_drop += 1
                 if state == STATE_ESTABLISHED:
@@ -130,7 +130,7 @@ def _should_drop_idle_entry(tables: ConntrackState, packets: int) -> bool:
     """
     if packets < 1 or packets > RANDOM_DROP_MAX_PACKETS:
         return False
-    rates = view_ints_at(tables, tables.drop_entry_counters)
+    rates = view_ints_at(tables, tables.random_drop_counters_offset)
     rates[packets] -= 1
     if rates[packets] > 0:
         return False

@@ -94,12 +94,12 @@ def expire_entries(tables: ConntrackState, now_ps: int) -> None:
     """Process all timeouts and scans that are due, in order."""
     tables.now_ps = now_ps
     while tables.next_due_ps <= now_ps:
-        scan_ps = min(tables.next_scan_ps, tables.next_random_drop_ps)
+        scan_ps = min(tables.next_gc_scan_ps, tables.next_random_drop_ps)
         if scan_ps > now_ps:
             expire_flows(tables, now_ps)
         else:
             expire_flows(tables, scan_ps)
-            if tables.next_scan_ps == scan_ps:
+            if tables.next_gc_scan_ps == scan_ps:
                 run_gc_scan(tables)
             if tables.next_random_drop_ps == scan_ps:
                 drop_random_ipvs_entries(tables)
@@ -129,10 +129,13 @@ def _find_ephemeral_port(
     Even ports are tried first, then odd ones (__inet_hash_connect in net/ipv4/inet_hashtables.c). A
     failed search is not repeated until a port is freed.
     """
-    cursors, cursor = view_ints_at(tables, tables.cursors), client & tables.cursor_mask
+    cursors, cursor = (
+        view_ints_at(tables, tables.port_cursors_offset),
+        client & tables.port_cursor_index_mask,
+    )
     full, pair = (
-        view_ints_at(tables, tables.port_search_cache),
-        hash_pair(hash_pair(client, server), tables.port_free_epoch),
+        view_ints_at(tables, tables.failed_port_searches_offset),
+        hash_pair(hash_pair(client, server), tables.freed_port_generation),
     )
     if full[cursor] == ~pair:  # Ports of both parities are exhausted.
         return 0, NO_ROW
@@ -198,9 +201,9 @@ def begin_connection(
     flow.active = 0
     flow.nat_space = 0
     flow.nat_port = 0
-    flow.entry_mask = 0
+    flow.namespace_entry_bits = 0
     flow.template_id = NO_ROW
-    flow.in_pkts = 0
+    flow.client_packet_count = 0
     flow.replaced_dest_id = 0
     if old_id != NO_ROW:
         _handle_port_reuse(tables, flow, old_id)
@@ -260,7 +263,7 @@ def _handle_port_reuse(tables: ConntrackState, flow: TrackedFlow, old_id: int) -
             _bind_destination(tables, flow, old.dest_id)
             flow.template_id = old.template_id
             if old.template_id != NO_ROW:
-                persistence_template_at(tables, old.template_id).n_control += 1
+                persistence_template_at(tables, old.template_id).connection_count += 1
         if flow.dest_id == NO_ROW:
             # The old entry is counted until the next jiffy (ip_vs_conn_expire_now).
             dest.inactconns += 1
@@ -325,13 +328,13 @@ def choose_destination(tables: ConntrackState, flow_id: int, now_ps: int) -> int
         balancer_at(tables, flow.balancer_id),
         first_packet_at(tables, tables.packet_id),
     )
-    tables.draw_count += 1
+    tables.random_draw_count += 1
     packet.source = flow.source
     packet.source_port = flow.port
     packet.target = balancer.vip
     packet.now_ps = now_ps
-    packet.random = hash_pair(tables.draw_count, balancer.random_key) & 0xFFFFFFFF
-    packet.random_2 = hash_pair(tables.draw_count, ~balancer.random_key) & 0xFFFFFFFF
+    packet.random = hash_pair(tables.random_draw_count, balancer.random_key) & 0xFFFFFFFF
+    packet.random_2 = hash_pair(tables.random_draw_count, ~balancer.random_key) & 0xFFFFFFFF
     if balancer.timeout_ps:
         dest_id = _choose_persistent_destination(tables, flow_id, now_ps)
     else:
@@ -407,7 +410,7 @@ def track_connection(
         flow.nat_port = port
         insert_key(tables, make_nat_tuple_key(flow.nat_space, port), flow_id)
     flow.namespaces = namespaces
-    flow.in_pkts = HANDSHAKE_PACKETS
+    flow.client_packet_count = HANDSHAKE_PACKETS
     add_conntrack_entries(tables, flow)
     start_timer(
         tables, flow_id, STATE_SYN_RECV if flow.dest_id != NO_ROW else STATE_SYN_SENT, now_ps
@@ -426,7 +429,7 @@ def send_request_on_connection(tables: ConntrackState, flow_id: int, now_ps: int
     if flow.state == STATE_ESTABLISHED:
         apply_due_destination_changes(tables, flow.balancer_id, now_ps)
         if dest_at(tables, flow.dest_id).flags & DEST_FLAG_AVAILABLE:
-            flow.in_pkts += REQUEST_PACKETS
+            flow.client_packet_count += REQUEST_PACKETS
             stop_timer(tables, flow_id)
             start_timer(tables, flow_id, STATE_ESTABLISHED, now_ps)
         else:
@@ -445,7 +448,7 @@ def end_connection(tables: ConntrackState, flow_id: int, now_ps: int, close_stat
     expire_entries(tables, now_ps)
     flow = tracked_flow_at(tables, flow_id)
     flow.close_state = close_state
-    tables.port_free_epoch += 1
+    tables.freed_port_generation += 1
     if flow.state in (STATE_ESTABLISHED, STATE_ESTABLISHED_NO_TIMEOUT):
         move_flow_to_inactive_state(tables, flow_id, STATE_TIME_WAIT, now_ps)
     elif flow.state in (STATE_UNTRACKED, STATE_NEW):

@@ -141,18 +141,23 @@ class FlowTable:
         )
         tables = self.tables
         (
-            tables.first_free_id,
+            tables.first_free_record_id,
             tables.next_due_ps,
-            tables.next_scan_ps,
+            tables.next_gc_scan_ps,
             tables.next_random_drop_ps,
         ) = -1, layout.NEVER_PS, layout.NEVER_PS, layout.NEVER_PS
-        tables.packet_id, tables.drop_entry_counters, tables.cursors, tables.cursor_mask = (
+        (
+            tables.packet_id,
+            tables.random_drop_counters_offset,
+            tables.port_cursors_offset,
+            tables.port_cursor_index_mask,
+        ) = (
             packet,
             rates,
             first_cursor,
             cursors - 1,
         )
-        tables.port_search_cache = full
+        tables.failed_port_searches_offset = full
         times = load_conntrack_timeouts_ps()
         tables.client_time_wait_ps, tables.scan_interval_ps = (
             times["client_time_wait"],
@@ -192,14 +197,14 @@ class FlowTable:
         cells, tables = self.memory[first : first + rows * FLOW_RECORD_WIDTH], self.tables
         after = cells.view(layout.TrackedFlow.DTYPE)["next"]
         after[:] = first + np.arange(1, rows + 1) * FLOW_RECORD_WIDTH
-        after[-1], tables.first_free_id = tables.first_free_id, first
+        after[-1], tables.first_free_record_id = tables.first_free_record_id, first
         tables.free_count += rows
         self.record_count += rows
         self._chunks += first, rows
 
     def _rebuild_hash_table(self, size: int) -> None:
         slots = self._reserve(size)
-        self.tables.slots, self.tables.mask = slots, size - 1
+        self.tables.hash_table_offset, self.tables.hash_slot_mask = slots, size - 1
         for first, rows in zip(self._chunks[::2], self._chunks[1::2], strict=True):
             _rehash_records(self.memory, first, rows)
 
@@ -207,7 +212,7 @@ class FlowTable:
         """Add a node and return its ID."""
         node_id = self._reserve(layout.ConntrackNode.WIDTH)
         node, tables = layout.conntrack_node_at(self.memory, node_id), self.tables
-        node.previous_node_id, node.next_scan_ps, tables.last_node_id = (
+        node.previous_node_id, node.next_gc_scan_ps, tables.last_node_id = (
             tables.last_node_id,
             layout.NEVER_PS,
             node_id,
@@ -309,7 +314,7 @@ class FlowTable:
                 persistence.time_ps,
                 persistence.quiescent,
             )
-            balancer.netmask = (1 << 32) - (1 << (32 - persistence.prefix))
+            balancer.persistence_netmask = (1 << 32) - (1 << (32 - persistence.prefix))
         if random_drop:
             balancer.drop_entry, tables = 1, self.tables
             if (
@@ -351,7 +356,7 @@ class FlowTable:
     def grow(self) -> None:
         """Double the number of records in the pool."""
         self._add_records(self.record_count)
-        size, old = self.tables.mask + 1, self.tables.slots
+        size, old = self.tables.hash_slot_mask + 1, self.tables.hash_table_offset
         if 4 * self.record_count > size:
             self._rebuild_hash_table(2 * size)
             self._add_records(size // FLOW_RECORD_WIDTH, old)

@@ -49,7 +49,7 @@ def expire_templates(tables: ConntrackState, balancer_id: int, now_ps: int) -> N
         template_id = templates.head
         template = persistence_template_at(tables, template_id)
         remove_from_list(tables, templates, template_id)
-        held_until = now_ps + 1 if template.n_control else template.idle_since_ps
+        held_until = now_ps + 1 if template.connection_count else template.idle_since_ps
         due_ps = template.due_ps
         while due_ps <= now_ps and due_ps < held_until:
             due_ps += TEMPLATE_LIFETIME_EXTENSION_PS
@@ -89,7 +89,9 @@ def find_valid_template(tables: ConntrackState, balancer_id: int, source: int) -
     weight 0.
     """
     balancer = balancer_at(tables, balancer_id)
-    template_id = find_persistence_template(tables, balancer_id, source & balancer.netmask)
+    template_id = find_persistence_template(
+        tables, balancer_id, source & balancer.persistence_netmask
+    )
     if template_id != NO_ROW:
         dest = dest_at(tables, persistence_template_at(tables, template_id).dest_id)
         if not dest.flags & DEST_FLAG_AVAILABLE or (
@@ -114,12 +116,12 @@ def init_template(
         persistence_template_at(tables, template_id),
     )
     template.state = STATE_PERSISTENCE_TEMPLATE
-    template.client = source & balancer.netmask
+    template.client = source & balancer.persistence_netmask
     template.balancer_id = balancer_id
     template.dest_id = dest_id
     template.port = 0
     template.nat_port = 0
-    template.n_control = 0
+    template.connection_count = 0
     template.idle_since_ps = now_ps
     template.timeout_ps = balancer.timeout_ps
     dest_at(tables, dest_id).persistconns += 1
@@ -131,7 +133,7 @@ def attach_to_template(tables: ConntrackState, template_id: int, flow_id: int, n
     """Attach a connection to a template and restart the template's timeout."""
     template = persistence_template_at(tables, template_id)
     templates = balancer_at(tables, template.balancer_id).templates
-    template.n_control += 1
+    template.connection_count += 1
     tracked_flow_at(tables, flow_id).template_id = template_id
     remove_from_list(tables, templates, template_id)
     insert_by_due_time(tables, templates, template_id, now_ps + template.timeout_ps)

@@ -40,7 +40,7 @@ def start_timer(tables: ConntrackState, flow_id: int, state: int, now_ps: int) -
     flow.state = state
     flow.due_ps = now_ps + timer_list.timeout_ps
     if state == STATE_TIME_WAIT:
-        tables.port_free_epoch += 1
+        tables.freed_port_generation += 1
     if timer_list.flows.head == NO_ROW:
         tables.next_due_ps = min(tables.next_due_ps, flow.due_ps)
     insert_after(tables, timer_list.flows, timer_list.flows.tail, flow_id)
@@ -61,7 +61,7 @@ def expire_flows(tables: ConntrackState, now_ps: int) -> None:
             flow_id = flows.head
             tables.now_ps = tracked_flow_at(tables, flow_id).due_ps
             if state == STATE_ESTABLISHED:
-                tables.idle_timeouts += 1
+                tables.idle_timeout_count += 1
                 drop_established_entry(tables, flow_id)
             elif state == STATE_SYN_RECV:
                 _expire_unanswered_syn(tables, flow_id)
@@ -74,7 +74,7 @@ def expire_flows(tables: ConntrackState, now_ps: int) -> None:
 
 def update_next_due_time(tables: ConntrackState) -> None:
     """Recompute the time of the next timeout or scan."""
-    tables.next_due_ps = min(tables.next_scan_ps, tables.next_random_drop_ps)
+    tables.next_due_ps = min(tables.next_gc_scan_ps, tables.next_random_drop_ps)
     for state in range(TIMED_STATE_COUNT):
         flow_id = timer_list_at(tables, state).flows.head
         if flow_id != NO_ROW:
@@ -88,7 +88,7 @@ def remove_ipvs_entry(tables: ConntrackState, flow: TrackedFlow) -> None:
         flow.dest_id = NO_ROW
         if flow.template_id != NO_ROW:
             template = persistence_template_at(tables, flow.template_id)
-            template.n_control -= 1
+            template.connection_count -= 1
             template.idle_since_ps = tables.now_ps
             flow.template_id = NO_ROW
 
@@ -111,7 +111,7 @@ def _expire_unanswered_syn(tables: ConntrackState, flow_id: int) -> None:
     free_nat_tuple(tables, flow_id)
     remove_conntrack_entries(tables, flow, unassured=1, only_ipvs_namespaces=True)
     _change_state_or_forget_flow(
-        tables, flow_id, STATE_SYN_CONNTRACK_ONLY, has_entries=flow.entry_mask != 0
+        tables, flow_id, STATE_SYN_CONNTRACK_ONLY, has_entries=flow.namespace_entry_bits != 0
     )
 
 
@@ -169,10 +169,10 @@ def forget_flow(tables: ConntrackState, flow_id: int) -> None:
     free_nat_tuple(tables, flow_id)
     remove_conntrack_entries(tables, flow, unassured=1 if flow.state in UNASSURED_STATES else 0)
     flow.state = STATE_UNTRACKED
-    flow.in_pkts = 0
+    flow.client_packet_count = 0
     flow.replaced_dest_id = 0
     if flow.close_state != NOT_CLOSED:
-        tables.port_free_epoch += 1
+        tables.freed_port_generation += 1
         if flow.port:
             remove_key(tables, make_client_port_key(flow.client, flow.server, flow.port), flow_id)
             flow.port = 0

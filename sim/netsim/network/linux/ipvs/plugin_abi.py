@@ -26,14 +26,14 @@ class PluginScheduler(NamedTuple):
     """The callable form of a plug-in scheduler.
 
     Attributes:
-        addresses: The address of each of its functions, by name.
+        function_addresses: The address of each of its functions, by name.
         compile_error: Why a function was not compiled. Empty if all were.
-        references: The objects that own the code, which must stay alive.
+        code_owners: The objects that own the code, which must stay alive.
     """
 
-    addresses: dict[str, int]
+    function_addresses: dict[str, int]
     compile_error: str
-    references: tuple[Any, ...]
+    code_owners: tuple[Any, ...]
 
 
 #: The first exception of each scheduler. A ctypes callback cannot propagate it.
@@ -88,7 +88,7 @@ def init_virtual_service(
             for function_name, unit in dispatch.get_compiled_scheduler_functions(scheduler).items()
         }
     else:
-        addresses = load_plugin_scheduler(scheduler).addresses
+        addresses = load_plugin_scheduler(scheduler).function_addresses
     service.schedule, service.changed = addresses.get("schedule", 0), addresses.get("changed", 0)
 
 
