@@ -1,8 +1,17 @@
-"""``python -m netsim``."""
+"""The entry point of the `netsim` command and of `python -m netsim`."""
 
+import signal
 import sys
 
-from netsim.cli.main import main
+
+def run_command() -> int:
+    """Run the command line and return its exit code. Ctrl-C is safe even during the imports."""
+    try:
+        from netsim.cli.main import main
+    except KeyboardInterrupt:
+        return 128 + signal.SIGINT
+    return main()
+
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(run_command())

@@ -106,7 +106,7 @@ def test_events_pop_in_order_of_time_and_sort_order(
     actions, times_ps, orders, expected = generate_steps(
         np.random.default_rng(seed), gaps_ps, max_order
     )
-    memory = DataPlaneMemory(StarBenchmark(2, 1000).world)
+    memory = DataPlaneMemory(StarBenchmark(2, 1000).topology)
     memory.run.now_ps = 0
     popped = np.zeros((STEP_COUNT, 3), np.int64)
     replay_steps(memory.cells, actions, times_ps, orders, popped)
