@@ -237,7 +237,7 @@ def _write_stack_override(stack: Stack, result: ResultData, file: Path) -> None:
         stack,
         [{"set": item.set, "text": render(item.title)} for item in result.summary.recommendations],
     )
-    for change in override.omitted:
+    for change in override.omitted_recommendations:
         print_warning(f"a stack file cannot express this recommendation: {change}")
     if override.text:
         write_output(override.text, file)

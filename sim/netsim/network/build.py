@@ -82,7 +82,7 @@ def build_model(scenario: Scenario, *, audit: bool = False) -> Model:
             0,
             nodes[spec.node],
             spec,
-            scenario.container_networks(name) or (DEFAULT_BRIDGE_NAME,),
+            scenario.list_container_networks(name) or (DEFAULT_BRIDGE_NAME,),
         )
         for name, spec in scenario.containers.items()
     }

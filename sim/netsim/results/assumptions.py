@@ -155,7 +155,9 @@ def _list_software_assumptions(scenario: Scenario) -> Iterator[Message]:
         yield message("modeling.call_cycle", depth=depth)
     if (store := scenario.cluster_store) is not None:
         yield message(
-            "modeling.cluster_store", store=store.kind, nodes=len(scenario.list_store_nodes())
+            "modeling.cluster_store",
+            store=store.kind,
+            nodes=len(scenario.list_cluster_store_nodes()),
         )
     live_restore = [name for name, group in scenario.nodes.items() if group.live_restore]
     if live_restore and scenario.services:

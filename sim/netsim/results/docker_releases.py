@@ -159,7 +159,10 @@ def list_release_differences(before: DockerSetup, after: DockerSetup) -> list[Me
     differences = []
     for name, behavior in load_engine_behaviors().items():
         old, new = (
-            {group: behavior.get_step(release).text for group, release in side.releases.items()}
+            {
+                group: behavior.get_behavior_in_release(release).text
+                for group, release in side.releases.items()
+            }
             for side in (before, after)
         )
         is_relevant = name in before.relevant_differences + after.relevant_differences
@@ -182,18 +185,18 @@ def list_bugs_fixed_in_later_releases(docker: DockerSetup) -> Iterator[Message]:
         affected = [
             r
             for r in docker.releases.values()
-            if behavior.get_step(r).value is behavior.harmful_value
+            if behavior.get_behavior_in_release(r).value is behavior.harmful_value
         ]
         if (
             name in docker.relevant_differences
             and affected
-            and (fix := behavior.get_next_step(affected[0]))
+            and (fix := behavior.get_next_change_after(affected[0]))
         ):
             yield message(
                 "docker_release.fixed_later",
                 subject=behavior.subject,
                 release=affected[0],
-                current=behavior.get_step(affected[0]).text,
+                current=behavior.get_behavior_in_release(affected[0]).text,
                 fixed_in=None if fix.since == list_releases()[-1] else fix.since,
                 fixed=fix.text,
             )

@@ -35,20 +35,20 @@ def resolve_network_aliases(scenario: Scenario, tree: YamlNode) -> tuple[Scenari
         The rewritten scenario, and the problems with its aliases.
     """
     resolver = _NetworkAliasResolver(scenario, tree)
-    resolver.check_definitions()
-    resolver.check_updates()
+    resolver.check_alias_definitions()
+    resolver.check_alias_updates()
     if not resolver.owners:
         return scenario, resolver.problems
 
     def rewrite_calls(name: str, spec: EndpointSpec) -> EndpointSpec:
         base = scenario.get_endpoint_path(name)
         return transform_calls(
-            spec, lambda path, call: resolver.rewrite((*base, *path), name, call)
+            spec, lambda path, call: resolver.resolve_target_alias((*base, *path), name, call)
         )
 
     rewritten = transform_endpoints(scenario, rewrite_calls)
     load = {
-        name: resolver.rewrite(("load", name), workload.from_, workload)
+        name: resolver.resolve_target_alias(("load", name), workload.from_, workload)
         for name, workload in scenario.load.items()
     }
     return rewritten.model_copy(update={"load": load}), resolver.problems
@@ -72,14 +72,18 @@ class _NetworkAliasResolver:
         self.definitions: list[tuple[PathTuple, str, str, str]] = []
         for name, spec in scenario.endpoints.items():
             for attachment in spec.networks:
-                self._add((*scenario.get_endpoint_path(name), "networks"), attachment, name)
+                self._add_attachment_aliases(
+                    (*scenario.get_endpoint_path(name), "networks"), attachment, name
+                )
         for index, operation in enumerate(scenario.operations):
             for name, attachment in (operation.connect or {}).items():
-                self._add(("operations", index, "connect", name), attachment, name)
+                self._add_attachment_aliases(
+                    ("operations", index, "connect", name), attachment, name
+                )
             for name, networks in operation.list_network_updates():
                 self.networks.get(name, set()).update(networks)
 
-    def _add(self, path: PathTuple, attachment: str, endpoint: str) -> None:
+    def _add_attachment_aliases(self, path: PathTuple, attachment: str, endpoint: str) -> None:
         network = str(attachment)
         self.networks.get(endpoint, set()).add(network)
         for index, alias in enumerate(get_aliases(attachment)):
@@ -89,7 +93,7 @@ class _NetworkAliasResolver:
     def _report(self, path: PathTuple, code: str, text: str, help: str) -> None:
         self.problems.append(self.tree.create_problem(path, code, text, help))
 
-    def check_definitions(self) -> None:
+    def check_alias_definitions(self) -> None:
         """Report aliases that are ambiguous, reserved, or on a network without DNS."""
         reserved = {"outside", LOCALHOST, *self.scenario.node_names()}
         for path, alias, network, endpoint in self.definitions:
@@ -111,7 +115,7 @@ class _NetworkAliasResolver:
                 )
                 self._report(path, "UNSUPPORTED", text, "give each a different alias")
 
-    def check_updates(self) -> None:
+    def check_alias_updates(self) -> None:
         """Report updates that would add or remove aliases during the run."""
         aliased = {endpoint for *_, endpoint in self.definitions}
         for index, operation in enumerate(self.scenario.operations):
@@ -129,7 +133,9 @@ class _NetworkAliasResolver:
                         "remove the aliases and call the service by its name",
                     )
 
-    def rewrite(self, path: PathTuple, source: str, client: _CallOrWorkloadT) -> _CallOrWorkloadT:
+    def resolve_target_alias(
+        self, path: PathTuple, source: str, client: _CallOrWorkloadT
+    ) -> _CallOrWorkloadT:
         """Return the call or workload with a network alias in its target replaced.
 
         The new target is the service or container that has the alias.
@@ -139,13 +145,13 @@ class _NetworkAliasResolver:
         caller = source if source in self.networks else source.rpartition(".")[0]
         if alias in self.networks or alias not in self.owners or caller not in self.networks:
             return client
-        owner = self._find_owner((*path, "to"), caller, alias)
+        owner = self._find_alias_owner((*path, "to"), caller, alias)
         if owner is None:
             return client
         prefix = "" if alias == name else TASKS_DNS_PREFIX
         return client.model_copy(update={"to": f"{prefix}{owner}{colon}{port}"})
 
-    def _find_owner(self, path: PathTuple, caller: str, alias: str) -> str | None:
+    def _find_alias_owner(self, path: PathTuple, caller: str, alias: str) -> str | None:
         """Return the service or container that a network alias resolves to for a caller.
 
         Reports a problem if the alias does not resolve for that caller.

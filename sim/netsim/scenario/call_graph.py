@@ -194,7 +194,7 @@ def count_calls_per_request(spec: EndpointSpec, call: CallSpec) -> float:
 
     The mean is weighted by the fraction of requests that each URL route receives.
     """
-    return call.per_request * sum(
+    return call.mean_calls_per_request * sum(
         handler.share
         for handler in list_route_handlers(spec)
         if any(call is other for other in handler.calls)
@@ -321,11 +321,11 @@ class RequestFanOut:
         self._handlers: dict[str, tuple[RouteHandler, ...]] = {}
         root = resolve_target_to_endpoint(scenario, target, source)
         self.order = self._sort_topologically(root)
-        first_level = dict(self._split_over_routes(root, route))
-        levels = self._expand_levels(first_level)
+        first_level = dict(self._iter_handlers_with_probability(root, route))
+        levels = self._count_requests_by_call_depth(first_level)
         self.is_endless = len(levels) > MAX_CALL_DEPTH
         if self.is_endless:
-            levels = self._expand_levels(first_level, len(scenario.endpoints))
+            levels = self._count_requests_by_call_depth(first_level, len(scenario.endpoints))
         self.requests_by_handler: dict[RouteHandlerKey, float] = {}
         for level in levels:
             for key, count in level.items():
@@ -357,7 +357,7 @@ class RequestFanOut:
                 yield resolve_target_to_endpoint(self.scenario, call.to)
                 yield from list_queue_consumers(self.scenario, call.publish)
 
-    def _split_over_routes(
+    def _iter_handlers_with_probability(
         self, name: str, route: str | None
     ) -> Iterator[tuple[RouteHandlerKey, float]]:
         """Yield each URL route handler that a request can reach, with its probability."""
@@ -366,7 +366,7 @@ class RequestFanOut:
             if share:
                 yield (name, index), share
 
-    def _expand_levels(
+    def _count_requests_by_call_depth(
         self, level: dict[RouteHandlerKey, float], unawaited_depth_limit: int = MAX_CALL_DEPTH + 1
     ) -> list[dict[RouteHandlerKey, float]]:
         """Follow the call graph breadth-first, and return the expected requests at each depth.
@@ -381,13 +381,15 @@ class RequestFanOut:
             for (name, index), count in level.items():
                 for call in self._handlers[name][index].calls:
                     if call.wait or len(levels) < unawaited_depth_limit:
-                        self._add_callees(next_level, call, count * call.per_request)
+                        self._add_requests_to_callees(
+                            next_level, call, count * call.mean_calls_per_request
+                        )
             level = {
                 key: count for key, count in next_level.items() if count > NEGLIGIBLE_REQUEST_COUNT
             }
         return levels
 
-    def _add_callees(
+    def _add_requests_to_callees(
         self, level: dict[RouteHandlerKey, float], call: CallSpec, count: float
     ) -> None:
         """Add `count` requests to the totals in `level` for the target of a call.
@@ -399,7 +401,7 @@ class RequestFanOut:
         callees = [(resolve_target_to_endpoint(self.scenario, call.to), count)]
         callees += [(consumer, count / len(consumers)) for consumer in consumers]
         for callee, requests in callees:
-            for key, share in self._split_over_routes(callee, call.route):
+            for key, share in self._iter_handlers_with_probability(callee, call.route):
                 level[key] += requests * share
 
     def count_requests_by_endpoint(self) -> dict[str, float]:
@@ -421,7 +423,9 @@ class RequestFanOut:
                     <= position
                     < handler.first_call_index + len(handler.calls)
                 )
-                calls.append(ReachableCall(name, path, call, requests * call.per_request))
+                calls.append(
+                    ReachableCall(name, path, call, requests * call.mean_calls_per_request)
+                )
         return calls
 
     def compute_total_work_ps(self) -> float:

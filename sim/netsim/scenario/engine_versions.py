@@ -52,7 +52,7 @@ class VersionDependentBehavior(NamedTuple):
     steps: tuple[EngineBehaviorSinceVersion, ...]
     harmful_value: Any = None
 
-    def get_step(self, release: str) -> EngineBehaviorSinceVersion:
+    def get_behavior_in_release(self, release: str) -> EngineBehaviorSinceVersion:
         """Return how this aspect of Docker Engine behaves in the given release."""
         return next(
             step
@@ -60,7 +60,7 @@ class VersionDependentBehavior(NamedTuple):
             if _get_release_sort_key(step.since) <= _get_release_sort_key(release)
         )
 
-    def get_next_step(self, release: str) -> EngineBehaviorSinceVersion | None:
+    def get_next_change_after(self, release: str) -> EngineBehaviorSinceVersion | None:
         """Return the first change of this behavior after a Docker Engine release, or None."""
         return next(
             (
@@ -108,7 +108,7 @@ def get_default_release() -> str:
 
 def get_engine_behavior_value(name: str, release: str) -> Any:
     """Return the value that the named behavior has in a Docker Engine version."""
-    return load_engine_behaviors()[name].get_step(release).value
+    return load_engine_behaviors()[name].get_behavior_in_release(release).value
 
 
 def convert_float_to_release_string(value: Any) -> Any:

@@ -46,7 +46,7 @@ def apply_overrides(tree: YamlNode, overrides: Overrides, renamer: DeprecatedKey
     for option, values in (("--add", overrides.add), ("--set", overrides.set)):
         for path, text in values.items():
             try:
-                _OverrideWriter(tree, option, path, renamer).write(str(text))
+                _OverrideWriter(tree, option, path, renamer).write_value_at_path(str(text))
             except ScenarioError as error:
                 renamer.problems += error.problems
 
@@ -65,7 +65,7 @@ class _OverrideWriter:
         """The command-line option, which error messages show in place of a file name."""
         return f"{self.option} {self.path}"
 
-    def write(self, text: str) -> None:
+    def write_value_at_path(self, text: str) -> None:
         """Store a YAML value at the path, or remove the path's value if `text` is null."""
         path = self._resolve_path()
         if not text.strip():

@@ -202,14 +202,14 @@ class _MetricNameParser:
         if any(fnmatchcase(workload, head) for workload in workloads):
             metric = self._read_metric(1, "workload", WORKLOAD_METRIC_NAMES)
             if metric == "latency":
-                self._require_option(2, detail, LATENCY_STATISTICS)
+                self._require_valid_name_part(2, detail, LATENCY_STATISTICS)
             elif detail and metric == "outage":
-                self._require_option(2, detail, _QUANTILES_ACROSS_RUNS)
+                self._require_valid_name_part(2, detail, _QUANTILES_ACROSS_RUNS)
             elif detail:
                 reason, hint = f'"{metric}" has no statistics', f'remove ".{detail}"'
                 raise ThresholdSyntaxError("BAD_EXPECTATION", reason, hint, self._get_column(2))
             return "workload", head, metric, detail
-        section = self._translate(head)
+        section = self._rename_deprecated_part(head)
         if section not in _METRICS_BY_SECTION:
             help = suggest_valid_names(head, [*workloads, *_METRICS_BY_SECTION])
             raise ThresholdSyntaxError(
@@ -218,7 +218,7 @@ class _MetricNameParser:
         if section in ("bottleneck", "failover"):
             metric = self._read_metric(1, section, _METRICS_BY_SECTION[section])
             if detail:
-                self._require_option(
+                self._require_valid_name_part(
                     2, detail, _QUANTILES_ACROSS_RUNS if section == "failover" else ()
                 )
             return section, "", metric, detail
@@ -233,20 +233,20 @@ class _MetricNameParser:
             )
         return section.removesuffix("s"), name, metric, ""
 
-    def _translate(self, name: str, *parent: str) -> str:
+    def _rename_deprecated_part(self, name: str, *parent: str) -> str:
         if (current := get_current_name(("metric", *parent), name)) != name:
             self.renamed.append((name, current))
         return current
 
     def _read_metric(self, index: int, section: str, options: Collection[str]) -> str:
         name = "".join(self.parts[index : index + 1])
-        metric = self._translate(
+        metric = self._rename_deprecated_part(
             name.removesuffix("_s") if section == "failover" else name, section
         )
-        self._require_option(index, metric, options)
+        self._require_valid_name_part(index, metric, options)
         return metric
 
-    def _require_option(self, index: int, name: str, options: Collection[str]) -> None:
+    def _require_valid_name_part(self, index: int, name: str, options: Collection[str]) -> None:
         if name not in options:
             expected = (
                 f'{format_list(options, "or") or "nothing"} after "{".".join(self.parts[:index])}"'

@@ -64,11 +64,11 @@ class YamlDialect(NamedTuple):
 
     Attributes:
         convert_scalar: Converts a scalar event to a Python value.
-        first_document: Whether to ignore documents after the first instead of rejecting them.
+        ignores_later_documents: Whether to ignore extra YAML documents instead of rejecting them.
     """
 
     convert_scalar: Callable[[yaml.ScalarEvent], Scalar]
-    first_document: bool = False
+    ignores_later_documents: bool = False
 
 
 @dataclass(slots=True)
@@ -312,14 +312,14 @@ class _UnfinishedYamlCollection:
     Attributes:
         key: The most recent key of a mapping, or None if that key was invalid.
         expects_key: Whether the next node of a mapping is a key rather than a value.
-        merges: The mappings that `<<` merges into this one when it ends.
+        pending_merge_mappings: The mappings that `<<` merges into this one when it ends.
     """
 
     node: YamlNode
     anchor: str | None
     key: tuple[str, LineAndColumn] | None = None
     expects_key: bool = True
-    merges: list[dict[str, YamlEntry]] = field(default_factory=list)
+    pending_merge_mappings: list[dict[str, YamlEntry]] = field(default_factory=list)
 
 
 class _TreeBuilder:
@@ -343,7 +343,7 @@ class _TreeBuilder:
                 name = format_yaml_value(str(tag).replace(_STANDARD_TAG_PREFIX, "!!"))
                 self._report("TAG", f"the YAML tag {name} is not supported", position, "remove it")
             if isinstance(event, yaml.DocumentStartEvent) and self.root is not None:
-                if self.dialect.first_document:
+                if self.dialect.ignores_later_documents:
                     break
                 text, help = "the file has a second YAML document", "put it in a separate file"
                 _raise_scenario_error(self.file, "DOCUMENTS", text, position, help)
@@ -381,12 +381,12 @@ class _TreeBuilder:
 
     def _close_collection(self, collection: _UnfinishedYamlCollection) -> None:
         node = collection.node
-        for entries in collection.merges:
+        for entries in collection.pending_merge_mappings:
             assert isinstance(node.value, dict)
             for key, entry in entries.items():
                 if key not in node.value:
                     node.value[key] = entry
-                    self._count_child(node, entry.value, (node.line, node.col))
+                    self._add_child_size(node, entry.value, (node.line, node.col))
         if collection.anchor:
             self.anchors[collection.anchor] = node
         self._attach(node, (node.line, node.col))
@@ -407,7 +407,7 @@ class _TreeBuilder:
         parent = self.stack[-1]
         if isinstance(parent.node.value, list):
             parent.node.value.append(node)
-            self._count_child(parent.node, node, position)
+            self._add_child_size(parent.node, node, position)
         elif parent.expects_key:
             parent.key = self._read_key(node, position)
         elif parent.key is not None:
@@ -431,7 +431,7 @@ class _TreeBuilder:
         if key == "<<":
             for source in node.value if isinstance(node.value, list) else [node]:
                 if isinstance(source.value, dict):
-                    parent.merges.append(source.value)
+                    parent.pending_merge_mappings.append(source.value)
                 else:
                     text = (
                         f"expected a mapping to merge, got {format_yaml_value(source.to_python())}"
@@ -443,9 +443,9 @@ class _TreeBuilder:
             self._report("DUPLICATE_KEY", text, position, help, key)
         else:
             entries[key] = YamlEntry(*position, node)
-            self._count_child(parent.node, node, position)
+            self._add_child_size(parent.node, node, position)
 
-    def _count_child(self, parent: YamlNode, child: YamlNode, position: LineAndColumn) -> None:
+    def _add_child_size(self, parent: YamlNode, child: YamlNode, position: LineAndColumn) -> None:
         parent.size += child.size
         if parent.size > MAX_VALUES_PER_DOCUMENT:
             text = f"aliases expand to more than {MAX_VALUES_PER_DOCUMENT} values"

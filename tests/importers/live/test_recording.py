@@ -140,7 +140,10 @@ def simulate_samples(seed: int, counts: list[int]) -> tuple[list[RecordedContain
 def test_fit_separates_request_cpu_from_idle_cpu() -> None:
     counts = np.random.default_rng(3).poisson(50 + 40 * np.sin(np.arange(120) / 9)).tolist()
     costs = [fit_cpu_time(*simulate_samples(seed, counts)) for seed in range(200)]
-    inside = sum(cost is not None and cost.low_s < 0.008 < cost.high_s for cost in costs)
+    inside = sum(
+        cost is not None and cost.cpu_time_ci_low_s < 0.008 < cost.cpu_time_ci_high_s
+        for cost in costs
+    )
     assert 180 <= inside <= 198  # The coverage of 95% confidence intervals.
     assert costs[0] is not None
     assert costs[0].idle_cpus == pytest.approx(0.05, abs=0.03)

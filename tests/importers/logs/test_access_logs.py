@@ -69,7 +69,9 @@ def test_arrival_times_are_within_timestamp_resolution(name: str, tmp_path: Path
     # An end timestamp without a duration is late by the response time, and a hint says so.
     late = log.log_format.program_info["stamp"] == "end" and "total" not in log.log_format.units
     assert late <= any("arrival times" in hint for hint in hints)
-    for line, arrival, total in zip(lines, log.columns.arrival_s, log.columns.total_s, strict=True):
+    for line, arrival, total in zip(
+        lines, log.columns.arrival_s, log.columns.response_time_s, strict=True
+    ):
         if line["arrival_s"] is None or (
             line["situation"] == "d3" and program in STARTS_AFTER_HEADER
         ):
@@ -95,7 +97,7 @@ def test_haproxy_queue_time_is_not_backend_time(tmp_path: Path) -> None:
         for k, line in enumerate(lines):
             # 20 concurrent requests, served one at a time in 50 ms each.
             if line["situation"] == "h":
-                assert log.columns.backend_s[k] == pytest.approx(0.05, abs=0.02)
+                assert log.columns.backend_time_s[k] == pytest.approx(0.05, abs=0.02)
                 assert log.columns.queue_s[k] == pytest.approx(line["queue_s"], abs=0.02)
                 waited += line["queue_s"]
     assert waited > 0.05

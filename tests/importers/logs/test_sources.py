@@ -58,7 +58,7 @@ def test_arrival_times_match_server_record(name: str) -> None:
     assert float(actual.count_arrivals_before(middle)) == pytest.approx(
         true["by_the_middle"], rel=0.15
     )
-    assert actual.covers(true["first_s"], true["last_s"])
+    assert actual.covers_period(true["first_s"], true["last_s"])
 
 
 def test_all_k6_summary_formats_agree() -> None:
@@ -68,7 +68,7 @@ def test_all_k6_summary_formats_agree() -> None:
         [actual[0].duration_s] * 3, rel=0.02
     )
     assert not any(
-        item.covers(get_server_record("k6")["first_s"], get_server_record("k6")["last_s"])
+        item.covers_period(get_server_record("k6")["first_s"], get_server_record("k6")["last_s"])
         for item in actual
     )
     assert all("arrival times" in " ".join(item.hints) for item in actual)
@@ -160,4 +160,4 @@ def test_either_locust_table_alone_is_enough(tmp_path: Path) -> None:
         shutil.copy(FILES / name, folder)
         actual = read_traffic(folder / name)
         assert any(missing in hint for hint in actual.hints)
-        assert actual.find_peak_rate()[0] > 0
+        assert actual.find_peak_request_rate()[0] > 0

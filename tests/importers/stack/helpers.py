@@ -40,7 +40,7 @@ def dump_service(service: StackService) -> dict[str, Any]:
 def dump_networks(stack: Stack) -> dict[str, dict[str, Any]]:
     """Return the settings of each network that `docker stack config` shows."""
     networks = {}
-    for name, entry in stack.sections["networks"].items():
+    for name, entry in stack.resources_by_section["networks"].items():
         settings = (_dump_node(entry.value) or {}).items()
         networks[name] = {
             key: value for key, value in settings if key not in ("external", "labels") and value

@@ -33,7 +33,7 @@ def test_override_file_applies_service_changes_and_lists_the_rest(tmp_path: Path
         {"set": {"nodes.node.cores": "8"}, "text": "8 cores on each node"},
     ]
     actual = build_override_file(stack, advice)
-    assert actual.omitted == ("8 cores on each node",)
+    assert actual.omitted_recommendations == ("8 cores on each node",)
     assert "# Simulated: Scale web to 5 replicas" in actual.text
     (tmp_path / "more.yml").write_text(actual.text)
     both = read_stack([str(tmp_path / "stack.yml"), str(tmp_path / "more.yml")], {})

@@ -91,7 +91,7 @@ def list_docker_engine_changes(a: ResultData, b: ResultData) -> tuple[Message, .
     for name, fact in load_engine_behaviors().items():
         before, after = (
             _describe_value_by_node_group(
-                {group: fact.get_step(v).text for group, v in side.releases.items()}
+                {group: fact.get_behavior_in_release(v).text for group, v in side.releases.items()}
             )
             for side in (old, new)
         )

@@ -25,8 +25,8 @@ class CpuTimeFit:
     """CPU time per request with its 95% confidence interval, and the CPU used when idle."""
 
     cpu_time_s: float
-    low_s: float
-    high_s: float
+    cpu_time_ci_low_s: float
+    cpu_time_ci_high_s: float
     idle_cpus: float
 
 
@@ -52,7 +52,10 @@ def fit_cpu_time(containers: Sequence[RecordedContainer], traffic: Traffic) -> C
     degrees_of_freedom = 0
     for container in containers:
         times = np.array([sample.time_s for sample in container.samples])
-        if not traffic.covers(times[0], times[-1]) or traffic.step_s > 1.5 * np.diff(times).mean():
+        if (
+            not traffic.covers_period(times[0], times[-1])
+            or traffic.step_s > 1.5 * np.diff(times).mean()
+        ):
             return None
         known = np.column_stack([np.diff(times), np.diff(traffic.count_arrivals_before(times))])
         if (known[:, 1] / known[:, 0]).std() < 0.02 * max(1.0, (known[:, 1] / known[:, 0]).mean()):
@@ -156,12 +159,13 @@ def apply_measured_cpu_times(
                 / max(1, swarm.running_tasks.get(full, usage.containers))
             )
             value, low, high = (
-                format_seconds(item / share) for item in (cost.cpu_time_s, cost.low_s, cost.high_s)
+                format_seconds(item / share)
+                for item in (cost.cpu_time_s, cost.cpu_time_ci_low_s, cost.cpu_time_ci_high_s)
             )
             idle = (
                 f"{cost.idle_cpus:.2g} CPUs used" if cost.idle_cpus else "no significant CPU usage"
             )
-            draft.assume(
+            draft.record_assumption(
                 path, value, f"fitted to measured CPU usage; {idle} when idle", (low, high)
             )
         else:
@@ -169,15 +173,17 @@ def apply_measured_cpu_times(
                 rate *= during / total
             value = format_seconds(usage.cores / rate)
             if is_load_known or during is not None:
-                draft.measured[path] = f"measured: {values} at {rate:.4g} req/s"
+                draft.measurement_comment_by_path[path] = f"measured: {values} at {rate:.4g} req/s"
             else:
                 origin = (
                     "from another period" if traffic is not None and traffic.counts else "assumed"
                 )
-                draft.assume(path, value, f"{values}, divided by {rate:.4g} req/s ({origin})")
+                draft.record_assumption(
+                    path, value, f"{values}, divided by {rate:.4g} req/s ({origin})"
+                )
         settings["work"] = {"cpu": {"exponential": {"mean": value}}}
     if without_requests:
-        draft.remarks.append(
+        draft.header_remarks.append(
             f"Background CPU usage that is not simulated: {', '.join(without_requests)}"
         )
 
@@ -192,7 +198,7 @@ def compute_recorded_rps(swarm: RecordedSwarm, traffic: Traffic | None) -> float
         traffic is None
         or not samples
         or max(samples) <= min(samples)
-        or not traffic.covers(min(samples), max(samples))
+        or not traffic.covers_period(min(samples), max(samples))
     ):
         return None
     before, after = traffic.count_arrivals_before([min(samples), max(samples)])

@@ -29,11 +29,14 @@ class ImportedSwarm(ImportedStack):
     """An imported swarm with its measurements.
 
     Attributes:
-        usages: The resource usage by service and by node.
+        usage_by_service_and_node: The resource usage by service and by node.
         missing: A sentence about each part of the data that could not be collected.
     """
 
-    usages: tuple[dict[str, ContainerUsage], dict[str, ContainerUsage]] = ({}, {})
+    usage_by_service_and_node: tuple[dict[str, ContainerUsage], dict[str, ContainerUsage]] = (
+        {},
+        {},
+    )
     missing: tuple[str, ...] = ()
 
     def to_dict(self, render: MessageRenderer | None = None) -> dict[str, Any]:
@@ -42,7 +45,8 @@ class ImportedSwarm(ImportedStack):
         `render` converts the message of each finding to English text.
         """
         services, nodes = (
-            {name: usage.to_dict() for name, usage in usages.items()} for usages in self.usages
+            {name: usage.to_dict() for name, usage in usages.items()}
+            for usages in self.usage_by_service_and_node
         )
         measured = {"services": services, "nodes": nodes, "missing": list(self.missing)}
         return {**ImportedStack.to_dict(self, render), "measured": measured}
@@ -68,7 +72,7 @@ def import_swarm(
     Raises:
         ScenarioError: One of the sources is not a stack file.
     """
-    known = load or (traffic.find_peak_rate()[0] if traffic is not None else 0.0) or None
+    known = load or (traffic.find_peak_request_rate()[0] if traffic is not None else 0.0) or None
     files = [os.fspath(item) for item in env_files]
     stack = (
         read_stack_with_env_files([os.fspath(item) for item in sources], files)
@@ -83,12 +87,14 @@ def import_swarm(
     ]
     # The labels of the nodes are known.
     plain.findings = [finding for finding in plain.findings if finding.code != "NEEDS_LABEL"]
-    draft.remarks = [*swarm.missing, *remarks, *draft.remarks]
+    draft.header_remarks = [*swarm.missing, *remarks, *draft.header_remarks]
     engine = find_most_common_engine_release(swarm)
     if is_known_engine_release(engine):
         draft.swarm = {"engine": engine}
     else:
-        draft.remarks.append(f"The swarm runs Docker Engine {engine}, which netsim has no data for")
+        draft.header_remarks.append(
+            f"The swarm runs Docker Engine {engine}, which netsim has no data for"
+        )
     names = {
         full: plain.names.get(short, short)
         for full, short in strip_stack_prefixes(swarm, list(swarm.services)).items()
@@ -111,7 +117,9 @@ def import_swarm(
         deployed = swarm.services[full].get("deploy", {}).get("replicas")
         if not count and deployed and names[full] in draft.services:
             draft.services[names[full]]["replicas"] = 0
-            draft.remarks.append(f"{names[full]} has 0 replicas here, because none was running")
+            draft.header_remarks.append(
+                f"{names[full]} has 0 replicas here, because none was running"
+            )
     if not sources:
         draft.services = {
             name: {**plain.services[name], **draft.services.get(name, {})}
@@ -128,7 +136,7 @@ def import_swarm(
         plain.findings = [finding.model_copy(update={"line": 0}) for finding in plain.findings]
     return ImportedSwarm(
         stack,
-        plain.graph,
+        plain.service_calls,
         draft,
         plain.findings,
         tuple(files),

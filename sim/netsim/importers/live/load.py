@@ -16,7 +16,7 @@ def apply_traffic_to_workloads(
         traffic: The requests.
         load: The req/s that the user gave. If None, the rate is marked as measured.
     """
-    rate, when = traffic.find_peak_rate()
+    rate, when = traffic.find_peak_request_rate()
     for name, settings in draft.load.items():
         if settings["from"] != "outside":
             continue
@@ -27,8 +27,8 @@ def apply_traffic_to_workloads(
             settings["connection"] = "new" if each < 2 else {"pool": 1000, "requests": each}
         if load is None and rate:
             path = f"load.{name}.rate"
-            draft.measured[path] = (
+            draft.measurement_comment_by_path[path] = (
                 f"measured: {traffic.requests:,} requests {traffic.origin}, averaged over {when}"
             )
     if not rate:
-        draft.remarks.append("The load is assumed, because the log has no arrival times")
+        draft.header_remarks.append("The load is assumed, because the log has no arrival times")

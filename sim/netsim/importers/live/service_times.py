@@ -39,7 +39,7 @@ def fit_draft_to_response_times(
     users = [settings for settings in draft.load.values() if settings["from"] == "outside"]
     times = traffic.low_load_latency_s
     if traffic.is_client_side:
-        draft.remarks.append(
+        draft.header_remarks.append(
             "I/O wait is not simulated, because the response times were measured by clients"
         )
         return
@@ -66,7 +66,7 @@ def fit_draft_to_response_times(
     if waits_s > 0:
         waits = {"lognormal": {"mean": format_seconds(waits_s), "cv": wait_cv}}
         draft.services[entry_point]["work"]["io_wait"] = waits  # type: ignore[index]
-        draft.remarks.append(
+        draft.header_remarks.append(
             f"At low load, responses take {format_seconds(waits_s)} longer than their CPU time. "
             f"This is simulated as I/O wait in {entry_point}"
         )
@@ -158,5 +158,5 @@ def _move_yaml_comments_to_lognormal_mean(draft: ScenarioDraft, path: str) -> No
         item._replace(path=tuple(new.split("."))) if ".".join(map(str, item.path)) == old else item
         for item in draft.assumptions
     ]
-    if old in draft.measured:
-        draft.measured[new] = draft.measured.pop(old)
+    if old in draft.measurement_comment_by_path:
+        draft.measurement_comment_by_path[new] = draft.measurement_comment_by_path.pop(old)

@@ -32,8 +32,8 @@ class RequestColumns:
 
     Attributes:
         arrival_s: When the request arrived, as Unix time.
-        total_s: The response time.
-        backend_s: The part of the response time that was spent in the backend.
+        response_time_s: The response time.
+        backend_time_s: The part of the response time that was spent in the backend.
         queue_s: The time spent waiting for a backend.
         size_bytes: The size of the response.
         status: The HTTP status, or 0 if there is none.
@@ -44,8 +44,8 @@ class RequestColumns:
     """
 
     arrival_s: Floats
-    total_s: Floats
-    backend_s: Floats
+    response_time_s: Floats
+    backend_time_s: Floats
     queue_s: Floats
     size_bytes: Floats
     status: NDArray[np.int64]

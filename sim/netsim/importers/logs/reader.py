@@ -65,7 +65,7 @@ class _ParsedLogBlock:
     columns: RequestColumns | None
     routes: list[str]
     line_count: int
-    matched: int
+    matched_line_count: int
 
 
 def read_log(path: str | os.PathLike[str], log_format: str | None = None) -> AccessLog:
@@ -93,7 +93,7 @@ def read_log(path: str | os.PathLike[str], log_format: str | None = None) -> Acc
             for part in _parse_blocks(
                 chain([first], blocks), forms, count_usable_cores() if large else 1
             ):
-                lines, matched = lines + part.line_count, matched + part.matched
+                lines, matched = lines + part.line_count, matched + part.matched_line_count
                 if part.columns is not None:
                     own = np.array(
                         [names.setdefault(name, len(names)) for name in part.routes], np.int64

@@ -30,11 +30,11 @@ FILE_KIND_DETECTION_BYTES = 4096
 class TrafficFileKind:
     """A supported type of traffic file, such as a k6 summary or a HAR file.
 
-    `signature` recognizes the type from the first bytes of a file, and `read` parses the file.
+    `header_pattern` recognizes the type from the first bytes of a file, and `read` parses it.
     """
 
     name: str
-    signature: re.Pattern[bytes]
+    header_pattern: re.Pattern[bytes]
     read: Callable[[Path], Traffic]
 
 
@@ -53,7 +53,7 @@ def read_traffic(path: str | os.PathLike[str], log_format: str | None = None) ->
         with place.open("rb") as file:
             first = file.read(FILE_KIND_DETECTION_BYTES).removeprefix(b"\xef\xbb\xbf")
         for source in TRAFFIC_FILE_KINDS if log_format is None else ():
-            if source.signature.match(first):
+            if source.header_pattern.match(first):
                 return _read_traffic_file_of_kind(source, place)
     except OSError as error:
         raise LogReadError(

@@ -93,7 +93,7 @@ class Traffic:
             f"{self.unparsed_lines:,} unparsed lines"
         )
 
-    def find_peak_rate(self) -> tuple[float, str]:
+    def find_peak_request_rate(self) -> tuple[float, str]:
         """Return the request rate of the busiest hour in req/s, and a phrase naming that hour.
 
         For a short log, the rate is the average over the whole log.
@@ -114,7 +114,7 @@ class Traffic:
         edges = self.start_s + self.step_s * np.arange(len(self.counts) + 1)
         return np.interp(times, edges, np.concatenate([[0], np.cumsum(self.counts)]))
 
-    def covers(self, begin: float, end: float) -> bool:
+    def covers_period(self, begin: float, end: float) -> bool:
         """Return whether the log spans the period between two Unix times.
 
         The log may start up to 5 s late and end up to 15 s early, since servers buffer logs.
@@ -143,8 +143,8 @@ def summarize_log(log: AccessLog) -> Traffic:
         int(columns.is_aborted.sum()),
         int(columns.is_stream.sum()),
         response_bytes=_compute_mean(columns.size_bytes[plain]),
-        latency_s=compute_mean_and_percentiles(columns.total_s[plain]),
-        backend_latency_s=compute_mean_and_percentiles(columns.backend_s[plain]),
+        latency_s=compute_mean_and_percentiles(columns.response_time_s[plain]),
+        backend_latency_s=compute_mean_and_percentiles(columns.backend_time_s[plain]),
         connections=int(columns.is_new_connection.sum()) if "nth" in log.log_format.units else None,
         is_client_side=log.log_format.program_info.get("seen_by") == "clients",
         hints=list_missing_fields(log.log_format),
@@ -159,7 +159,7 @@ def summarize_log(log: AccessLog) -> Traffic:
         counts = np.bincount(((known - first) // traffic.step_s).astype(np.int64))
         traffic.counts = counts.tolist()
         traffic.low_load_latency_s = compute_mean_and_percentiles(
-            columns.total_s[
+            columns.response_time_s[
                 plain & _select_low_load_requests(columns.arrival_s, first, traffic.step_s, counts)
             ]
         )
@@ -191,7 +191,7 @@ def _summarize_url_routes(
         routes[kept[k]] = {
             "share": round(float(counts[k] / counts.sum()), 5),
             "size": _compute_mean(columns.size_bytes[mine & plain]),
-            "latency": compute_mean_and_percentiles(columns.total_s[mine & plain]),
+            "latency": compute_mean_and_percentiles(columns.response_time_s[mine & plain]),
             "errors": int((columns.status[mine] >= 500).sum()),
         }
     return routes

@@ -246,7 +246,11 @@ def _iter_config_files(stack: Stack, service: StackService) -> Iterator[tuple[st
     """Yield the local configuration files that the service mounts or uses as configs."""
     for node in get_list_items(service.get_node("configs")):
         source = node.get_child("source")
-        entry = stack.sections["configs"].get(str(source.value)) if source is not None else None
+        entry = (
+            stack.resources_by_section["configs"].get(str(source.value))
+            if source is not None
+            else None
+        )
         file = entry.value.get_child("file") if entry is not None else None
         if file is not None and isinstance(file.value, str):
             yield os.path.join(stack.folder, file.value), node

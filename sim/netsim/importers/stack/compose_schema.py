@@ -35,13 +35,13 @@ class ComposeType:
 
     Attributes:
         name: The name of the type in `data/compose.yaml`.
-        container: "list" or "names" for a list or mapping of this type, otherwise empty.
-        since: The Compose file version that introduced the type.
+        collection_kind: "list" or "names" for a list or mapping of this type, otherwise empty.
+        min_compose_version: The Compose file version that introduced the type.
     """
 
     name: str
-    container: str
-    since: tuple[int, ...]
+    collection_kind: str
+    min_compose_version: tuple[int, ...]
 
 
 @dataclass(frozen=True, slots=True)
@@ -113,7 +113,9 @@ class _SchemaValidator:
         `text` is the expected type, as an expression such as `string | list of mount`.
         """
         place = key or (node.file, node.line)
-        allowed = [kind for kind in parse_type_expression(text) if kind.since <= self.version]
+        allowed = [
+            kind for kind in parse_type_expression(text) if kind.min_compose_version <= self.version
+        ]
         for kind in allowed:
             if self._has_type(node, kind):
                 yield from self._validate_contents(node, kind, path, place)
@@ -125,8 +127,8 @@ class _SchemaValidator:
 
     def _has_type(self, node: YamlNode, kind: ComposeType) -> bool:
         """Return whether a value has the given type, without looking at its contents."""
-        if kind.container:
-            return isinstance(node.value, list if kind.container == "list" else dict)
+        if kind.collection_kind:
+            return isinstance(node.value, list if kind.collection_kind == "list" else dict)
         if kind.name in ("any",):
             return True
         if kind.name == "strings":
@@ -148,7 +150,7 @@ class _SchemaValidator:
                 return any(
                     self._has_type(node, item)
                     for item in parse_type_expression(settings)
-                    if item.since <= self.version
+                    if item.min_compose_version <= self.version
                 )
             return isinstance(node.value, dict)
         return any(
@@ -160,18 +162,18 @@ class _SchemaValidator:
     ) -> Iterator[SchemaViolation]:
         value = node.value
         if (
-            kind.container == "list"
+            kind.collection_kind == "list"
             or kind.name == "strings"
             or (kind.name == "pairs" and isinstance(value, list))
         ):
             assert isinstance(value, list)
             for k, item in enumerate(value):
                 yield from self.validate(
-                    item, kind.name if kind.container else "string", (*path, k)
+                    item, kind.name if kind.collection_kind else "string", (*path, k)
                 )
             if kind.name in _LIST_TYPES_WITH_UNIQUE_ITEMS:
                 yield from _find_duplicates(value, path, place)
-        elif kind.container == "names":
+        elif kind.collection_kind == "names":
             assert isinstance(value, dict)
             for name, entry in value.items():
                 location = (entry.value.file, entry.line)
@@ -243,7 +245,7 @@ class _SchemaValidator:
         known = {
             key
             for key in settings
-            if parse_type_expression(settings[key])[-1].since <= self.version
+            if parse_type_expression(settings[key])[-1].min_compose_version <= self.version
         }
         for name, entry in node.value.items():
             location = (entry.value.file, entry.line)
@@ -289,7 +291,7 @@ def _find_duplicates(
 
 
 def _format_minimum_compose_version(text: str) -> str:
-    return ".".join(str(part) for part in parse_type_expression(text)[-1].since)
+    return ".".join(str(part) for part in parse_type_expression(text)[-1].min_compose_version)
 
 
 def _has_json_type(node: YamlNode, name: str) -> bool:
@@ -304,8 +306,8 @@ def _has_json_type(node: YamlNode, name: str) -> bool:
 
 def _get_docker_type_name(kind: ComposeType) -> str:
     """Return the name that the Docker CLI uses for a type in its errors."""
-    if kind.container or kind.name in ("strings", "pairs"):
-        return "list" if kind.container == "list" or kind.name == "strings" else "mapping"
+    if kind.collection_kind or kind.name in ("strings", "pairs"):
+        return "list" if kind.collection_kind == "list" or kind.name == "strings" else "mapping"
     settings: Any = load_compose_schema()["kinds"].get(kind.name)
     if settings is not None:
         return (

@@ -33,7 +33,7 @@ def find_deploy_errors(stack: Stack) -> Iterator[Finding]:
                 FINDING_REFUSED_BY_DOCKER, node, detail, _suggest_exporting_variables(stack, empty)
             )
     for section in ("configs", "secrets"):
-        for name, entry in stack.sections[section].items():
+        for name, entry in stack.resources_by_section[section].items():
             file = entry.value.get_child("file")
             if file is None or not isinstance(file.value, str) or stack.is_external(section, name):
                 continue
@@ -56,7 +56,10 @@ def summarize_deploy_errors(stack: Stack, findings: Sequence[Finding]) -> Iterat
         for service in stack.services
         for name in _list_unset_variables(stack, ("services", service, "image"))
     }
-    needed = [*stack.required, *(name for name in stack.unset if name in in_images)]
+    needed = [
+        *stack.missing_required_variables,
+        *(name for name in stack.unset_variables if name in in_images),
+    ]
     unset = [item for item in refused if item.fix and item.fix.code == "stack_fix.export"]
     missing = [item for item in refused if item.detail.code == "stack.missing_file"]
     others = [item for item in refused if item not in unset and item not in missing]
@@ -75,7 +78,7 @@ def summarize_deploy_errors(stack: Stack, findings: Sequence[Finding]) -> Iterat
 
 def find_empty_secrets(stack: Stack) -> Iterator[Finding]:
     """Yield a finding if variables that look like passwords or keys are not set."""
-    names = [name for name in stack.unset if _SECRET_NAME_PATTERN.search(name)]
+    names = [name for name in stack.unset_variables if _SECRET_NAME_PATTERN.search(name)]
     if names:
         users = [
             name
@@ -85,7 +88,7 @@ def find_empty_secrets(stack: Stack) -> Iterator[Finding]:
         detail = message("stack.empty_secrets", variables=names, services=users)
         yield make_finding(
             FINDING_EMPTY_SECRET,
-            stack.unset[names[0]],
+            stack.unset_variables[names[0]],
             detail,
             _suggest_exporting_variables(stack, names),
         )
@@ -102,6 +105,6 @@ def _list_unset_variables(stack: Stack, path: tuple[str, ...]) -> list[str]:
     """Return the unset variables that are used at or below a path."""
     return [
         name
-        for name, places in stack.unset_paths.items()
+        for name, places in stack.unset_variable_paths.items()
         if any(place[: len(path)] == path for place in places)
     ]

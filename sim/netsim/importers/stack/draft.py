@@ -38,10 +38,10 @@ class ScenarioDraft:
         calls: The calls of each service, with their evidence.
         load: The settings of each workload.
         assumptions: The values that were estimated.
-        remarks: Sentences for the comment at the top of the file.
+        header_remarks: Sentences for the comment at the top of the file.
         networks: The settings of each network. Empty if the scenario refers to a stack file.
         swarm: The swarm's settings. Empty if the scenario refers to a stack file.
-        measured: A comment for each measured value, by its dotted path.
+        measurement_comment_by_path: A comment for each measured value, by its dotted path.
     """
 
     nodes: dict[str, dict[str, object]]
@@ -49,12 +49,12 @@ class ScenarioDraft:
     calls: dict[str, list[StackCall]] = field(default_factory=dict)
     load: dict[str, dict[str, object]] = field(default_factory=dict)
     assumptions: list[Assumption] = field(default_factory=list)
-    remarks: list[str] = field(default_factory=list)
+    header_remarks: list[str] = field(default_factory=list)
     networks: dict[str, object] = field(default_factory=dict)
     swarm: dict[str, object] = field(default_factory=dict)
-    measured: dict[str, str] = field(default_factory=dict)
+    measurement_comment_by_path: dict[str, str] = field(default_factory=dict)
 
-    def assume(
+    def record_assumption(
         self, path: str, value: str, reason: str, bounds: tuple[str, str] | None = None
     ) -> None:
         """Record that the value at a dotted path is an estimate, optionally with its range."""
@@ -80,16 +80,20 @@ def build_scenario_draft(
     """
     machines = estimate_cluster_nodes(stack, size)
     draft = ScenarioDraft(machines.groups)
-    reason = "; ".join(["nodes are not in the stack file", *machines.reasons])
+    reason = "; ".join(["nodes are not in the stack file", *machines.sizing_reasons])
     for group, settings in machines.groups.items() if size is None else ():
         count, cores = str(settings["count"]), str(settings["cores"])
-        draft.assume(f"nodes.{group}.count", count, reason)
-        draft.assume(f"nodes.{group}.cores", cores, reason, ("2", str(max(16, int(cores)))))
+        draft.record_assumption(f"nodes.{group}.count", count, reason)
+        draft.record_assumption(
+            f"nodes.{group}.cores", cores, reason, ("2", str(max(16, int(cores))))
+        )
     tree = build_call_tree(stack, graph)
     _add_services(draft, stack, translator, tree)
-    for name in machines.unschedulable:
+    for name in machines.unschedulable_services:
         draft.services.setdefault(translator.names[name], {})["replicas"] = 0
-        draft.remarks.append(f"{name} has 0 replicas here, because no node meets its constraints")
+        draft.header_remarks.append(
+            f"{name} has 0 replicas here, because no node meets its constraints"
+        )
     models = any(infer_service_role(stack.services[name]) == "model" for name in tree.calls)
     _add_workloads(draft, stack, translator, tree, load, DEFAULT_LLM_RPS if models else DEFAULT_RPS)
     if models:
@@ -114,7 +118,7 @@ def _add_services(
             settings["work"] = {"cpu": {"exponential": {"mean": value}}}
             path = f"services.{translator.names[name]}.work.cpu.exponential.mean"
             reason = f"CPU time per request of {load_image_catalog()['roles'][role]['description']}"
-            draft.assume(path, value, reason, (low, high))
+            draft.record_assumption(path, value, reason, (low, high))
             calls = [replace(call, to=translator.names[call.to]) for call in tree.calls[name]]
             if len(calls) < 2 or role != "proxy":
                 draft.calls[translator.names[name]] = calls
@@ -123,7 +127,7 @@ def _add_services(
         if service.mode.endswith("-job"):
             settings["image"] = {"job_duration": "30s"}
             path = f"services.{translator.names[name]}.image.job_duration"
-            draft.assume(path, "30s", "run time of one task of this job", ("1s", "1h"))
+            draft.record_assumption(path, "30s", "run time of one task of this job", ("1s", "1h"))
 
 
 def _add_workloads(
@@ -173,7 +177,7 @@ def _split_routes_equally(
     draft: ScenarioDraft, proxy: str, targets: Sequence[str]
 ) -> dict[str, object]:
     """Return routes that split a proxy's requests equally between its backends."""
-    draft.remarks.append(
+    draft.header_remarks.append(
         f'{proxy} is assumed to split its requests equally. Set "share" on a route to change that'
     )
     return {f"/{target}": {"calls": [{"to": target}]} for target in targets}
@@ -217,7 +221,7 @@ def _add_workload(
         "timeout": DEFAULT_CLIENT_TIMEOUT,
     }
     if reason:
-        draft.assume(f"load.{name}.rate", value, reason)
+        draft.record_assumption(f"load.{name}.rate", value, reason)
 
 
 def _add_external_proxy_service(
@@ -255,7 +259,7 @@ def _add_external_proxy_service(
         )
     draft.services[EXTERNAL_PROXY_SERVICE_NAME] = settings
     path = f"services.{EXTERNAL_PROXY_SERVICE_NAME}.work.cpu.exponential.mean"
-    draft.assume(path, value, "CPU time per request of a proxy", (low, high))
+    draft.record_assumption(path, value, "CPU time per request of a proxy", (low, high))
     if len(entry_points) == 1:
         first = entry_points[0]
         call = StackCall(
@@ -272,7 +276,7 @@ def _add_external_proxy_service(
 
 def _add_header_remarks(draft: ScenarioDraft, stack: Stack, tree: CallTree) -> None:
     for call in tree.cyclic_calls:
-        draft.remarks.append(
+        draft.header_remarks.append(
             f"The call from {call.source} to {call.to} "
             f"({format_location(call.file, call.line)}) is omitted, "
             "because it forms a cycle"
@@ -283,7 +287,7 @@ def _add_header_remarks(draft: ScenarioDraft, stack: Stack, tree: CallTree) -> N
         if name not in tree.calls and service.task_count
     ]
     if idle and tree.entry_points:
-        draft.remarks.append(
+        draft.header_remarks.append(
             f"No request reaches {format_list(idle, 'or', 8)}, so no CPU time is simulated there"
         )
 

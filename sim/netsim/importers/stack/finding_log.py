@@ -56,7 +56,7 @@ class FindingLog(list[Finding]):
         if finding not in self:
             self.append(finding)
 
-    def refuse(
+    def add_docker_rejection(
         self, location: SourceLocation, detail: Message | str, fix: Message | None = None
     ) -> None:
         """Record a reason why Docker rejects the stack.

@@ -32,7 +32,7 @@ class ImportedStack:
 
     Attributes:
         stack: The parsed stack files.
-        graph: The calls between the services.
+        service_calls: The calls between the services.
         draft: The scenario to write.
         findings: What Docker rejects or ignores, then what can go wrong, the worst first.
         env_files: The files from which variables were read.
@@ -43,7 +43,7 @@ class ImportedStack:
     """
 
     stack: Stack
-    graph: list[StackCall]
+    service_calls: list[StackCall]
     draft: ScenarioDraft
     findings: list[Finding]
     env_files: tuple[str, ...] = ()
@@ -95,7 +95,7 @@ class ImportedStack:
                     "line": call.line,
                     "confidence": call.confidence,
                 }
-                for call in self.graph
+                for call in self.service_calls
                 if call.source == name
             ]
             services[name] = {

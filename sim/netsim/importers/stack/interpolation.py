@@ -39,16 +39,16 @@ class VariableInterpolator:
     Attributes:
         values: The value of each variable.
         findings: Receives the errors.
-        unset: The first use of each variable that has neither a value nor a default.
-        unset_paths: The paths of all uses of these variables.
-        required: The missing variables that are marked as required with `?` or `:?`.
+        unset_variables: The first use of each variable that has neither a value nor a default.
+        unset_variable_paths: The paths of all uses of these variables.
+        missing_required_variables: The variables without a value that are marked with `?` or `:?`.
     """
 
     values: Mapping[str, str]
     findings: FindingLog
-    unset: dict[str, YamlNode] = field(default_factory=dict)
-    unset_paths: dict[str, list[PathTuple]] = field(default_factory=dict)
-    required: list[str] = field(default_factory=list)
+    unset_variables: dict[str, YamlNode] = field(default_factory=dict)
+    unset_variable_paths: dict[str, list[PathTuple]] = field(default_factory=dict)
+    missing_required_variables: list[str] = field(default_factory=list)
 
     def interpolate(self, node: YamlNode, path: PathTuple = ()) -> YamlNode:
         """Return the tree with all variables substituted and cast to the type of their key."""
@@ -73,20 +73,20 @@ class VariableInterpolator:
     def log_unset_variables(self, folder: str) -> None:
         """Log the unset variables, which the Docker CLI silently replaces with empty strings."""
         dotenv = read_env_file(os.path.join(folder, ".env"))
-        in_dotenv = [name for name in self.unset if name in dotenv]
-        others = [name for name in self.unset if name not in dotenv]
+        in_dotenv = [name for name in self.unset_variables if name in dotenv]
+        others = [name for name in self.unset_variables if name not in dotenv]
         if in_dotenv:
             detail = message("stack.dotenv_not_read", variables=in_dotenv)
             self.findings.add(
                 FINDING_IGNORED_SETTING,
-                self.unset[in_dotenv[0]],
+                self.unset_variables[in_dotenv[0]],
                 detail,
                 message("stack_fix.source_dotenv"),
             )
         if others:
             detail = message("stack.unset_variables", variables=others)
             self.findings.add(
-                "UNSET", self.unset[others[0]], detail, message("stack_fix.set_variables")
+                "UNSET", self.unset_variables[others[0]], detail, message("stack_fix.set_variables")
             )
 
     def _interpolate_text(self, node: YamlNode, path: PathTuple) -> str:
@@ -108,15 +108,19 @@ class VariableInterpolator:
                 )
                 return ""
             filled, missing = self._evaluate_expression(name, node)
-            if name in self.unset:
-                self.unset_paths.setdefault(name, []).append(path)
-            fix = message("stack_fix.export", from_dotenv=False, variables=self.required[-1:])
+            if name in self.unset_variables:
+                self.unset_variable_paths.setdefault(name, []).append(path)
+            fix = message(
+                "stack_fix.export",
+                from_dotenv=False,
+                variables=self.missing_required_variables[-1:],
+            )
             error = (f"{format_key_path_like_docker(path)}: {missing}", fix) if missing else None
             return filled
 
         text = _VARIABLE_REFERENCE_PATTERN.sub(value, str(node.value))
         if error:
-            self.findings.refuse(node, *error)
+            self.findings.add_docker_rejection(node, *error)
         return text
 
     def _evaluate_expression(self, expression: str, node: YamlNode) -> tuple[str, str]:
@@ -133,11 +137,11 @@ class VariableInterpolator:
                 return value, ""
             if "-" in sign:
                 return rest, ""
-            if name not in self.required:
-                self.required.append(name)
+            if name not in self.missing_required_variables:
+                self.missing_required_variables.append(name)
             return "", f"required variable {name} is missing a value: {rest}"
         if expression not in self.values:
-            self.unset.setdefault(expression, node)
+            self.unset_variables.setdefault(expression, node)
         return self.values.get(expression, ""), ""
 
     def _cast_value(self, text: str, node: YamlNode, path: PathTuple) -> Scalar:
@@ -147,7 +151,7 @@ class VariableInterpolator:
         value = _cast_text(text, kind)
         if value is None:
             fix = message("stack_fix.use_type", expected=kind, value=text)
-            self.findings.refuse(
+            self.findings.add_docker_rejection(
                 node, f"{format_key_path_like_docker(path)}: failed to cast to expected type", fix
             )
         return value

@@ -333,7 +333,7 @@ def _is_local_data_mount(stack: Stack, service: StackService, mount: VolumeMount
 def _is_node_local_mount(stack: Stack, mount: VolumeMount) -> bool:
     """Return whether data written to a mount stays on the node's own disk."""
     if mount.kind == "volume":
-        entry = stack.sections["volumes"].get(mount.source)
+        entry = stack.resources_by_section["volumes"].get(mount.source)
         driver = entry.value.get_child("driver") if entry is not None else None
         options = entry.value.get_child("driver_opts") if entry is not None else None
         return (driver is None or driver.value in (None, "local")) and not (
@@ -505,9 +505,11 @@ def _find_relative_bind_mounts(stack: Stack) -> Iterator[Finding]:
 def _find_external_resources(stack: Stack) -> Iterator[Finding]:
     """Find the external networks, configs and secrets that must exist before deployment."""
     for section in ("networks", "configs", "secrets"):
-        outer = [name for name in stack.sections[section] if stack.is_external(section, name)]
+        outer = [
+            name for name in stack.resources_by_section[section] if stack.is_external(section, name)
+        ]
         if outer:
-            entry = stack.sections[section][outer[0]]
+            entry = stack.resources_by_section[section][outer[0]]
             names = [stack.get_external_name(section, name) for name in outer]
             detail = message("stack.external_resources", kind=section[:-1], names=names)
             fix = message("stack_fix.create_external", kind=section[:-1], name=names[0])

@@ -38,22 +38,22 @@ class Stack:
     Attributes:
         files: The paths of the files.
         services: The services by name.
-        sections: The top-level networks, volumes, configs and secrets by name.
+        resources_by_section: The top-level networks, volumes, configs and secrets by name.
         findings: What Docker rejects or ignores in the files.
-        unset: The first use of each variable that has no value.
+        unset_variables: The first use of each variable that has no value.
         version: The `version` of the first file, as written.
-        unset_paths: The paths of all uses of the variables that have no value.
-        required: The missing variables that the files mark as required.
+        unset_variable_paths: The paths of all uses of the variables that have no value.
+        missing_required_variables: The missing variables that the files mark as required.
     """
 
     files: tuple[str, ...]
     services: dict[str, StackService]
-    sections: dict[str, dict[str, YamlEntry]]
+    resources_by_section: dict[str, dict[str, YamlEntry]]
     findings: tuple[Finding, ...]
-    unset: Mapping[str, YamlNode] = field(default_factory=dict)
+    unset_variables: Mapping[str, YamlNode] = field(default_factory=dict)
     version: str = ""
-    unset_paths: Mapping[str, Sequence[PathTuple]] = field(default_factory=dict)
-    required: Sequence[str] = ()
+    unset_variable_paths: Mapping[str, Sequence[PathTuple]] = field(default_factory=dict)
+    missing_required_variables: Sequence[str] = ()
 
     @property
     def folder(self) -> str:
@@ -62,13 +62,13 @@ class Stack:
 
     def is_external(self, section: str, name: str) -> bool:
         """Return whether a network, volume, config or secret is declared as external."""
-        node = self.sections[section].get(name)
+        node = self.resources_by_section[section].get(name)
         external = None if node is None else node.value.get_child("external")
         return external is not None and external.value not in (None, False)
 
     def get_external_name(self, section: str, name: str) -> str:
         """Return the name that a resource has outside the stack, which defaults to its key."""
-        entry = self.sections[section].get(name)
+        entry = self.resources_by_section[section].get(name)
         if entry is None:
             return name
         for keys in (("name",), ("external", "name")):
@@ -123,7 +123,7 @@ def parse_stack(
         written = written or ("" if declared_text is None else format_scalar(declared_text.value))
         declared = _get_compose_version(tree)
         if version not in (None, declared):
-            findings.refuse(
+            findings.add_docker_rejection(
                 tree, f"version mismatched between two composefiles : {version} and {declared}"
             )
         version = version or declared
@@ -147,10 +147,10 @@ def parse_stack(
         by_name,
         sections,
         tuple(findings),
-        interpolator.unset,
+        interpolator.unset_variables,
         written,
-        interpolator.unset_paths,
-        interpolator.required,
+        interpolator.unset_variable_paths,
+        interpolator.missing_required_variables,
     )
 
 
@@ -164,7 +164,7 @@ def _parse_yaml(file: str, text: str, findings: FindingLog) -> YamlNode:
     )
     for problem in problems:
         detail = message("stack.invalid_yaml", problem=problem.message)
-        findings.refuse((problem.file, problem.line), detail)
+        findings.add_docker_rejection((problem.file, problem.line), detail)
     if not isinstance(tree.value, dict):
         raise ScenarioError(
             [
@@ -194,7 +194,7 @@ def _log_forbidden_keys(tree: YamlNode, findings: FindingLog) -> None:
             entry = get_mapping_entries(service.value).get(key)
             if entry is not None:
                 text = f"services.{name}.{key}: Configuration contains forbidden properties"
-                findings.refuse(
+                findings.add_docker_rejection(
                     (entry.value.file, entry.line),
                     text,
                     message("stack_fix.forbidden_key", key=key),
@@ -206,14 +206,14 @@ def _log_schema_violations(tree: YamlNode, version: str, findings: FindingLog) -
         node = tree.get_child("version")
         newest = load_compose_schema()["versions"][-1]
         if isinstance(node and node.value, str):
-            findings.refuse(
+            findings.add_docker_rejection(
                 node or tree,
                 f"unsupported Compose file version: {version}",
                 message("stack_fix.use_version", version=newest),
             )
         version = newest
     for violation in find_schema_violations(tree, version):
-        findings.refuse(violation.location, violation.docker_error, violation.fix)
+        findings.add_docker_rejection(violation.location, violation.docker_error, violation.fix)
 
 
 def _log_ignored_keys(tree: YamlNode, findings: FindingLog) -> None:

@@ -22,13 +22,13 @@ class AssumedNodes:
 
     Attributes:
         groups: The scenario settings of each node group.
-        reasons: Why the groups have this size.
-        unschedulable: The services whose constraints no node can meet.
+        sizing_reasons: Why the groups have this size.
+        unschedulable_services: The services whose constraints no node can meet.
     """
 
     groups: dict[str, dict[str, object]]
-    reasons: list[str] = field(default_factory=list)
-    unschedulable: list[str] = field(default_factory=list)
+    sizing_reasons: list[str] = field(default_factory=list)
+    unschedulable_services: list[str] = field(default_factory=list)
 
 
 def parse_cluster_size(text: str) -> tuple[int, int] | None:

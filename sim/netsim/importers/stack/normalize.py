@@ -133,7 +133,7 @@ class ServiceSyntaxNormalizer:
                 parts = _split_volume_spec(item.value)
                 if not all(parts) or len(parts) > 3:
                     reason = "too many colons" if all(parts) else "empty section between colons"
-                    self.findings.refuse(
+                    self.findings.add_docker_rejection(
                         item,
                         f"invalid volume {item.value!r}: {reason}",
                         message("stack_fix.volume_syntax"),
@@ -149,7 +149,7 @@ class ServiceSyntaxNormalizer:
         try:
             settings = shlex.split(format_scalar(node.value))
         except ValueError:
-            self.findings.refuse(
+            self.findings.add_docker_rejection(
                 node, message("stack.unterminated_command"), message("stack_fix.close_quotes")
             )
             settings = format_scalar(node.value).split()
@@ -181,7 +181,9 @@ class ServiceSyntaxNormalizer:
                 size = parse_memory_bytes(format_scalar(entry.value.value))
                 if size is None:
                     text = f"memory: invalid suffix or number in {format_scalar(entry.value.value)}"
-                    self.findings.refuse(entry.value, text, message("stack_fix.memory_syntax"))
+                    self.findings.add_docker_rejection(
+                        entry.value, text, message("stack_fix.memory_syntax")
+                    )
                     del settings[key]
                 else:
                     settings[key] = replace(
@@ -223,7 +225,7 @@ class ServiceSyntaxNormalizer:
             detail = message(
                 "stack.missing_file", path=str(name.value), kind="the key", name="env_file"
             )
-            self.findings.refuse(name, detail, message("stack_fix.create_file"))
+            self.findings.add_docker_rejection(name, detail, message("stack_fix.create_file"))
             return {}
         entries = {}
         for line, said in enumerate(text.splitlines(), 1):

@@ -33,11 +33,11 @@ _KEYS_WITH_STRING_VALUES = ("cpus", "memory")
 class StackOverrideFile:
     """A second stack file that applies netsim's recommended changes on top of the original.
 
-    `text` is the file's content, and `omitted` lists the changes that a stack file cannot express.
+    `omitted_recommendations` lists the changes that a stack file cannot express.
     """
 
     text: str
-    omitted: tuple[str, ...]
+    omitted_recommendations: tuple[str, ...]
 
 
 def build_override_file(stack: Stack, advice: Sequence[Mapping[str, Any]]) -> StackOverrideFile:

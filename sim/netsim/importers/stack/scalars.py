@@ -43,7 +43,7 @@ def parse_scalar(event: yaml.ScalarEvent) -> Scalar:
 
 
 #: The YAML dialect of stack files. Only the first document of a file is read.
-DOCKER_YAML_DIALECT = YamlDialect(parse_scalar, first_document=True)
+DOCKER_YAML_DIALECT = YamlDialect(parse_scalar, ignores_later_documents=True)
 
 
 def _parse_number(text: str) -> Scalar:

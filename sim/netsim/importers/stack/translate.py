@@ -81,7 +81,7 @@ class StackTranslator:
         if name not in _RESERVED_SERVICE_NAMES:
             detail = message("stack.invalid_service_name", service=name)
             fix = message("stack_fix.rename_service", name=other)
-            self.findings.refuse(self.stack.services[name].location, detail, fix)
+            self.findings.add_docker_rejection(self.stack.services[name].location, detail, fix)
         return other
 
     def _translate_service(self, service: StackService) -> Iterator[tuple[str, YamlEntry]]:
@@ -118,7 +118,7 @@ class StackTranslator:
         if dnsrr is not None and dnsrr.value == "dnsrr":
             if meshed:
                 detail = message("stack.dnsrr_with_ingress", service=service.name)
-                self.findings.refuse(dnsrr, detail, message("stack_fix.host_mode"))
+                self.findings.add_docker_rejection(dnsrr, detail, message("stack_fix.host_mode"))
             else:
                 yield "endpoint_mode", entry(dnsrr, "dnsrr")
         ports = list(self._translate_ports(service))
@@ -140,9 +140,9 @@ class StackTranslator:
             if outer in NODE_LOCAL_NETWORKS and self.stack.is_external("networks", name):
                 yield outer, replace(given, value=copy_node_with_value(given.value, None))
                 continue
-            if name != "default" and name not in self.stack.sections["networks"]:
+            if name != "default" and name not in self.stack.resources_by_section["networks"]:
                 text = f'undefined network "{name}" at {service.name}'
-                self.findings.refuse(
+                self.findings.add_docker_rejection(
                     (given.value.file, given.line),
                     text,
                     message("stack_fix.declare_network", network=name),
@@ -176,7 +176,9 @@ class StackTranslator:
                 detail = message(
                     "stack.port_conflict", service=service.name, other=other, port=port.published
                 )
-                self.findings.refuse(port.node, detail, message("stack_fix.change_port"))
+                self.findings.add_docker_rejection(
+                    port.node, detail, message("stack_fix.change_port")
+                )
                 continue
             settings: dict[str, Scalar] = {
                 "target": port.target,
@@ -204,7 +206,9 @@ class StackTranslator:
                 detail = message(
                     "stack.invalid_constraint", constraint=str(node.value), service=service.name
                 )
-                self.findings.refuse(node, detail, message("stack_fix.constraint_syntax"))
+                self.findings.add_docker_rejection(
+                    node, detail, message("stack_fix.constraint_syntax")
+                )
         if constraints:
             yield (
                 "constraints",
@@ -240,7 +244,9 @@ class StackTranslator:
                 text = format_scalar(entry.value.value)
                 if key == "cpus" and not re.fullmatch(r"[0-9]*\.?[0-9]+", text):
                     detail = message("stack.invalid_cpus", value=text, service=service.name)
-                    self.findings.refuse(entry.value, detail, message("stack_fix.cpus_syntax"))
+                    self.findings.add_docker_rejection(
+                        entry.value, detail, message("stack_fix.cpus_syntax")
+                    )
                 elif key == "cpus" and float(text):
                     settings[key] = replace(
                         entry, value=copy_node_with_value(entry.value, float(text))
@@ -342,7 +348,7 @@ class StackTranslator:
                 ):
                     continue
                 if sanitize_network_name(name) not in entries:
-                    entry = self.stack.sections["networks"].get(name) or given
+                    entry = self.stack.resources_by_section["networks"].get(name) or given
                     settings = dict(self._translate_network(name, entry.value))
                     entries[sanitize_network_name(name)] = replace(
                         entry, value=copy_node_with_value(entry.value, settings)
@@ -358,7 +364,7 @@ class StackTranslator:
             and not self.stack.is_external("networks", name)
         ):
             detail = message("stack.local_driver", driver=str(driver.value), network=name)
-            self.findings.refuse(driver, detail, message("stack_fix.overlay_driver"))
+            self.findings.add_docker_rejection(driver, detail, message("stack_fix.overlay_driver"))
         for key in ("internal", "attachable"):
             if key in network_settings and network_settings[key].value is True:
                 yield (

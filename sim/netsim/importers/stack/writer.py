@@ -77,7 +77,7 @@ def format_draft_as_yaml_blocks(
         files: The stack files that the scenario refers to. Empty for a standalone scenario.
         env_files: The files with variables for the stack files.
     """
-    assumptions = draft.measured | {
+    assumptions = draft.measurement_comment_by_path | {
         format_key_path(assumption.path): format_assumption_comment(assumption)
         for assumption in draft.assumptions
     }
@@ -85,7 +85,7 @@ def format_draft_as_yaml_blocks(
     head = [
         origin if files else "# Imported from a running swarm.",
         '# Values marked "assumed" are estimates. Replace those that matter with measurements.',
-        *(f"# {remark}." for remark in draft.remarks),
+        *(f"# {remark}." for remark in draft.header_remarks),
         "netsim: 1",
         f"name: {format_single_line_yaml(_derive_scenario_name(files[0]) if files else 'swarm')}",
         *(

@@ -95,7 +95,9 @@ def _check_connect_operations(collector: ProblemCollector) -> None:
                     collector.report(path, "NOT_CONNECTED", problem, help)
                 continue
             connected[name].add(network)
-            first = next(other for other in scenario.container_networks(name) if other == network)
+            first = next(
+                other for other in scenario.list_container_networks(name) if other == network
+            )
             if any(
                 get(first) != get(network) for get in (get_static_address, get_gateway_priority)
             ):

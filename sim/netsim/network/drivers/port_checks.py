@@ -33,7 +33,7 @@ def check_published_ports(collector: ProblemCollector) -> None:
                 problem = "a standalone container cannot publish a port through the routing mesh"
                 help = "set mode: host, or use a service"
                 collector.report((*path, "mode"), "BAD_VALUE", problem, help)
-            _check_host_mode_port(collector, path, scenario.container_networks(name), port)
+            _check_host_mode_port(collector, path, scenario.list_container_networks(name), port)
 
 
 def _check_host_mode_port(

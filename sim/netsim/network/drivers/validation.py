@@ -56,7 +56,7 @@ class DriverFacts:
         driver = find_driver(self.collector.scenario, network)
         return driver is None or driver.has_dns or driver.is_on_underlay
 
-    def is_exposed(self, network: str) -> bool:
+    def is_reachable_from_outside(self, network: str) -> bool:
         """Return whether external clients reach endpoints on a network without a published port."""
         driver = find_driver(self.collector.scenario, network)
         return driver is not None and driver.is_on_underlay

@@ -206,7 +206,7 @@ def _find_failed_nodes(model: Model) -> tuple[dict[str, int], bool]:
     is_permanent = True
     grace_ps = load_swarm_constants().grace_multiplier * model.scenario.swarm.dispatcher_heartbeat
     for index, fault in enumerate(model.scenario.faults):
-        target = fault.down_target
+        target = fault.downed_nodes_target
         if target is None or (fault.for_ is not None and fault.for_ <= grace_ps):
             continue
         nodes = resolve_fault_target(model, target)

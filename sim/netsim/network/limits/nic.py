@@ -58,12 +58,12 @@ def _iter_request_traffic(
             continue
         clients = _traffic_fraction_by_node(model, load.from_)
         if find_service_behind_routing_mesh(model, load.from_, load.to):
-            yield clients, ingress, rate, load.sizes
+            yield clients, ingress, rate, load.request_and_response_bytes
             clients = ingress
         servers = _traffic_fraction_by_node(
             model, resolve_target_to_endpoint(scenario, load.to, load.from_)
         )
-        yield clients, servers, rate, load.sizes
+        yield clients, servers, rate, load.request_and_response_bytes
         for made in RequestFanOut(scenario, load.to, load.from_, load.route).list_calls():
             yield (
                 _traffic_fraction_by_node(model, made.caller),

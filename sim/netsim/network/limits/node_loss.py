@@ -70,7 +70,7 @@ def check_rescheduling(model: Model) -> Iterator[Limit]:
 @limit_rule
 def check_addresses_after_node_loss(model: Model) -> Iterator[Limit]:
     """Find networks that have too few free addresses to replace the tasks of one node."""
-    if any(fault.down_target for fault in model.scenario.faults):
+    if any(fault.downed_nodes_target for fault in model.scenario.faults):
         return  # `check_addresses_after_faults` covers the nodes that the faults name.
     counts = count_endpoints(_iter_reschedulable_tasks(model))
     for deployed_network in model.networks.values():

@@ -28,7 +28,7 @@ def check_manager_quorum(model: Model) -> Iterator[Limit]:
 @limit_rule
 def check_key_value_store_redundancy(model: Model) -> Iterator[Limit]:
     """Report a key-value store without redundancy, and store failures that are not simulated."""
-    store, node_count = model.scenario.cluster_store, len(model.scenario.list_store_nodes())
+    store, node_count = model.scenario.cluster_store, len(model.scenario.list_cluster_store_nodes())
     if node_count in (1, 2):
         yield make_limit(
             "single-point.store",

@@ -46,7 +46,7 @@ def render_import(
     services = format_count(len(imported.stack.services), "service")
     count = format_count(len(imported.assumptions), "assumed input")
     return format_page(
-        f"{file}: {services}, {format_count(len(imported.graph), 'call')} between services",
+        f"{file}: {services}, {format_count(len(imported.service_calls), 'call')} between services",
         format_section(
             "ASSUMPTIONS (replace them with your own values in the scenario)",
             table.format(),

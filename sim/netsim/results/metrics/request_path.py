@@ -46,7 +46,7 @@ def _list_requests_to_trace(model: Model) -> Iterator[tuple[str, str, str, int]]
     """Yield the workload, source, target and size in bytes: workloads first, then their calls."""
     scenario = model.scenario
     for name, load in scenario.load.items():
-        yield name, load.from_, load.to, load.sizes[0]
+        yield name, load.from_, load.to, load.request_and_response_bytes[0]
     for name, load in scenario.load.items():
         for made in RequestFanOut(scenario, load.to, load.from_, load.route).list_calls():
             if made.expected_count:

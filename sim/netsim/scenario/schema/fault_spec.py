@@ -175,7 +175,7 @@ class FaultSpec(ScheduledEvent):
         return f"{self.verb} {self.target}" if isinstance(self.target, str) else self.verb
 
     @property
-    def down_target(self) -> str | None:
+    def downed_nodes_target(self) -> str | None:
         """The name of the nodes that this fault takes down, or None if it takes none down.
 
         A crash, a killed Docker daemon and the loss of a node's whole link take nodes down.

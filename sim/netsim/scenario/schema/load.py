@@ -244,7 +244,7 @@ class WorkloadSpec(SchemaModel):
         return split_url_route_from_target(value)
 
     @property
-    def sizes(self) -> tuple[int, int]:
+    def request_and_response_bytes(self) -> tuple[int, int]:
         """The request and response sizes in bytes. A datagram's response size is 0."""
         return (
             (self.request_size, self.response_size) if self.datagram is None else (self.datagram, 0)

@@ -312,7 +312,7 @@ class Scenario(SchemaModel):
         values = (spec.label(key, i) for spec in self.nodes.values() for i in range(spec.count))
         return list(dict.fromkeys(value for value in values if value is not None))
 
-    def list_store_nodes(self) -> list[str]:
+    def list_cluster_store_nodes(self) -> list[str]:
         """Return the nodes that run the external key-value store (`cluster_store`), if any."""
         names = self.node_names()
         patterns = () if self.cluster_store is None else self.cluster_store.nodes
@@ -329,7 +329,7 @@ class Scenario(SchemaModel):
             for node in fnmatch.filter(names, pattern)
         }
 
-    def container_networks(self, name: str) -> tuple[str, ...]:
+    def list_container_networks(self, name: str) -> tuple[str, ...]:
         """Return a container's networks, followed by those that it connects to during the run."""
         connects = [operation.connect or {} for operation in self.operations]
         later = (connect[name] for connect in connects if name in connect)

@@ -309,7 +309,7 @@ class ScaleTarget(SchemaModel):
         return value
 
     @property
-    def per_task(self) -> float:
+    def target_value_per_task(self) -> float:
         """The target per task: requests per second, or a fraction of the task's workers."""
         return (self.requests if self.workers is None else self.workers) or 0.0
 

@@ -385,7 +385,7 @@ class CallSpec(SchemaModel):
         return {"response_size": BROKER_CONFIRMATION_SIZE, **value, "to": value["publish"]}
 
     @property
-    def per_request(self) -> float:
+    def mean_calls_per_request(self) -> float:
         """The average number of times that one request makes this call."""
         return self.count * self.share
 

@@ -25,7 +25,7 @@ class NetworkDriverChecker(Protocol):
     def is_reachable_by_name(self, network: str) -> bool:
         """Return whether endpoints on the network can reach each other by name."""
 
-    def is_exposed(self, network: str) -> bool:
+    def is_reachable_from_outside(self, network: str) -> bool:
         """Return whether external clients can reach the network without a published port."""
 
 
@@ -40,7 +40,7 @@ class ProblemCollector:
         scenario: The scenario being checked. Each of its values is valid on its own.
         tree: The YAML tree that the scenario was read from.
         problems: The problems reported so far.
-        facts: What the network drivers know about the scenario's networks.
+        driver_checker: What the network drivers know about the scenario's networks.
     """
 
     def __init__(
@@ -49,7 +49,7 @@ class ProblemCollector:
         self.scenario = scenario
         self.tree = tree
         self.problems: list[Problem] = []
-        self.facts = driver_checks(self)
+        self.driver_checker = driver_checks(self)
 
     def report(
         self,

@@ -97,7 +97,7 @@ def _check_autoscale(
         text = f'"replicas" is {service.replicas}, which is outside the range of "autoscale"'
         help = f'set "replicas" to a value from {rule.min} to {rule.max}'
         collector.report(("services", name), "BAD_VALUE", text, help)
-    if not rule.target.per_task:
+    if not rule.target.target_value_per_task:
         collector.report_mismatch((*path, "target"), "BAD_VALUE", "a target greater than zero", 0)
     if rule.target.workers is not None and "workers" not in service.work.model_fields_set:
         text = "a target for worker utilization needs the number of workers per task"

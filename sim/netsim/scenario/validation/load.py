@@ -145,7 +145,7 @@ def _check_port_is_published(
     collector: ProblemCollector, path: PathTuple, workload: WorkloadSpec, target: str
 ) -> None:
     spec = collector.scenario.endpoints[target]
-    if any(map(collector.facts.is_exposed, spec.networks)):
+    if any(map(collector.driver_checker.is_reachable_from_outside, spec.networks)):
         return
     port = workload.to.partition(":")[2]
     protocols = {entry.protocol for entry in spec.ports if port in ("", str(entry.published))}

@@ -28,7 +28,7 @@ def check_networks(collector: ProblemCollector) -> None:
                 collector.report(("networks", name, "subnet"), "SUBNET_OVERLAP", text, help)
             subnets[name] = subnet
     _check_address_pool(collector)
-    collector.facts.check()
+    collector.driver_checker.check()
 
 
 def _check_address_pool(collector: ProblemCollector) -> None:
@@ -53,13 +53,13 @@ def check_shared_network(
     """Report a problem at `path` unless one endpoint can resolve and reach another."""
     scenario = collector.scenario
     source_networks, target_networks = (
-        scenario.container_networks(name)
+        scenario.list_container_networks(name)
         if name in scenario.containers
         else scenario.services[name].networks
         for name in (source, target)
     )
     shared = [network for network in source_networks if network in target_networks]
-    if source == target or any(map(collector.facts.is_reachable_by_name, shared)):
+    if source == target or any(map(collector.driver_checker.is_reachable_by_name, shared)):
         return
     container = scenario.containers.get(source)
     if shared and not (container and target in container.links):

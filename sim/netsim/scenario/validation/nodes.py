@@ -103,6 +103,6 @@ def _check_cluster_store(collector: ProblemCollector, store: ClusterStore) -> No
         expected = f'a time longer than "heartbeat" ({format_exact_duration(store.heartbeat)})'
         found = format_exact_duration(store.ttl)
         collector.report_mismatch(("cluster_store", "ttl"), "OUT_OF_RANGE", expected, found)
-    if set(names) <= set(scenario.list_store_nodes()):
+    if set(names) <= set(scenario.list_cluster_store_nodes()):
         text, help = "all nodes run the store, so none is left for containers", "add a node group"
         collector.report(("cluster_store", "nodes"), "BAD_VALUE", text, help)

@@ -137,7 +137,7 @@ def _iter_source_target_pairs(scenario: Scenario) -> Iterator[tuple[PathTuple, s
 def _iter_updates_breaking_connectivity(scenario: Scenario) -> Iterator[UnsupportedFeature]:
     """Yield the updates after which a service shares no network with a caller or a callee."""
     networks = {name: set(service.networks) for name, service in scenario.services.items()}
-    networks |= {name: set(scenario.container_networks(name)) for name in scenario.containers}
+    networks |= {name: set(scenario.list_container_networks(name)) for name in scenario.containers}
     connected_pairs = dict.fromkeys(
         (source, target)
         for _, source, target in _iter_source_target_pairs(scenario)

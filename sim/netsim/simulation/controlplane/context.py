@@ -44,7 +44,7 @@ class SwarmContext:
         self.timeline: list[dict[str, object]] = []
         kv_store = scenario.cluster_store
         self.raft_group = "managers" if kv_store is None else kv_store.kind
-        kv_names = () if kv_store is None else scenario.list_store_nodes()
+        kv_names = () if kv_store is None else scenario.list_cluster_store_nodes()
         self.kv_nodes = frozenset(model.nodes[name].index for name in kv_names)
 
     def log(self, event: str, subject: str, detail: Message | None = None) -> None:

@@ -152,7 +152,7 @@ def _build_initial_commands(
         yield DataPlaneCommand(CommandKind.BACKEND_REMOVE, task.name, times_ps=times_ps)
         yield DataPlaneCommand(CommandKind.DISCOVERED_BACKEND_REMOVE, task.name, start_ps)
     for name, container in model.containers.items():
-        for network in model.scenario.container_networks(name):
+        for network in model.scenario.list_container_networks(name):
             if network not in container.spec.networks and network != DEFAULT_BRIDGE_NAME:
                 yield DataPlaneCommand(
                     CommandKind.NETWORK_DISCONNECT, name, network=network, at_ps=start_ps

@@ -115,7 +115,12 @@ def _list_endpoint_pair_traffic(
         yield _EndpointPairTraffic(load.from_, load.to, requests, (0, 0), ConnectionPolicy("pool"))
         return
     yield _EndpointPairTraffic(
-        load.from_, load.to, requests, load.sizes, load.connection, load.datagram is not None
+        load.from_,
+        load.to,
+        requests,
+        load.request_and_response_bytes,
+        load.connection,
+        load.datagram is not None,
     )
     for caused in RequestFanOut(scenario, load.to, load.from_, load.route).list_calls():
         call = caused.call
@@ -185,7 +190,7 @@ def _count_started_tasks(model: Model) -> WorkloadSize:
     """
     scenario, started, emptied_nodes = model.scenario, defaultdict[str, float](float), 0
     for fault in scenario.faults:
-        if target := fault.down_target:
+        if target := fault.downed_nodes_target:
             emptied_nodes += len(resolve_fault_target(model, target)) or 1
         else:
             started[""] += 1

@@ -48,7 +48,7 @@ def compute_desired_replicas(rule: Autoscale, metric_total: float, replicas: int
         metric_total: The rule's metric, summed over all tasks.
         replicas: The current number, which is kept if the mean is close enough to the target.
     """
-    target = rule.target.per_task
+    target = rule.target.target_value_per_task
     if abs(metric_total / (replicas * target) - 1) > load_swarm_constants().autoscale_tolerance:
         replicas = math.ceil(metric_total / target - 1e-9)
     return min(max(replicas, rule.min), rule.max)

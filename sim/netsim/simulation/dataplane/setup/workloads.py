@@ -116,7 +116,7 @@ class WorkloadSources:
         load = self.topology.scenario.load[workload]
         settings = RequestSettings(
             load.to,
-            *load.sizes,
+            *load.request_and_response_bytes,
             load.connection,
             load.timeout,
             load.retries,
