@@ -118,7 +118,9 @@ def import_scenario(
             traffic=traffic or recording.traffic,
         )
     else:
-        peak_rps = load_rps if traffic is None else load_rps or traffic.find_peak_rate()[0] or None
+        peak_rps = (
+            load_rps if traffic is None else load_rps or traffic.find_peak_request_rate()[0] or None
+        )
         imported = import_stack(*files, nodes=nodes, load=peak_rps, env_files=env_files or ())
         if traffic is not None:
             apply_traffic_to_workloads(imported.draft, traffic, load_rps)
