@@ -177,7 +177,7 @@ networks: {inside: {}, out: {external: true, name: traefik-net}}
 @pytest.mark.parametrize(
     ("code", "params"),
     [
-        ("LOCAL_DATA", {"service": "db", "source": "data", "label": None}),
+        ("LOCAL_DATA", {"service": "db", "source": "data", "is_volume": True, "label": None}),
         ("SHARED_VOLUME", {"services": ("web", "worker"), "volume": "system"}),
         ("UPDATE_DOWNTIME", {"services": ("web", "db")}),
         ("NOT_READY", {"services": ("worker",)}),

@@ -212,7 +212,11 @@ def _find_data_on_node_local_disks(stack: Stack) -> Iterator[Finding]:
         if find_pinning_constraint(service):
             detail = message("stack.pinned_data", service=name, source=mount.source)
             yield _make_service_finding(
-                "PINNED_DATA", service, mount.node.line, detail, message("stack_fix.replicate_data")
+                "PINNED_DATA",
+                service,
+                mount.node.line,
+                detail,
+                message("stack_fix.replicate_data", service=name),
             )
         else:
             labels = [
@@ -221,8 +225,14 @@ def _find_data_on_node_local_disks(stack: Stack) -> Iterator[Finding]:
                 if "labels" in key and op == "=="
             ]
             label = labels[0] if labels else None
-            detail = message("stack.local_data", service=name, source=mount.source, label=label)
-            fix = message("stack_fix.pin_or_share", services=[name])
+            detail = message(
+                "stack.local_data",
+                service=name,
+                source=mount.source,
+                is_volume=mount.kind == "volume",
+                label=label,
+            )
+            fix = message("stack_fix.pin_data", service=name)
             yield _make_service_finding("LOCAL_DATA", service, mount.node.line, detail, fix)
 
 
@@ -266,7 +276,8 @@ def _find_rolling_update_downtime(stack: Stack) -> Iterator[Finding]:
             for item in with_downtime
             if not is_stateful_service(item) and not _find_writable_local_mount(stack, item)
         ]
-        fix = message("stack_fix.start_first", services=stateless) if stateless else None
+        stateful = [item.name for item in with_downtime if item.name not in stateless]
+        fix = message("stack_fix.start_first", stateless=stateless, stateful=stateful)
         yield _make_service_finding(
             "UPDATE_DOWNTIME", with_downtime[0], with_downtime[0].entry.line, detail, fix
         )
@@ -369,7 +380,7 @@ def _find_replicas_with_conflicting_data(stack: Stack) -> Iterator[Finding]:
         ):
             continue
         line = service.entry.line if mount is None else mount.node.line
-        fix = message("stack_fix.one_replica") if store else None
+        fix = message("stack_fix.one_replica", service=name) if store else None
         if mount is not None and find_pinning_constraint(service):
             detail = message(
                 "stack.replicas_share_directory",
@@ -387,7 +398,7 @@ def _find_replicas_with_conflicting_data(stack: Stack) -> Iterator[Finding]:
                 replicas=service.task_count,
                 source=mount.source,
             )
-            fix = message("stack_fix.share_or_one_replica")
+            fix = message("stack_fix.share_or_one_replica", service=name)
         yield _make_service_finding("COPIED_DATA", service, line, detail, fix)
 
 

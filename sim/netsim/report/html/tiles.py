@@ -59,9 +59,7 @@ def list_run_tiles(result: ResultData, view: RunView) -> Iterator[StatTile]:
             else _TILE_TONE_BY_LOAD_STATUS.get(summary.load_status, "")
         )
         label, value, detail = view.max_load
-        yield StatTile(
-            label, value, detail.strip("()") if summary.is_load_assumed else detail, tone
-        )
+        yield StatTile(label, value, detail, tone)
     elif view.max_load and view.current_load:
         detail = f"max load {view.max_load.value}"
         yield StatTile(view.current_load.label, view.current_load.value, detail)
@@ -115,4 +113,6 @@ def _build_event_tile(result: ResultData, events: EventsView) -> StatTile:
     is_bad = worst.tone == "bad"
     value = worst.result if is_bad else f"{worst.errors_for} of errors"
     detail = f"{worst.failed_requests} failed request{'' if worst.failed_requests == '1' else 's'}"
+    if failure := result.summary.node_failure:
+        detail += f" in the first {format_duration(failure.observed_s)}"
     return StatTile(label, value, detail, "bad" if is_bad else "warning")

@@ -5,7 +5,7 @@ hypervisor_cpu: CPU on hypervisor {{ hypervisor }}
 cpu_limit: >-
   CPU limit of {{ service }} ({{ replicas | plural("replica") }} x {{ cpus | number }} {{ "CPU" if cpus == 1 else "CPUs" }})
 memory_limit: memory limit of {{ service }} ({{ limit_bytes | bytes }})
-workers: worker pool of {{ service }} ({{ workers | plural("worker") }} per task)
+workers: worker pool of {{ service }} ({{ workers | plural("thread") }} per replica)
 backlog: listen backlog of {{ service }}
 workload_pool: >-
   connection pool of load generator "{{ workload }}" ({{ size | plural("connection") }})

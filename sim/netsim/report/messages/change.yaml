@@ -7,7 +7,8 @@ nodes: >-
   run {{ new }} {{ group ~ " " if group not in ("node", "nodes") }}nodes instead of {{ old }}
 managers: run {{ new }} managers instead of {{ old }}
 replicas: scale {{ service }} from {{ old }} to {{ new }} replicas
-workers: raise the workers per task of {{ service }} from {{ old }} to {{ new }}
+workers: >-
+  raise {{ service }}'s concurrency from {{ old }} to {{ new }} worker threads per replica
 backlog: raise the listen backlog of {{ service }} from {{ old }} to {{ new }}
 cpu_limit: raise the CPU limit of {{ service }} from {{ old | number }} to {{ new | number }}
 add_cpu_limit: set the CPU limit of {{ service }} to {{ cpus | number }}
@@ -16,7 +17,9 @@ memory_limit: >-
 pool: >-
   raise the connection pool {% if callee %}from {{ client }} to {{ callee }}{% else %}of load generator "{{ client }}"{% endif %}
   to {{ new | number }} connections instead of {{ old | number }}
-keep_alive: let "{{ client }}" reuse connections (a keep-alive pool of {{ size }})
+keep_alive: >-
+  enable keep-alive for {% if is_workload %}the clients of "{{ client }}"{% else %}the calls made by {{ client }}{% endif %}
+  (a pool of {{ size | plural("connection") }})
 timeout: >-
   raise the timeout of {% if callee %}calls from {{ client }} to {{ callee }}{% else %}workload "{{ client }}"{% endif %}
   to {{ new_s | duration }} instead of {{ old_s | duration }}

@@ -4,5 +4,5 @@ stale_task_list: >-
   {{ interval_s | duration }}
 undetected_node: >-
   the swarm kept routing requests to {{ "the leader" if node == "leader" else node }} for {{ gossip_s | duration }}, until gossip detected the failure
-  {%- if is_behind_balancer and healthcheck_s %}; the external load balancer did so for about {{ healthcheck_s | number(2) }} s
+  {%- if is_behind_balancer and healthcheck_s %}; the external load balancer also kept sending it traffic for about {{ healthcheck_s | number(2) }} s
   {%- elif is_behind_balancer %}; the external load balancer has no health check and never stopped{% endif %}

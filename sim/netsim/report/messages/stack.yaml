@@ -61,7 +61,8 @@ pinned_data: >-
   {{ service }} is pinned to one node and keeps its data there ({{ source }}). It is down whenever
   that node is down.
 local_data: >-
-  {{ service }} keeps its data on one node's disk ({{ source }}). If it moves to another
+  {{ service }} keeps its data in the local {{ "volume" if is_volume else "directory" }}
+  {{- ' "%s"' % source if source }}. If it moves to another
   node{{ " with " ~ label if label }}, it starts with no data.
 shared_volume: >-
   {{ services | listed(limit=3) }} share the local volume {{ volume }}, but each node has a separate

@@ -58,23 +58,31 @@ remove_constraint: "Remove one of the two constraints."
 use_x86_64: "Write node.platform.arch == x86_64."
 add_label: "Run `docker node update --label-add {{ label }}={{ value }} NODE`."
 attach_network: "Attach {{ service }} to {{ networks | listed('or') }}."
-replicate_data: "Replicate the data to a second node, or use shared storage."
+replicate_data: "Replicate the data of {{ service }} to a second node, or use shared storage."
 pin_or_share: >-
   Pin {{ services | listed(limit=3) }} to one node (constraints: [node.hostname == NODE]), or use
   shared storage.
+pin_data: >-
+  Pin {{ service }} to one node (constraints: [node.hostname == NODE]), or use shared storage.
+  Pinning prevents a start with no data, but not the outage while that node is down.
 start_first: >-
-  Set update_config.order to start-first and add a health check for {{ services | listed(limit=6) }}.
+  {% if stateless %}Set update_config.order to start-first and add a health check for
+  {{ stateless | listed(limit=6) }}.{% endif %}
+  {{- " " if stateless and stateful }}
+  {%- if stateful %}Plan a maintenance window to update {{ stateful | listed("or", limit=6) }}.
+  {%- endif %}
 add_health_check: "Add a healthcheck, unless the image has one."
 add_start_period: "Add start_period to its healthcheck."
 traefik_label: >-
-  Add the label traefik.swarm.network={{ network }} (traefik.docker.network before Traefik 3.2.2).
-one_replica: "Set replicas: 1."
-share_or_one_replica: "Use shared storage, or set replicas: 1."
+  Add the label traefik.swarm.network={{ network }}. Before Traefik 3.2.2, the label is named
+  traefik.docker.network.
+one_replica: "Set replicas: 1 for {{ service }}."
+share_or_one_replica: "Use shared storage for {{ service }}, or set its replicas to 1."
 add_replicas: >-
   {% if stateless %}Set replicas: 2 for {{ stateless | listed(limit=6) }}.{% endif %}
   {{- " " if stateless and stateful }}
-  {%- if stateful %}Do not add replicas to {{ stateful | listed("or", limit=6) }}, because each
-  would have separate data.{% endif %}
+  {%- if stateful %}For {{ stateful | listed(limit=6) }}, use built-in database
+  replication or shared storage. Raising replicas gives each one separate data.{% endif %}
 unpublish_port: >-
   Remove the published port. Other services can reach {{ service }}:{{ port }} without it, and ufw
   does not block it.

@@ -9,10 +9,14 @@ from __future__ import annotations
 from netsim.core.formatting import format_count, format_duration, format_rps
 from netsim.report.hostnames import with_hostnames
 from netsim.report.presentation import capacity
-from netsim.report.presentation.events import describe_events
+from netsim.report.presentation.events import describe_events, explain_missing_node_failure
 from netsim.report.presentation.findings import list_findings
 from netsim.report.presentation.recommendations import list_recommendations
-from netsim.report.presentation.verdict import describe_measurement, describe_verdict
+from netsim.report.presentation.verdict import (
+    describe_measurement,
+    describe_metric,
+    describe_verdict,
+)
 from netsim.report.presentation.view import KeyFigure, RunView, ThresholdRow
 from netsim.results.result import ResultData
 
@@ -41,7 +45,9 @@ def present(result: ResultData) -> RunView:
         runs=f"{format_count(result.manifest.runs, 'run')} of {format_duration(setup.duration_s)}",
         verdict=describe_verdict(result),
         thresholds=[
-            ThresholdRow(each.status.upper(), each.text, describe_measurement(each))
+            ThresholdRow(
+                each.status.upper(), each.text, describe_measurement(each), describe_metric(each)
+            )
             for each in result.thresholds
         ],
         current_load=None if summary.load_rps is None else KeyFigure(load_label, load),
@@ -49,6 +55,7 @@ def present(result: ResultData) -> RunView:
         bottleneck=capacity.describe_bottleneck(result),
         capacity_notes=list(capacity.list_capacity_notes(result)),
         events=describe_events(result),
+        node_failure_note=explain_missing_node_failure(result),
         recommendations=list_recommendations(result),
         assumptions=[capacity.describe_assumption(each) for each in summary.assumptions],
         next_step=capacity.describe_next_step(summary),

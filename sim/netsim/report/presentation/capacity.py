@@ -12,9 +12,15 @@ from netsim.report.messages import render
 from netsim.report.presentation.phrases import format_max_load, format_rps_range
 from netsim.report.presentation.view import AssumptionRow, KeyFigure
 from netsim.results.result import ResultData
-from netsim.results.schema.summary import AssumedInput, Summary
+from netsim.results.schema.summary import AssumedInput, Capacity, Summary
 
 MEASURED_OVERLOAD_MESSAGE_CODES = ("overload.threshold", "overload.errors")
+# The effect of exceeding a limit that is calculated, because trials are too short to reach it.
+_EFFECT_BY_CALCULATED_LIMIT = {
+    "bottleneck.conntrack": "the conntrack table fills up and new connections are dropped",
+    "bottleneck.ports": "the ports run out and new connections fail",
+    "bottleneck.burst_baseline": "the burst credit runs out and the bandwidth drops",
+}
 
 
 def choose_max_load_significant_digits(summary: Summary) -> int:
@@ -44,25 +50,27 @@ def describe_max_load(result: ResultData) -> KeyFigure | None:
     if factor == 0:
         return KeyFigure("Max load", value, "even the lowest load fails")
     if summary.failing_workloads:
-        headroom = f"without {_quote_all(summary.failing_workloads)} "
+        headroom = f"without {_quote_all(summary.failing_workloads)}"
     elif summary.is_load_assumed:
         headroom = ""
     elif not math.isclose(rps.value or 0.0, factor * summary.load_rps, rel_tol=0.1):
         # The request rate of closed-loop users is not proportional to their number.
-        headroom = f"with {format_number(factor, 2)}x the current users "
+        headroom = f"with {format_number(factor, 2)}x the current users"
     elif factor < 1:
-        headroom = f"the current load is {format_percent(1 / factor - 1, 2)} higher "
+        headroom = f"the current load exceeds this by {format_percent(1 / factor - 1, 2)}"
     elif factor < 2:
-        headroom = f"{format_percent(factor - 1, 2)} headroom "
+        headroom = f"{format_percent(factor - 1, 2)} headroom"
     else:
-        headroom = f"{format_number(factor, 2)}x the current load "
+        headroom = f"{format_number(factor, 2)}x the current load"
     uncertainty = ""
     if spread is not None and spread.low != spread.high:
-        uncertainty = f"({format_rps_range(spread.low, spread.high, 2)} across the assumptions)"
+        inputs = "several assumptions are" if summary.assumptions[1:] else "the assumption is"
+        uncertainty = f"(could be {format_rps_range(spread.low, spread.high, 2)} if {inputs} off)"
     elif rps.low is not None and rps.high is not None:
         uncertainty = f"(95% CI {format_rps_range(rps.low, rps.high)})"
+    detail = ", ".join(filter(None, (uncertainty, headroom)))
     prefix = "about " if summary.assumptions else ""
-    return KeyFigure("Max load", prefix + value, (headroom + uncertainty).strip())
+    return KeyFigure("Max load", prefix + value, detail)
 
 
 def describe_bottleneck(result: ResultData) -> KeyFigure | None:
@@ -92,12 +100,8 @@ def list_capacity_notes(result: ResultData) -> Iterator[str]:
     if reason and (result.failovers or reason.code not in MEASURED_OVERLOAD_MESSAGE_CODES):
         yield f"At the current load, {render(reason)}."
     if capacity is not None:
-        if (
-            capacity.factor.value
-            and capacity.limit
-            and capacity.limit.code in MEASURED_OVERLOAD_MESSAGE_CODES
-        ):
-            yield f"Above the max load, {render(capacity.limit)}."
+        if capacity.factor.value and (effect := _describe_excess_load(capacity)):
+            yield f"Above the max load, {effect}."
         bottleneck = capacity.cause and (capacity.cause.code, capacity.cause.where)
         for cause in summary.causes:
             is_resource = cause.message.code.startswith(("bottleneck.", "resource."))
@@ -116,6 +120,19 @@ def list_capacity_notes(result: ResultData) -> Iterator[str]:
     yield from map(render, summary.notes)
 
 
+def _describe_excess_load(capacity: Capacity) -> str | None:
+    """Return a clause that says what happens above the maximum load, if that is known."""
+    limit = capacity.limit
+    if limit is None:
+        return capacity.cause and _EFFECT_BY_CALCULATED_LIMIT.get(capacity.cause.message.code)
+    # These two messages include a growth rate, which is valid only for the load of one trial.
+    if limit.code == "overload.backlog":
+        return f'requests of workload "{limit.params["workload"]}" pile up and latency keeps rising'
+    if limit.code == "overload.queue":
+        return f"the backlog in queue {limit.params['queue']} keeps growing"
+    return render(limit)
+
+
 def describe_assumption(assumed: AssumedInput) -> AssumptionRow:
     """Return the table row of an assumed input."""
     labels = {
@@ -126,10 +143,9 @@ def describe_assumption(assumed: AssumedInput) -> AssumptionRow:
     effect = ""
     if assumed.at_low_per_s is not None:
         at_low, at_high = (
-            format_rps(rps, 2).removesuffix(" req/s")
-            for rps in (assumed.at_low_per_s, assumed.at_high_per_s)
+            format_rps(rps, 2) for rps in (assumed.at_low_per_s, assumed.at_high_per_s)
         )
-        effect = f"{at_low} at {assumed.low}, {at_high} at {assumed.high}"
+        effect = f"{assumed.low}: {at_low}, {assumed.high}: {at_high}"
     return AssumptionRow(
         labels.get(assumed.kind, assumed.path),
         assumed.value.replace("/s", " req/s") if assumed.kind == "load" else assumed.value,
@@ -144,8 +160,13 @@ def describe_next_step(summary: Summary) -> str:
     for assumed in summary.assumptions[:1]:
         if assumed.at_low_per_s and assumed.at_high_per_s:
             low, high = sorted((assumed.at_low_per_s, assumed.at_high_per_s))
-            effect = f"It changes the max load by up to {format_number(high / low, 2)}x."
+            effect = (
+                f"The max load varies {format_number(high / low, 2)}-fold with this assumption."
+            )
             if assumed.kind == "cpu_time":
-                return f"Measure the CPU time per request of {assumed.name}. {effect}"
+                return (
+                    f"Measure {assumed.name}'s CPU time per request (`netsim import --live`). "
+                    f"{effect}"
+                )
             return f"Set the real number of CPUs per node. {effect}"
     return ""

@@ -24,6 +24,10 @@ TEXT_AND_TONE_BY_RECOVERY_STATE: dict[RecoveryState | None, tuple[str, Tone]] = 
     None: ("still recovering at the end", "warning"),
     "recovered": ("recovered", "good"),
 }
+# Operations that change a service on purpose, so that there is nothing to recover from.
+_DEPLOY_KINDS = ("update", "rollback", "scale")
+# A recovery that ends this soon after the last task started is attributed to the tasks.
+_MAX_CONVERGENCE_DELAY_S = 1.0
 
 
 def format_event(event: FailoverMetrics) -> str:
@@ -36,6 +40,38 @@ def format_outcome(outcome: RecoveryState | None, recovered_s: float | None) -> 
     if outcome == "recovered" and recovered_s is not None:
         return f"recovered after {format_seconds(recovered_s)}"
     return TEXT_AND_TONE_BY_RECOVERY_STATE[outcome][0]
+
+
+def _describe_recovery(
+    outcome: RecoveryState | None, recovered_s: float | None, replaced_s: float | None
+) -> str:
+    """Return how an event ended. If the recovery waited for new tasks, say so."""
+    is_last = recovered_s and replaced_s and recovered_s - replaced_s <= _MAX_CONVERGENCE_DELAY_S
+    if outcome == "recovered" and is_last:
+        return f"all tasks running after {format_seconds(recovered_s)}"
+    return format_outcome(outcome, recovered_s)
+
+
+def explain_missing_node_failure(result: ResultData) -> str:
+    """Return why no node failure was simulated.
+
+    The string is empty if one was simulated, or if the run had no capacity search either.
+    """
+    summary = result.summary
+    has_crash = any(event.kind in ("crash", "reboot") for event in result.failovers)
+    if summary.capacity is None or summary.node_failure or has_crash:
+        return ""
+    if sum(group.count for group in result.setup.nodes) == 1:
+        return "There is only one node, so its failure takes everything down."
+    if result.failovers:
+        return "Not simulated automatically, because the scenario has its own faults or operations."
+    if result.services:
+        return "Not simulated automatically, because the scenario has jobs or autoscaling."
+    if summary.load_status == "overloaded":
+        return "Not simulated, because the swarm is already overloaded with all nodes up."
+    if summary.load_status == "failing":
+        return "Not simulated, because the swarm already fails under this load with all nodes up."
+    return 'Not simulated automatically for this scenario. Add a crash under "faults".'
 
 
 def describe_node_outage(failure: NodeFailure) -> str:
@@ -76,9 +112,12 @@ def describe_events(result: ResultData) -> EventsView | None:
 
 
 def _describe_event(result: ResultData, event: FailoverMetrics) -> EventRow:
-    text = format_outcome(event.outcome, event.recovered_s.value)
+    recovered_s = event.recovered_s.value
+    text = _describe_recovery(event.outcome, recovered_s, event.replaced_s.value)
+    if event.kind in _DEPLOY_KINDS and event.outcome == "recovered" and recovered_s is not None:
+        text = f"completed in {format_seconds(recovered_s)}"
     samples = event.recovered_s.samples
-    if event.outcome == "recovered" and event.recovered_s.value is not None and None in samples:
+    if event.outcome == "recovered" and recovered_s is not None and None in samples:
         text += f" in {len(samples) - samples.count(None)} of {len(samples)} runs"
     return EventRow(
         f"{event.fault} at {format_duration(event.at_s)}",
@@ -92,25 +131,28 @@ def _describe_event(result: ResultData, event: FailoverMetrics) -> EventRow:
 
 def _describe_node_failure(result: ResultData, failure: NodeFailure) -> EventsView:
     node, observed = failure.node, format_duration(failure.observed_s)
-    text, tone = (
-        format_outcome(failure.outcome, failure.recovered_s),
-        TEXT_AND_TONE_BY_RECOVERY_STATE[failure.outcome][1],
-    )
+    text = _describe_recovery(failure.outcome, failure.recovered_s, failure.replaced_s)
+    tone = TEXT_AND_TONE_BY_RECOVERY_STATE[failure.outcome][1]
     cause = f"After the crash, {render(failure.cause.message)}." if failure.cause else ""
     notes, flags = [], ""
     if failure.stranded_services:
         text, tone = "down until the node returns", "bad"
         cause = f"No other node can run {format_list(failure.stranded_services)}."
+        notes.append(f"Failed requests are counted for the first {observed} only.")
     elif failure.outcome == "not_recovered":
         text = "not all tasks replaced"
     elif failure.outcome is None or (failure.cause and failure.cause.code == "unserved"):
         # The observation is too short to show whether the swarm recovers.
         text, cause = "tasks not replaced yet", ""
+        state = "The swarm was still recovering"
+        if failure.outcome is not None:
+            text, state = "requests still failing", "Requests were still failing"
+        elif failure.replaced_s is not None:
+            text = "still recovering"
         if failure.replaced_s is not None:
-            text = f"tasks replaced after {format_seconds(failure.replaced_s)}"
-        notes.append(
-            "The swarm had not recovered yet when the observation ended. To observe longer, add:"
-        )
+            replaced = format_seconds(failure.replaced_s)
+            state = f"Tasks were replaced after {replaced}, but {state.lower()}"
+        notes += [f"{state} when the simulation ended.", "To observe longer, add:"]
         crash = f"faults=[{{at: {failure.at_s:g}s, crash: {node}}}]"
         flags = f"--set duration={SUGGESTED_RUN_DURATION_S}s --set {shlex.quote(crash)}"
     if round(failure.failed_requests) and not failure.errors_for_s:

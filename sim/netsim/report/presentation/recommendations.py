@@ -15,6 +15,8 @@ from netsim.results.result import ResultData
 from netsim.results.schema.summary import Recommendation
 
 HOURS_PER_MONTH = 730
+# A figure that gets worse by less than this factor is probably noise, not a trade-off.
+MIN_TRADE_OFF_RATIO = 1.05
 # A remedy for a fault mentions latency only if it multiplies the p99 by this much.
 MIN_REPORTED_P99_SLOWDOWN_FACTOR = 1.5
 
@@ -46,6 +48,10 @@ def describe_recommendation(
     return RecommendationView(title, " ".join(notes), effects, flags, shell_line)
 
 
+def _is_clearly_higher(value: float | None, reference: float | None) -> bool:
+    return value is not None and reference is not None and value > MIN_TRADE_OFF_RATIO * reference
+
+
 def _list_effects(
     result: ResultData, recommendation: Recommendation
 ) -> Iterator[RecommendationEffect]:
@@ -56,11 +62,14 @@ def _list_effects(
     )
     if before.rps is not None and after.rps is not None:
         digits = choose_max_load_significant_digits(result.summary)
+        max_loads = [format_max_load(rps, digits) for rps in (before.rps, after.rps)]
+        is_lower = _is_clearly_higher(before.rps.value, after.rps.value)
+        yield RecommendationEffect("Max load", max_loads[0], max_loads[1], is_lower)
         yield RecommendationEffect(
-            "Max load", *(format_max_load(rps, digits) for rps in (before.rps, after.rps))
-        )
-        yield RecommendationEffect(
-            "Error rate", *map(format_percent, (before.error_rate, after.error_rate))
+            "Error rate",
+            format_percent(before.error_rate),
+            format_percent(after.error_rate),
+            _is_clearly_higher(after.error_rate, before.error_rate),
         )
     label = "Failed requests"
     if recommendation.failover_index is not None:
@@ -74,13 +83,19 @@ def _list_effects(
         label += f" in the first {format_duration(failure.observed_s)} without {failure.node}"
     if before.failed_requests is not None and after.failed_requests is not None:
         yield RecommendationEffect(
-            label, f"{before.failed_requests:,.0f}", f"{after.failed_requests:,.0f}"
+            label,
+            f"{before.failed_requests:,.0f}",
+            f"{after.failed_requests:,.0f}",
+            _is_clearly_higher(after.failed_requests, before.failed_requests),
         )
     if before.p99_s and after.p99_s:
         is_slower = after.p99_s >= MIN_REPORTED_P99_SLOWDOWN_FACTOR * before.p99_s
         if is_slower or recommendation.goal == "capacity":
             yield RecommendationEffect(
-                "p99", format_duration(before.p99_s), format_duration(after.p99_s)
+                "p99",
+                format_duration(before.p99_s),
+                format_duration(after.p99_s),
+                _is_clearly_higher(after.p99_s, before.p99_s),
             )
     if result.price_per_h is not None and recommendation.price_per_h is not None:
         prices = (result.price_per_h, recommendation.price_per_h)

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import math
 from collections import Counter
 from collections.abc import Iterator
+from fnmatch import fnmatchcase
 
 from netsim.core.formatting import (
     format_change,
@@ -21,7 +23,26 @@ from netsim.scenario.findings import FINDING_WILL_NOT_DEPLOY
 
 # A workload with at least this error rate is mentioned in the verdict.
 MIN_ERROR_RATE_IN_VERDICT = 0.01
-_LABEL_BY_RUN_QUANTILE = {0.5: "median run", 0.95: "95th percentile of runs", 1.0: "worst run"}
+_LABEL_BY_RUN_QUANTILE = {0.5: "median run", 0.95: "in 95% of runs", 1.0: "worst run"}
+# Threshold metrics that limit failed requests.
+_ERROR_METRIC_SUFFIXES = (".errors", ".failed", ".outage")
+_MEANING_BY_FAILOVER_METRIC = {
+    "exit_detected": "the exit is detected",
+    "gossip_removed": "the lost tasks leave load balancing",
+    "node_down": "the node is marked Down",
+    "leader_elected": "a new leader is elected",
+    "replaced": "the new tasks are running",
+    "recovery_time": "the swarm has fully recovered",
+    "node_back": "the node is Ready again",
+    "takeover": "another node takes over the VRRP address",
+}
+
+
+def describe_metric(threshold: ThresholdResult) -> str:
+    """Return a plain label for a `failover.*` metric, or an empty string for other metrics."""
+    group, *names = threshold.metric.split(".")
+    meaning = _MEANING_BY_FAILOVER_METRIC.get(names[0]) if group == "failover" and names else None
+    return f"time until {meaning}" if meaning else ""
 
 
 def describe_measurement(threshold: ThresholdResult) -> str:
@@ -39,12 +60,23 @@ def describe_measurement(threshold: ThresholdResult) -> str:
         _LABEL_BY_RUN_QUANTILE.get(threshold.run_quantile or 0.0),
         f"95% CI {low} to {high}" if has_interval and low != high else None,
     ]
-    text = f"{value} ({', '.join(filter(None, details))})" if any(details) else value
+    text = f"{value} ({'; '.join(filter(None, details))})" if any(details) else value
     if threshold.status != "inconclusive":
         return text
     if threshold.more_runs:
         return f"{text}; about {format_count(threshold.more_runs, 'more run')} would decide it"
     return f"{text}; {reason}" if reason else text
+
+
+def explain_throughput_gap(result: ResultData, name: str) -> str:
+    """Return a note if a threshold shows another throughput than a workload's success rate."""
+    workload = result.workload_metrics[name]
+    succeeded_per_s = workload.completed / (result.manifest.runs * result.setup.duration_s)
+    is_shown = any(fnmatchcase(f"{name}.throughput", each.metric) for each in result.thresholds)
+    throughput_per_s = workload.throughput_per_s.value or 0.0
+    if not is_shown or math.isclose(throughput_per_s, succeeded_per_s, rel_tol=0.01):
+        return ""
+    return f'"Succeeded" counts requests by start time; {name}.throughput counts them by end time.'
 
 
 def describe_verdict(result: ResultData) -> Verdict:
@@ -86,7 +118,11 @@ def _list_problems(result: ResultData) -> Iterator[str]:
     worst = max(rates, key=rates.__getitem__, default="")
     if rates.get(worst, 0.0) >= MIN_ERROR_RATE_IN_VERDICT:
         of_workload = f' of "{worst}"' if len(rates) > 1 else ""
-        yield f"{format_percent(rates[worst])} of the requests{of_workload} failed."
+        metrics = [threshold.metric for threshold in result.thresholds]
+        is_unchecked = metrics and not any(m.endswith(_ERROR_METRIC_SUFFIXES) for m in metrics)
+        needs_caveat = is_unchecked and result.status == "pass"
+        caveat = ", but no threshold checks the error rate" if needs_caveat else ""
+        yield f"{format_percent(rates[worst])} of the requests{of_workload} failed{caveat}."
     if summary.load_status == "overloaded":
         yield "The load is above the max load."
     if summary.load_status == "failing":

@@ -32,11 +32,12 @@ class KeyFigure(NamedTuple):
 
 
 class ThresholdRow(NamedTuple):
-    """A threshold with its status word and the measured value."""
+    """A threshold with its status word, the measured value and, if needed, a plain label."""
 
     status: str
     threshold: str
     measured: str
+    label: str = ""
 
 
 class EventRow(NamedTuple):
@@ -83,6 +84,12 @@ class RecommendationEffect(NamedTuple):
     label: str
     before: str
     after: str
+    is_trade_off: bool = False
+
+    @property
+    def caption(self) -> str:
+        """The text before the two values, which points out a figure that gets worse."""
+        return f"Trade-off: {self.label}" if self.is_trade_off else f"{self.label}:"
 
 
 class RecommendationView(NamedTuple):
@@ -109,7 +116,7 @@ class AssumptionRow(NamedTuple):
     Attributes:
         input: What it is, such as "web CPU time".
         assumed: The value that was used.
-        effect: The maximum load in req/s at both ends of its range. Empty if it matters little.
+        effect: The maximum load at both ends of its range. Empty if it matters little.
         key: The scenario key with which `--set` replaces it.
         is_prominent: Whether a short report should show it.
     """
@@ -155,6 +162,7 @@ class RunView(NamedTuple):
         bottleneck: The resource that determines it, with its utilization. None if it is unknown.
         capacity_notes: Sentences that qualify the maximum load or explain an overload.
         events: Faults and operations, or the node failure. None if neither was simulated.
+        node_failure_note: Why no node failure was simulated, or an empty string.
         recommendations: The simulated changes, those against failures first.
         assumptions: The assumed inputs, the most influential first.
         next_step: How to replace the most influential assumption, or an empty string.
@@ -171,6 +179,7 @@ class RunView(NamedTuple):
     bottleneck: KeyFigure | None
     capacity_notes: list[str]
     events: EventsView | None
+    node_failure_note: str
     recommendations: list[RecommendationView]
     assumptions: list[AssumptionRow]
     next_step: str

@@ -16,6 +16,7 @@ from netsim.core.formatting import (
 )
 from netsim.report.messages import render
 from netsim.report.presentation.phrases import format_seconds
+from netsim.report.presentation.verdict import explain_throughput_gap
 from netsim.report.presentation.view import EventsView, FindingRow, RunView
 from netsim.results.result import ResultData
 from netsim.results.schema.base import SampledEstimate
@@ -99,7 +100,7 @@ def build_sections(result: ResultData, view: RunView, *, verbose: bool) -> list[
             "Assumptions",
             "not in the stack file; change them with --set KEY=VALUE",
             _truncate_table(
-                ("Input", "Assumed", "Max load in req/s if different", "Key"),
+                ("Input", "Assumed", "Max load with other values", "Key"),
                 [row[:4] for row in assumptions],
                 hidden=len(view.assumptions) - len(assumptions),
             ),
@@ -107,7 +108,7 @@ def build_sections(result: ResultData, view: RunView, *, verbose: bool) -> list[
         TextSection(
             "Thresholds",
             "including faults and operations" if has_events else "all nodes up",
-            _truncate_table((), thresholds, limit),
+            _truncate_table((), [row[:3] for row in thresholds], limit),
         ),
         TextSection(
             "Capacity",
@@ -122,9 +123,8 @@ def build_sections(result: ResultData, view: RunView, *, verbose: bool) -> list[
             "Workloads", "including faults and operations" if has_events else "", workloads
         ),
         TextSection("Jobs, autoscaling and queues", "per run", list(list_service_tables(result))),
-        _build_events_section(view.events, limit)
-        if view.events
-        else TextSection("Node failure", "", list(_explain_missing_node_failure(result))),
+        *([_build_events_section(view.events, limit)] if view.events else []),
+        TextSection("Node failure", "", [view.node_failure_note] if view.node_failure_note else []),
         TextSection(
             "Recovery timeline",
             "time after the event",
@@ -223,7 +223,9 @@ def _list_workloads(result: ResultData, limit: int | None) -> Iterator[SectionCo
             yield f'Failures of "{name}" by error: {", ".join(shares)}.'
         reason = result.null_reasons.get(f"workloads.{name}.latency_s.p99")
         if reason and workload.completed and workload.speed_bps is None:
-            yield f'The p99 of "{name}" has {render(reason)}.'
+            yield f'The p99 of "{name}" has {render(reason).removeprefix("no value: ")}.'
+        if note := explain_throughput_gap(result, name):
+            yield note
 
 
 def list_service_tables(result: ResultData) -> Iterator[SectionContentBlock]:
@@ -267,7 +269,7 @@ def _build_events_section(events: EventsView, limit: int | None) -> TextSection:
     subject = "Node (services)" if events.title == "Node failure" else "Event"
     rows = [(row.event, row.errors_for, row.failed_requests, row.result) for row in events.rows]
     blocks = _truncate_table(
-        (subject, "Errors for", "Failed requests", "Result"), rows, limit, (1, 2)
+        (subject, "Error duration", "Failed requests", "Result"), rows, limit, (1, 2)
     )
     if all(row.failed_requests == MISSING_VALUE_TEXT for row in events.rows):  # There is no load.
         blocks = _truncate_table((subject, "Result"), [row[:2] for row in events.rows], limit)
@@ -276,18 +278,6 @@ def _build_events_section(events: EventsView, limit: int | None) -> TextSection:
     if events.flags:
         blocks.append(ShellText(events.flags))
     return TextSection(events.title, events.scope, blocks)
-
-
-def _explain_missing_node_failure(result: ResultData) -> Iterator[SectionContentBlock]:
-    """Yield a sentence that explains why the automatic node failure test was not simulated."""
-    if result.summary.capacity is None:
-        return
-    if sum(group.count for group in result.setup.nodes) == 1:
-        yield "There is only one node, so its failure takes everything down."
-    elif result.summary.load_status in ("overloaded", "failing"):
-        yield "Not simulated, because the load is not sustained even with all nodes up."
-    else:
-        yield 'Not simulated automatically for this scenario. Add a crash under "faults".'
 
 
 def _list_recovery_milestones(
@@ -325,7 +315,7 @@ def _list_recommendations(
 ) -> Iterator[SectionContentBlock]:
     shown = view.recommendations[: None if verbose else MAX_RECOMMENDATIONS_SHOWN]
     for number, each in enumerate(shown, 1):
-        effects = [f"{label}: {before} -> {after}" for label, before, after in each.effects]
+        effects = [f"{effect.caption} {effect.before} -> {effect.after}" for effect in each.effects]
         details: list[str | ShellText] = [
             *filter(None, [each.note]),
             *effects,
@@ -337,7 +327,7 @@ def _list_recommendations(
         yield (
             "No simulated change helped."
             if is_needed
-            else "The current load needs no more capacity."
+            else "Capacity is sufficient for the current load."
         )
     yield from _truncate_table((), [], hidden=len(view.recommendations) - len(shown))
 

@@ -145,7 +145,8 @@ def find_port_and_conntrack_limits(trial: TrialMeasurements) -> Iterator[Bottlen
             pool = dataclasses.replace(caller.connection, kind="pool", pool=size, requests=None)
             path: PathTuple = (*limit.key_path, "connection")
             client = str(limit.key_path[1])
-            step = message("change.keep_alive", client=client, size=size)
+            is_workload = limit.key_path[0] == "load"
+            step = message("change.keep_alive", client=client, size=size, is_workload=is_workload)
             yield BottleneckCandidate(
                 "conntrack" if rule is check_conntrack else "ports",
                 client,
