@@ -43,9 +43,9 @@ def generate_transfers(host_count: int, count: int, seed: int = 1) -> Transfers:
 
 def write_simgrid_input(host_count: int, transfers: Transfers, path: Path) -> None:
     """Write the input file of `peers/simgrid_star.cpp`."""
-    lines = [f"{host_count} {len(transfers.starts_s)}"]
+    lines = [f"{host_count} {len(transfers.start_times_s)}"]
     for start, size, source_link, target_link in zip(
-        transfers.starts_s,
+        transfers.start_times_s,
         transfers.sizes_bytes,
         transfers.path_resources[::2],
         transfers.path_resources[1::2],

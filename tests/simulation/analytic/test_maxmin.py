@@ -161,7 +161,7 @@ def test_end_times_match_solving_from_scratch() -> None:
 def test_busy_time_equals_bytes_times_coefficient() -> None:
     flows = [(float(i), 2.0, ({0: 1.0, 1: 0.5}, 1.0, INF)) for i in range(5)]
     simulation = simulate(np.array([4.0, 4.0]), build_transfers(flows), 10.0)
-    np.testing.assert_allclose(simulation.busy_s, [10, 5])
+    np.testing.assert_allclose(simulation.busy_s_by_resource, [10, 5])
     np.testing.assert_allclose(simulation.ends_s, [0.5, 1.5, 2.5, 3.5, 4.5])
 
 
@@ -180,7 +180,7 @@ def test_event_recomputes_only_affected_flows() -> None:
         for i in range(4000)
     ]
     simulation = simulate(np.full(2000, 10.0), build_transfers(flows))
-    assert simulation.flows_per_solution < 3
+    assert simulation.mean_flows_recomputed_per_event < 3
 
 
 def test_end_times_match_simgrid() -> None:
@@ -228,7 +228,7 @@ def test_rates_stay_exact_after_many_events() -> None:
     )
     for until in (0.3, 0.6, 0.9):
         simulation = simulate(np.ones(2 * hosts), transfers, until)
-        is_active = (transfers.starts_s <= until) & np.isnan(simulation.ends_s)
+        is_active = (transfers.start_times_s <= until) & np.isnan(simulation.ends_s)
         assert is_active.sum() > 300
         np.testing.assert_allclose(
             simulation.rates_bytes_per_s[is_active],

@@ -144,7 +144,9 @@ def run_until_milestone(cluster: SwarmCluster, milestone: str, fault: int) -> fl
     failovers = cluster.failovers.records
     return run_until_found(
         cluster,
-        lambda: failovers[fault].milestones_s.get(milestone) if len(failovers) > fault else None,
+        lambda: (
+            failovers[fault].milestone_times_s.get(milestone) if len(failovers) > fault else None
+        ),
     )
 
 

@@ -75,7 +75,7 @@ def assert_addresses_are_unique(cluster: SwarmCluster) -> None:
     for by_key in cluster.agents.containers:
         for task, container in by_key.items():
             if (
-                container.is_attached
+                container.is_attached_to_networks
                 and task.state <= TaskState.RUNNING
                 and task.service != "agent"
             ):

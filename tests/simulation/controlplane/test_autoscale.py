@@ -157,7 +157,7 @@ def test_scaling_decision_does_not_change_earlier_requests(tmp_path: Path) -> No
 
     first = run([])
     assert isinstance(first, ScalingDecision)
-    assert (first.at_ps, first.detail.params["before"]) == (5 * PS_PER_S, 2)
+    assert (first.at_ps, first.timeline_detail.params["before"]) == (5 * PS_PER_S, 2)
     results = [run([ScalingDecision(15 * PS_PER_S, "web", count)]) for count in (2, 12)]
     logs = [run.workloads["users"].log for run in results if isinstance(run, RunRecord)]
     early = logs[0].finish_ps < 15 * PS_PER_S

@@ -220,7 +220,7 @@ def test_update_attaches_second_network_without_failing_requests(tmp_path: Path)
     scenario = load_scenario_text(source, tmp_path)
     cluster = build_swarm(build_model(scenario), 3, 0)
     cluster.env.run(until=29 * PS_PER_S)
-    slots = cluster.store.services["web"].group_by_slot()
+    slots = cluster.store.services["web"].group_runnable_tasks_by_slot()
     running = [
         task for tasks in slots.values() for task in tasks if task.state == TaskState.RUNNING
     ]

@@ -36,7 +36,7 @@ TASK_FAULT_STRATEGY = st.tuples(
 
 def assert_converged(cluster: SwarmCluster) -> None:
     """Assert that there is a leader, all nodes are ready and each replica runs exactly once."""
-    assert cluster.raft.active_leader is not None
+    assert cluster.raft.leader_with_quorum is not None
     assert {row.state for row in cluster.store.nodes} == {"ready"}
     for service in cluster.store.services.values():
         alive = [t for t in service.tasks if t.is_runnable]
@@ -150,7 +150,7 @@ def test_without_quorum_tasks_are_not_replaced_but_gossip_detects_failures() -> 
     )
     cluster = swarm_from_yaml(scenario_yaml(SERVICES_YAML + faults, workers=3, duration="120s"))
     cluster.env.run(until=119 * PS_PER_S)
-    assert cluster.raft.active_leader is None
+    assert cluster.raft.leader_with_quorum is None
     assert not [row for row in cluster.timeline if row["what"] in ("node down", "running")]
     assert (get_member_states(cluster)[3, [0, 1, 5]] == 2).all()
 
@@ -200,5 +200,5 @@ def test_health_check_delays_running_state_by_one_interval() -> None:
         scenario_yaml(service + "faults: [{at: 1s, kill_task: web.1}]", duration="30s")
     )
     cluster.env.run(until=29 * PS_PER_S)
-    replaced = cluster.failovers.records[0].milestones_s["replaced_s"]
+    replaced = cluster.failovers.records[0].milestone_times_s["replaced_s"]
     assert 11.0 < replaced < 13.0

@@ -63,7 +63,7 @@ def build_iteration(source: str, folder: Path, replication: int = 0) -> Counting
 
 def job_duration_s(iteration: FixedPointIteration) -> float:
     """Return how long the job ran according to the latest iteration."""
-    (run_ps,) = iteration.run_control_plane().machines[1][1].run_periods_ps
+    (run_ps,) = iteration.run_control_plane().machine_cpus[1][1].run_periods_ps
     return (run_ps[1] - run_ps[0]) / PS_PER_S
 
 
@@ -127,7 +127,7 @@ def test_sequential_jobs_are_each_slowed_by_load(tmp_path: Path) -> None:
     iteration.run()
     durations_s = [
         (end - begin) / PS_PER_S
-        for begin, end in iteration.run_control_plane().machines[1][1].run_periods_ps
+        for begin, end in iteration.run_control_plane().machine_cpus[1][1].run_periods_ps
     ]
     assert len(durations_s) == 4
     assert sum(durations_s) == pytest.approx(16 / 1.2, rel=0.05)
@@ -144,7 +144,7 @@ def test_single_iteration_suffices_when_cpu_is_not_scarce(
     iteration = build_iteration(source, tmp_path)
     result = iteration.run()
     assert iteration.count == 1
-    monkeypatch.setattr(CpuUsageRecorder, "has_significant_effect", lambda self, machines: False)
+    monkeypatch.setattr(CpuUsageRecorder, "would_shift_task_timing", lambda self, machines: False)
     uncoupled = build_iteration(source, tmp_path).run()
     assert result.timeline == uncoupled.timeline
     assert result.failovers == uncoupled.failovers
@@ -193,13 +193,15 @@ def test_spare_cpu_matches_hand_calculation() -> None:
         np.array([[np.nan], [0.8]]),
     )
     spare = SpareCpu(usage, 0, 4)
-    assert spare.get_available_fraction(0, 1) == spare.get_available_fraction(0, 2) == 1
-    assert spare.get_available_fraction(0, 4) == 0.5
-    assert spare.get_available_fraction(PS_PER_S, 2) == pytest.approx(2 / 8 * 4 / 2)
-    assert spare.get_available_fraction(9 * PS_PER_S, 2) == spare.get_available_fraction(
-        PS_PER_S, 2
+    assert (
+        spare.get_satisfied_demand_fraction(0, 1) == spare.get_satisfied_demand_fraction(0, 2) == 1
     )
-    assert spare.get_job_fraction(0, 4) == 0.5
-    assert spare.get_job_fraction(PS_PER_S, 4) == 0.8
-    assert spare.get_time_to_change_ps(PS_PER_S // 4) == 0.75 * PS_PER_S
-    assert spare.get_time_to_change_ps(2 * PS_PER_S) == float("inf")
+    assert spare.get_satisfied_demand_fraction(0, 4) == 0.5
+    assert spare.get_satisfied_demand_fraction(PS_PER_S, 2) == pytest.approx(2 / 8 * 4 / 2)
+    assert spare.get_satisfied_demand_fraction(
+        9 * PS_PER_S, 2
+    ) == spare.get_satisfied_demand_fraction(PS_PER_S, 2)
+    assert spare.get_granted_job_cpu_fraction(0, 4) == 0.5
+    assert spare.get_granted_job_cpu_fraction(PS_PER_S, 4) == 0.8
+    assert spare.get_time_to_next_interval_ps(PS_PER_S // 4) == 0.75 * PS_PER_S
+    assert spare.get_time_to_next_interval_ps(2 * PS_PER_S) == float("inf")

@@ -252,10 +252,10 @@ def test_host_port_health_checks_produce_add_and_remove_commands() -> None:
     The node is unreachable from 30 to 31 s and from 40 s on.
     """
     target = HostPortTarget(
-        tasks=[(0, "old"), (20 * PS_PER_S, "new")],
+        owners_by_start_time=[(0, "old"), (20 * PS_PER_S, "new")],
         listening_periods=[(0, 10 * PS_PER_S), (20 * PS_PER_S, 10**9 * PS_PER_S)],
         outage_periods=[(30 * PS_PER_S, 31 * PS_PER_S), (40 * PS_PER_S, 10**9 * PS_PER_S)],
-        is_initially_listed=True,
+        is_initially_in_rotation=True,
     )
     check = LoadBalancerHealthcheck.model_validate(
         {"interval": "2s", "failures": 3, "timeout": "1s"}
@@ -279,7 +279,11 @@ def test_host_port_health_checks_produce_add_and_remove_commands() -> None:
         (CommandKind.HOST_PORT_REMOVE, "new", 45 * PS_PER_S),
     ]
     (first, *swap) = _build_lb_rotation_commands(
-        HostPortTarget(tasks=[(0, "old"), (20 * PS_PER_S, "new")], is_initially_listed=True), [], 0
+        HostPortTarget(
+            owners_by_start_time=[(0, "old"), (20 * PS_PER_S, "new")], is_initially_in_rotation=True
+        ),
+        [],
+        0,
     )
     assert first == DataPlaneCommand(CommandKind.HOST_PORT_REMOVE, "new", 0)
     assert [(command.kind, command.subject) for command in swap] == [

@@ -17,7 +17,7 @@ def simulate_finish_times_s(cores: float, jobs: list[tuple[int, float, float]]) 
     machine = DockerdCpu(env, cores)
 
     def run_job(k: int, node: int, cpu_s: float, max_cores: float):  # type: ignore[no-untyped-def]
-        yield from machine.run_work(node, round(cpu_s * PS_PER_S), max_cores)
+        yield from machine.run_cpu_work(node, round(cpu_s * PS_PER_S), max_cores)
         finished_s[k] = env.now / PS_PER_S
 
     for k, job in enumerate(jobs):
@@ -63,7 +63,7 @@ def test_cores_stay_busy_while_work_is_waiting() -> None:
 def test_background_thread_count_matches_m_m_infinity_queue() -> None:
     """The count is Poisson distributed, with an autocorrelation of exp(-t / mean lifetime)."""
     work = BackgroundThreads(lambda: np.random.default_rng(1), 2.0, 10 * PS_PER_S, 0)
-    counts = np.array([work.sample_count(k * 5 * PS_PER_S) for k in range(1, 40001)])
+    counts = np.array([work.sample_thread_count(k * 5 * PS_PER_S) for k in range(1, 40001)])
     assert counts.mean() == pytest.approx(2.0, abs=0.05)
     assert counts.var() == pytest.approx(2.0, abs=0.1)
     assert np.corrcoef(counts[:-1], counts[1:])[0, 1] == pytest.approx(np.exp(-0.5), abs=0.02)

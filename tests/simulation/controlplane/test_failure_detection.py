@@ -153,7 +153,10 @@ def test_longer_heartbeat_period_detects_later_with_fewer_false_alarms() -> None
         detection_s.append(np.mean(sample_milestone(scenario, "node_down_s", 15, fault=1)))
         clusters = build_swarms(scenario, 15, gossip=False)
         alarms.append(
-            sum("node_down_s" in cluster.failovers.records[0].milestones_s for cluster in clusters)
+            sum(
+                "node_down_s" in cluster.failovers.records[0].milestone_times_s
+                for cluster in clusters
+            )
         )
     assert alarms[0] == 15 > alarms[1] > alarms[2] == 0
     for period, mean, sd in zip((1, 5, 8), detection_s, (0.9, 0.3, 0.3), strict=True):
@@ -260,7 +263,7 @@ def test_member_with_slow_link_raises_its_awareness_score_and_recovers() -> None
     )
     members, score, slow = (
         cluster.members,
-        cluster.members.nodes["awareness"],
+        cluster.members.nodes["local_health_score"],
         cluster.underlay.index["worker-1"],
     )
     cluster.env.run(until=40 * PS_PER_S)
@@ -269,7 +272,7 @@ def test_member_with_slow_link_raises_its_awareness_score_and_recovers() -> None
     assert members.get_beliefs(slow)["incarnation"][slow] >= 1
     assert score.max() == score[slow]
     cluster.env.run(until=100 * PS_PER_S)
-    cluster.membership.wake()
+    cluster.membership.resume_gossip()
     assert (get_member_states(cluster) == 0).all()
     assert (score == 0).all()
 

@@ -36,14 +36,14 @@ interpreted = Interpreter()
 def build_idle_cluster(members: int, *tracked_members: int) -> SwarmCluster:
     cluster = swarm_from_yaml(scenario_yaml("", workers=members - 3))
     for member in tracked_members:
-        cluster.members.track_member(member)
+        cluster.members.assign_belief_slot(member)
     return cluster
 
 
 def test_probe_round_visits_every_other_member_once_in_random_order() -> None:
     gossip, first_targets = build_idle_cluster(10).members.state, Counter[tuple[int, ...]]()
     for _ in range(2000):
-        gossip.nodes[4].probe.round_remaining = 0
+        gossip.nodes[4].probe.positions_left_in_round = 0
         targets = [int(interpreted(probes.pick_probe_target)(gossip, 4)) for _ in range(9)]
         assert sorted(targets) == [0, 1, 2, 3, 5, 6, 7, 8, 9]
         first_targets[targets[0],] += 1
@@ -62,8 +62,8 @@ def test_random_members_are_distinct_and_uniform_when_few_are_eligible() -> None
             )
             == 3
         )
-        assert len(set(gossip.picked.tolist())) == 3
-        chosen.update(gossip.picked.tolist())
+        assert len(set(gossip.picked_members.tolist())) == 3
+        chosen.update(gossip.picked_members.tolist())
     assert sorted(chosen) == [1, 2, 3, 4]
     assert chisquare(list(chosen.values())).pvalue > 1e-4
 
@@ -75,7 +75,9 @@ def test_broadcast_queue_sends_least_transmitted_first_until_limit() -> None:
     sent = Counter[int]()
     while queues.queue_length[0]:
         before = queues.transmits_left[0].copy()
-        packet = queues.packet[: interpreted(broadcasts.fill_packet)(queues, 0)].tolist()
+        packet = queues.last_packet_messages[
+            : interpreted(broadcasts.fill_packet)(queues, 0)
+        ].tolist()
         assert len(packet) == min(3, np.count_nonzero(before))
         assert before[packet].min() >= np.delete(before, packet).max()
         sent.update(packet)
@@ -90,7 +92,7 @@ def test_memberlist_counts_transmits_per_datagram_and_networkdb_per_tick() -> No
     interpreted(memberlist.gossip_to_peers)(gossip, 0, 0)
     assert gossip.queues.transmits_left[0, gossip.slot_by_member[7]] == 5
     database.write_entry(1, 0)
-    database.grow(1)
+    database.grow_table(1)
     assert networkdb.run_networkdb_step(database.table, gossip, senders, 0) == 3
     assert database.table.queues.transmits_left[0, 0] == 7
 
@@ -118,9 +120,9 @@ def test_median_propagation_takes_log4_of_cluster_size_ticks(members: int) -> No
     database = cluster.networkdb
     for entry in range(1, 31):
         database.write_entry(entry, 0)
-        database.grow(members)
+        database.grow_table(members)
         known, received_tick = (
-            database.table.received[:, database.message_by_entry[entry]],
+            database.table.is_received_by_node[:, database.message_by_entry[entry]],
             np.zeros(members),
         )
         for tick in range(1, 40):

@@ -74,7 +74,7 @@ def test_task_that_recovers_before_third_failure_keeps_running() -> None:
         assert event_times_s(cluster, "unhealthy") == []
         assert len(event_times_s(cluster, "healthy again")) == 2
         assert [
-            {"exit_detected_s", "recovered_s"} & set(failover.milestones_s)
+            {"exit_detected_s", "recovered_s"} & set(failover.milestone_times_s)
             for failover in cluster.failovers.records
         ] == [{"recovered_s"}] * 2
 
@@ -109,10 +109,10 @@ def test_slow_starting_task_runs_only_with_start_period_or_more_retries(
     unhealthy_events = [row for row in cluster.timeline if row["what"] == "unhealthy"]
     if reaches_running:
         assert unhealthy_events == []
-        assert 15 < cluster.failovers.records[0].milestones_s["replaced_s"] < 28
+        assert 15 < cluster.failovers.records[0].milestone_times_s["replaced_s"] < 28
     else:
         assert len(unhealthy_events) >= 3
-        assert "replaced_s" not in cluster.failovers.records[0].milestones_s
+        assert "replaced_s" not in cluster.failovers.records[0].milestone_times_s
 
 
 def test_replacing_unhealthy_task_loses_no_requests(tmp_path: Path) -> None:

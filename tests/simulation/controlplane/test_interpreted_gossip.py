@@ -23,7 +23,8 @@ def simulate_gossip_state() -> tuple[object, ...]:
     cluster = swarm_from_yaml(scenario_yaml(SCENARIO_YAML, workers=4, warmup="1s"))
     cluster.env.run(until=16 * PS_PER_S)
     draw_counts = [
-        table.queues.rng.draw_count for table in (cluster.members.state, cluster.networkdb.table)
+        table.queues.rng.random_draw_count
+        for table in (cluster.members.state, cluster.networkdb.table)
     ]
     return (
         collect_failovers(cluster),

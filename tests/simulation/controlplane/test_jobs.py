@@ -54,7 +54,7 @@ def test_completed_tasks_are_counted_and_not_restarted() -> None:
     """The tasks start with the warm-up, at -20 s."""
     cluster = run_cluster(job_scenario_yaml(6, "image: {job_duration: 30s}"))
     assert count_task_states(cluster) == {TaskState.COMPLETE: 6}
-    assert cluster.store.services["job"].job.completed == 6
+    assert cluster.store.services["job"].job.completed_task_count == 6
     assert len(event_times_s(cluster, "running")) == 0
     assert all(10 <= at < 13 for at in event_times_s(cluster, "complete"))
     (row,) = [row for row in cluster.timeline if row["what"] == "job completed"]
@@ -104,7 +104,7 @@ def test_failed_task_restarts_after_delay_and_completes_once() -> None:
     (started_s,) = event_times_s(cluster, "running")
     assert 5 < started_s < 7
     assert 45 < max(event_times_s(cluster, "complete")) < 48
-    assert 4 < float(str(cluster.failovers.records[0].milestones_s["replaced_s"])) < 6
+    assert 4 < float(str(cluster.failovers.records[0].milestone_times_s["replaced_s"])) < 6
 
 
 @pytest.mark.parametrize(
@@ -151,10 +151,12 @@ def test_update_reruns_job() -> None:
     cluster = run_cluster(
         job_scenario_yaml(3, "image: {job_duration: 60s, shutdown_time: 1s}", operations)
     )
-    counts = Counter((task.version, task.state) for task in cluster.store.services["job"].tasks)
+    counts = Counter(
+        (task.spec_version, task.state) for task in cluster.store.services["job"].tasks
+    )
     assert counts[1, TaskState.COMPLETE] == 3
     assert counts[0, TaskState.COMPLETE] == 0
-    assert 20 < float(str(cluster.failovers.records[0].milestones_s["replaced_s"])) < 23
+    assert 20 < float(str(cluster.failovers.records[0].milestone_times_s["replaced_s"])) < 23
 
 
 def test_task_that_fails_just_before_new_job_iteration_is_not_restarted() -> None:
@@ -169,12 +171,12 @@ def test_task_that_fails_just_before_new_job_iteration_is_not_restarted() -> Non
     service = cluster.store.services["job"]
     while not count_task_states(cluster)[TaskState.FAILED]:
         cluster.env.step()
-    cluster.jobs.start_iteration(service, service.spec)
+    cluster.jobs.rerun_job(service, service.spec)
     cluster.env.run(until=119 * PS_PER_S)
-    counts = Counter((task.version, task.state) for task in service.tasks)
+    counts = Counter((task.spec_version, task.state) for task in service.tasks)
     assert (
         counts[1, TaskState.COMPLETE]
-        == len([task for task in service.tasks if task.version == 1])
+        == len([task for task in service.tasks if task.spec_version == 1])
         == 3
     )
     assert cluster.store.is_job_complete(service)

@@ -42,16 +42,16 @@ def count_false_deaths(stalled_count: int, stall_s: float, runs_s: float, **cons
             begin, end = cluster.env.now, cluster.env.now + round(stall_s * PS_PER_S)
             while cluster.env.now < end:
                 underlay.link_delay_ps[:, stalled] = end - cluster.env.now
-                underlay.refresh()
+                underlay.refresh_cached_flags()
                 # A stalled member evaluates its pending probe when it resumes, and starts no other.
                 probing = stalled[
                     (probes["target"][stalled] >= 0) & (probes["deadline_ps"][stalled] > begin)
                 ]
                 probes["deadline_ps"][probing] = np.maximum(probes["deadline_ps"][probing], end + 1)
-                cluster.membership.wake()
+                cluster.membership.resume_gossip()
                 yield cluster.env.timeout(min(end - cluster.env.now, table.gossip_step_ps))
             underlay.link_delay_ps[:, stalled] = 0
-            underlay.refresh()
+            underlay.refresh_cached_flags()
             yield cluster.env.timeout(round(runs_s * PS_PER_S))
 
     cluster.env.process(stall_repeatedly())

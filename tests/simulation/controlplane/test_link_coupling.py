@@ -54,8 +54,8 @@ def build_congested_cluster(
 def run_until_first_heartbeat(cluster: SwarmCluster, node: int) -> int:
     """Return the time in picoseconds at which the node's first heartbeat reaches its manager."""
     session = cluster.sessions.sessions[node]
-    before = session.deadline_ps
-    while session.deadline_ps == before:
+    before = session.heartbeat_deadline_ps
+    while session.heartbeat_deadline_ps == before:
         cluster.env.step()
     return cluster.env.now
 
@@ -83,7 +83,7 @@ def test_queue_delay_is_capped_by_time_until_link_recovers() -> None:
         for at, steps in zip((0, 2, 3, 4), waits, strict=True)
     ]
     trace = LinkLoadTrace(10 * PS_PER_MS, TICK_PS, changes).enforce_fifo_order()
-    assert [int(steps[0]) for _, steps, _ in trace.changes] == [301, 101, 1, 0]
+    assert [int(steps[0]) for _, steps, _ in trace.congestion_changes] == [301, 101, 1, 0]
 
 
 def test_node_is_marked_down_if_heartbeat_delay_exceeds_5_s() -> None:
@@ -219,7 +219,9 @@ def test_recording_light_link_load_does_not_change_results(
     )
     recorded = simulate_with_load(source, tmp_path)
     monkeypatch.setattr(
-        LinkLoadRecorder, "advance", lambda self, plane, until_ps: plane.advance(until_ps)
+        LinkLoadRecorder,
+        "advance_and_sample",
+        lambda self, plane, until_ps: plane.advance(until_ps),
     )
     unrecorded = simulate_with_load(source, tmp_path)
     assert recorded.timeline == unrecorded.timeline
@@ -246,7 +248,7 @@ def test_iterations_agree_up_to_first_differing_command(tmp_path: Path) -> None:
     assert 5 * PS_PER_S < first_difference_ps < 40 * PS_PER_S
     second_plane, second_load, *_ = iteration.run_data_plane(second)
     early = [
-        [moment for moment in load.changes if moment[0] <= first_difference_ps]
+        [moment for moment in load.congestion_changes if moment[0] <= first_difference_ps]
         for load in (iteration.link_load, second_load)
     ]
     assert len(early[0]) == len(early[1]) > 10

@@ -90,7 +90,7 @@ def test_job_that_completes_during_daemon_outage_is_reported_as_complete(
         "{at: 1s, kill_daemon: worker-1, for: 12s}", live_restore=live_restore, services=job
     )
     cluster.env.run(until=60 * PS_PER_S)
-    assert cluster.store.services["job"].job.completed == 5
+    assert cluster.store.services["job"].job.completed_task_count == 5
     assert count_events(cluster, "failed") == 0
 
 

@@ -182,7 +182,7 @@ def test_snapshot_contains_retained_task_history(
     )
     cluster = swarm_from_yaml(text)
     for slot in list(range(1, 11)) * 7:
-        cluster.tasks.create(cluster.store.services["web"], slot)
+        cluster.tasks.create_task(cluster.store.services["web"], slot)
     for _ in range(2000):
         cluster.raft.snapshots.on_entry_committed()
     snapshots = [line["detail"] for line in cluster.timeline if line["what"] == "snapshot"]

@@ -44,7 +44,7 @@ def test_elected_leader_has_log_at_least_as_new_as_quorum(replication: int) -> N
     cluster.raft.on_leader_change.append(count_eligible_voters)
     cluster.env.run(until=200 * PS_PER_S)
     assert len(voter_counts) >= 3
-    assert min(voter_counts) >= cluster.raft.quorum
+    assert min(voter_counts) >= cluster.raft.quorum_size
 
 
 def test_peer_with_newer_log_refuses_vote_but_majority_still_elects() -> None:
@@ -56,7 +56,7 @@ def test_peer_with_newer_log_refuses_vote_but_majority_still_elects() -> None:
     old_leader.last_log = (old_leader.term, old_leader.last_log[1] + 1)
     old_leader.change_role("follower", old_leader.term, None)
     voter.elapsed_ticks = cluster.constants.election_ticks  # Its leader lease has expired.
-    cluster.raft._campaign(candidate)
+    cluster.raft._start_election(candidate)
     cluster.env.run(until=cluster.env.now + PS_PER_S // 10)
     assert old_leader.voted_for != candidate.node
     assert old_leader.term == candidate.term

@@ -19,7 +19,7 @@ def task_creation_times_ps(scenario: str, replication: int) -> dict[int, list[in
         disable_gossip(swarm_from_yaml(scenario, replication=replication)),
         defaultdict(list),
     )
-    create = cluster.tasks.create
+    create = cluster.tasks.create_task
 
     def record_and_create(service, slot, *args, **kwargs):  # type: ignore[no-untyped-def]
         times_by_slot[slot].append(cluster.env.now)

@@ -267,7 +267,7 @@ def test_partition_creates_two_masters_until_it_heals() -> None:
     # The upstream router follows the latest announcement.
     announced = [node for _, node in cluster.journal.vip_holders if node]
     assert announced == ["manager-1", "manager-2", "manager-1"]
-    assert cluster.failovers.records[0].milestones_s["takeover_s"] < 4
+    assert cluster.failovers.records[0].milestone_times_s["takeover_s"] < 4
 
 
 def test_highest_address_wins_priority_tie_and_single_instance_reclaims_vip() -> None:
@@ -296,7 +296,7 @@ def test_skipping_advertisements_in_stable_state_does_not_change_holders() -> No
     scenario = vrrp_scenario_yaml("track_script: [{script: dockerd, fall: 2}]", events, "120s")
     for replication in range(3):
         with_skipping = simulate_vip_holders(scenario, replication, 120)
-        with patch.object(Instances, "_is_stable", lambda self: False):
+        with patch.object(Instances, "_is_in_steady_state", lambda self: False):
             without_skipping = simulate_vip_holders(scenario, replication, 120)
         assert with_skipping == without_skipping
         assert len(with_skipping) >= 6

@@ -174,7 +174,7 @@ def test_cgroup_limit_caps_available_memory(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     limit_file = tmp_path / "memory.max"
-    monkeypatch.setattr(cost_model, "CGROUP_LIMIT_FILES", (limit_file, tmp_path / "missing"))
+    monkeypatch.setattr(cost_model, "CGROUP_MEMORY_LIMIT_FILES", (limit_file, tmp_path / "missing"))
     limit_file.write_text("max\n")
     assert cost_model.get_memory_limit_bytes() > 1 << 29
     limit_file.write_text("536870912\n")

@@ -28,11 +28,11 @@ class BulkFlow:
 
     Attributes:
         workload: Name of the workload.
-        index: Position among the flows of the workload.
+        index_in_workload: Position among the flows of the workload.
         size_bytes: Amount of data to send.
         requested_at_ps: Time at which the client starts to connect.
         handshake_end_ps: Time at which the connection opened or failed, or -1 if it did neither.
-        failure: The `RequestOutcome` of a connection that failed to open.
+        failure_outcome: The `RequestOutcome` of a connection that failed to open.
         routes: Routes of the data and of the ACKs. None if the connection did not open.
         flow_hash: Hash that selects receive queues and ECMP paths.
         sender_node: Node of the sending task. None for an external client.
@@ -42,11 +42,11 @@ class BulkFlow:
     """
 
     workload: str
-    index: int
+    index_in_workload: int
     size_bytes: int
     requested_at_ps: int
     handshake_end_ps: int = -1
-    failure: int | None = None
+    failure_outcome: int | None = None
     routes: ConnectionRoutes | None = None
     flow_hash: int = 0
     sender_node: str | None = None
@@ -56,7 +56,7 @@ class BulkFlow:
 
 
 class BulkConnectionOpener:
-    """An interpreted data plane that records where each flow would send its data.
+    """Opens the TCP connections of bulk transfers and records their routes, but sends no data.
 
     Attributes:
         plane: The data plane. Advance it to open the connections.
@@ -65,7 +65,10 @@ class BulkConnectionOpener:
 
     def __init__(self, world: Topology) -> None:
         self._world = world
-        hooks = {tcp_send.start_transfer: self._hook_start, bulk.finish_bulk_flow: self._hook_end}
+        hooks = {
+            tcp_send.start_transfer: self._wrap_transfer_start_handler,
+            bulk.finish_bulk_flow: self._wrap_flow_end_handler,
+        }
         self.plane = DataPlane(world, None, Interpreter(hooks))
         self._builder = self.plane.memory.builder
         self._task_names = {row: name for name, row in self._builder.server_ids.items()}
@@ -80,12 +83,14 @@ class BulkConnectionOpener:
                 self.flows[name, index] = flow
 
     def _find_flow(self, run: RunState, attempt_id: int) -> BulkFlow:
-        """Return the flow that an attempt belongs to."""
+        """Return the bulk flow that a connection attempt in the data plane belongs to."""
         attempt = run.attempts[attempt_id]
         index = run.requests[attempt.request_id].sequence_number
         return self.flows[self._workloads[attempt.workload_id], index]
 
-    def _hook_start(self, start_transfer: DataPlaneEventHandler) -> DataPlaneEventHandler:
+    def _wrap_transfer_start_handler(
+        self, start_transfer: DataPlaneEventHandler
+    ) -> DataPlaneEventHandler:
         """Wrap the handler that starts a transfer, so that bulk data is recorded and not sent."""
 
         def start_or_record(run: RunState, transfer_id: int) -> None:
@@ -97,13 +102,13 @@ class BulkConnectionOpener:
 
         return start_or_record
 
-    def _hook_end(self, end_flow: DataPlaneEventHandler) -> DataPlaneEventHandler:
+    def _wrap_flow_end_handler(self, end_flow: DataPlaneEventHandler) -> DataPlaneEventHandler:
         """Wrap the handler that ends a flow, so that failures to connect are recorded."""
 
         def record_and_end(run: RunState, attempt_id: int, outcome: int) -> None:
             if not run.attempts[attempt_id].is_finished:
                 flow = self._find_flow(run, attempt_id)
-                flow.failure, flow.handshake_end_ps = int(outcome), run.now_ps
+                flow.failure_outcome, flow.handshake_end_ps = int(outcome), run.now_ps
             end_flow(run, attempt_id, outcome)
 
         return record_and_end

@@ -40,24 +40,28 @@ class FlowCost:
     Attributes:
         mss_bytes: Payload of a full segment.
         skb_bytes: Payload of a typical skb.
-        data_s: Seconds that the data takes, by resource.
-        ack_s: Seconds that the ACKs take, by resource.
-        wire_bytes: Bytes on the wire, including headers, by link.
-        thread_s: CPU time of the sending or the receiving thread, whichever is greater.
-        events: Number of events that the fast engine would simulate.
+        data_busy_s_by_resource: Seconds that the data takes, by resource.
+        ack_busy_s_by_resource: Seconds that the ACKs take, by resource.
+        wire_bytes_by_link: Bytes on the wire, including headers, by link.
+        thread_cpu_s_per_byte: CPU time of the sending or the receiving thread, whichever is greater.
+        events_per_byte: Number of events that the fast engine would simulate.
         rtt_s: Round-trip time of an skb on an idle path. Not per byte.
-        one_way_s: The part of `rtt_s` from the sender to the receiver.
+        one_way_delay_s: The part of `rtt_s` from the sender to the receiver.
     """
 
     mss_bytes: int
     skb_bytes: int
-    data_s: defaultdict[str, float] = field(default_factory=lambda: defaultdict(float))
-    ack_s: defaultdict[str, float] = field(default_factory=lambda: defaultdict(float))
-    wire_bytes: defaultdict[str, float] = field(default_factory=lambda: defaultdict(float))
-    thread_s: float = 0.0
-    events: float = 0.0
+    data_busy_s_by_resource: defaultdict[str, float] = field(
+        default_factory=lambda: defaultdict(float)
+    )
+    ack_busy_s_by_resource: defaultdict[str, float] = field(
+        default_factory=lambda: defaultdict(float)
+    )
+    wire_bytes_by_link: defaultdict[str, float] = field(default_factory=lambda: defaultdict(float))
+    thread_cpu_s_per_byte: float = 0.0
+    events_per_byte: float = 0.0
     rtt_s: float = 0.0
-    one_way_s: float = 0.0
+    one_way_delay_s: float = 0.0
 
 
 def _sum_stage_costs_ps(cost: StageCosts) -> int:
@@ -65,7 +69,7 @@ def _sum_stage_costs_ps(cost: StageCosts) -> int:
 
 
 class FlowCostCalculator:
-    """Computes the costs of flows in one replication."""
+    """Computes how much link time and CPU time one byte of a bulk transfer takes."""
 
     def __init__(self, world: Topology, link_rates_bps: Mapping[str, int | None]) -> None:
         self._world = world
@@ -79,7 +83,7 @@ class FlowCostCalculator:
         utilization: Mapping[str, float],
         max_segments: int = PACKETS_PER_FULL_SKB,
     ) -> FlowCost:
-        """Compute the cost of a flow whose connection is open.
+        """Compute the link and CPU time per payload byte of a flow whose connection is open.
 
         Args:
             flow: The flow.
@@ -102,9 +106,13 @@ class FlowCostCalculator:
         skb_bytes = received_segments * mss_bytes
 
         cost = FlowCost(mss_bytes, skb_bytes)
-        data_ps = self._add_route(cost, cost.data_s, route, skb_bytes, flow.flow_hash, utilization)
+        data_ps = self._add_route_costs(
+            cost, cost.data_busy_s_by_resource, route, skb_bytes, flow.flow_hash, utilization
+        )
         ack_route = flow.routes.request_ack
-        ack_ps = self._add_route(cost, cost.ack_s, ack_route, 0, flow.flow_hash, utilization)
+        ack_ps = self._add_route_costs(
+            cost, cost.ack_busy_s_by_resource, ack_route, 0, flow.flow_hash, utilization
+        )
         send_ps = receive_ps = 0.0
         if flow.sender_node is not None:
             pieces = max(1, segments // received_segments)
@@ -114,19 +122,21 @@ class FlowCostCalculator:
             send_ps = (
                 _sum_stage_costs_ps(route.compute_send_costs(skb_bytes)) + later_pieces_ps
             ) / pieces
-            self._add_cpu_time(cost.data_s, flow.sender_node, send_ps / skb_bytes)
+            self._add_cpu_time(cost.data_busy_s_by_resource, flow.sender_node, send_ps / skb_bytes)
         if flow.receiver_node is not None:
             receive_ps = _sum_stage_costs_ps(
                 route.compute_receive_costs(skb_bytes, continues_syscall=is_split)
             )
-            self._add_cpu_time(cost.data_s, flow.receiver_node, receive_ps / skb_bytes)
+            self._add_cpu_time(
+                cost.data_busy_s_by_resource, flow.receiver_node, receive_ps / skb_bytes
+            )
         for task, cpu_ps in ((flow.sender_task, send_ps), (flow.receiver_task, receive_ps)):
             if task in servers and servers[task].quota_ps is not None:
-                cost.data_s[f"{task}/quota"] += cpu_ps / skb_bytes / PS_PER_S
-        cost.thread_s = max(send_ps, receive_ps) / skb_bytes / PS_PER_S
-        cost.one_way_s = data_ps / PS_PER_S
+                cost.data_busy_s_by_resource[f"{task}/quota"] += cpu_ps / skb_bytes / PS_PER_S
+        cost.thread_cpu_s_per_byte = max(send_ps, receive_ps) / skb_bytes / PS_PER_S
+        cost.one_way_delay_s = data_ps / PS_PER_S
         cost.rtt_s = (send_ps + data_ps + receive_ps + ack_ps) / PS_PER_S
-        cost.events /= skb_bytes
+        cost.events_per_byte /= skb_bytes
         return cost
 
     def _add_cpu_time(self, usage_s: defaultdict[str, float], node: str, cpu_ps: float) -> None:
@@ -136,7 +146,7 @@ class FlowCostCalculator:
         ):
             usage_s[f"{machine}/cpu"] += cpu_ps / PS_PER_S
 
-    def _add_route(
+    def _add_route_costs(
         self,
         cost: FlowCost,
         usage_s: defaultdict[str, float],
@@ -145,19 +155,24 @@ class FlowCostCalculator:
         flow_hash: int,
         utilization: Mapping[str, float],
     ) -> float:
-        """Charge one skb, or one ACK if the payload is 0, and return its latency in ps."""
+        """Add the link and CPU time of one packet buffer (skb) on a route to `usage_s`.
+
+        A payload of 0 stands for an ACK. Returns the latency of the route in picoseconds.
+        """
         latency_ps, packets = 0.0, route.count_packets(payload_bytes)
         for hop in route.hops:
-            cost.events += hop.context != StageContext.DELAY
+            cost.events_per_byte += hop.context != StageContext.DELAY
             if hop.context == StageContext.DELAY:
                 latency_ps += _sum_stage_costs_ps(hop.get_stage_costs(payload_bytes, packets))
             elif hop.context == StageContext.LINK:
-                link, wire_bytes, busy_ps = self._link_cost(hop, payload_bytes, packets, flow_hash)
+                link, wire_bytes, busy_ps = self._compute_link_cost(
+                    hop, payload_bytes, packets, flow_hash
+                )
                 usage_s[link] += busy_ps / cost.skb_bytes / PS_PER_S
-                cost.wire_bytes[link] += wire_bytes / cost.skb_bytes
+                cost.wire_bytes_by_link[link] += wire_bytes / cost.skb_bytes
                 latency_ps += busy_ps / packets  # The next hop starts after the first packet.
             else:
-                core, busy_ps = self._softirq_cost(
+                core, busy_ps = self._compute_softirq_cost(
                     hop, payload_bytes, packets, flow_hash, utilization
                 )
                 usage_s[core] += busy_ps / cost.skb_bytes / PS_PER_S
@@ -165,10 +180,10 @@ class FlowCostCalculator:
                 latency_ps += busy_ps
         return latency_ps
 
-    def _link_cost(
+    def _compute_link_cost(
         self, hop: RouteHop, payload_bytes: int, packets: int, flow_hash: int
     ) -> tuple[str, int, float]:
-        """Return the link that an skb takes, its bytes on the wire and its time there in ps."""
+        """Return the link name, wire bytes and transmission time (ps) of a packet buffer (skb)."""
         stations = self._world.resources
         name = hop.select_parallel_link(flow_hash, stations.active_lanes.get(hop.resource or ""))
         fragments = hop.count_fragments(payload_bytes)
@@ -179,7 +194,7 @@ class FlowCostCalculator:
         packet_rate_limit_ps = packets * fragments * stations.links[name].min_packet_interval_ps
         return name, wire_bytes, max(serialization_ps, packet_rate_limit_ps)
 
-    def _softirq_cost(
+    def _compute_softirq_cost(
         self,
         hop: RouteHop,
         payload_bytes: int,

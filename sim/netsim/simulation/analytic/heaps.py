@@ -7,7 +7,7 @@ from netsim.core.arrays import Floats, Ints
 
 
 def push(heap: Ints, keys: Floats, size: int, item: int) -> int:
-    """Add an item and return the new size."""
+    """Add an item to a min-heap that is ordered by `keys`, and return the new heap size."""
     position = size
     while position > 0 and keys[heap[(position - 1) >> 1]] > keys[item]:
         heap[position] = heap[(position - 1) >> 1]

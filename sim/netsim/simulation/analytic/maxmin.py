@@ -36,120 +36,143 @@ FLOW_UNAFFECTED, FLOW_RATE_GROWING, FLOW_RATE_FROZEN = range(3)
 
 
 class FlowNetwork(NamedTuple):
-    """Resources and flows, as arrays that compiled code can use.
+    """The state of the max-min fairness solver: resources, and the flows that share them.
 
-    A flow occupies a slot. Its path is stored as hops, starting at index `slot << path_bits[0]`.
+    A flow occupies a slot. Its path is stored as hops, starting at index `slot <<
+    log2_hops_per_flow[0]`.
     The hops at each resource form a doubly linked list. Fields marked "scratch" are valid only
     during a solution.
     """
 
     # By resource.
-    capacity: Floats
-    first_hop: Ints
+    resource_capacity: Floats
+    first_hop_by_resource: Ints
     used_capacity: Floats
-    busy_s: Floats  # The integral of `used_capacity` up to `busy_until_s`.
-    busy_until_s: Floats
+    busy_s_by_resource: Floats  # The integral of `used_capacity` up to `busy_time_updated_at_s`.
+    busy_time_updated_at_s: Floats
     spare_capacity: Floats  # Scratch: what is left for growing flows.
-    growing_weight: Floats  # Scratch: the sum of coefficient times weight over growing flows.
-    growing_count: Ints  # Scratch: the number of growing flows.
+    growing_flow_weight_sum: (
+        Floats  # Scratch: the sum of coefficient times weight over growing flows.
+    )
+    growing_flow_count: Ints  # Scratch: the number of growing flows.
     resource_state: Ints
-    max_frozen_level: Floats  # Scratch.
-    saturation_level: Floats  # Scratch: the level at which the growing flows fill the resource.
-    marked_resources: Ints  # Scratch: the list of resources that are not clean.
-    resource_heap: Ints  # Scratch: ordered by `saturation_level`.
+    max_frozen_rate_per_weight: Floats  # Scratch.
+    saturating_rate_per_weight: (
+        Floats  # Scratch: the level at which the growing flows fill the resource.
+    )
+    affected_resources: Ints  # Scratch: the list of resources that are not clean.
+    resource_heap: Ints  # Scratch: ordered by `saturating_rate_per_weight`.
     # By slot.
     path_length: Ints  # 0 for a free slot.
-    weight: Floats
-    max_rate: Floats
-    max_level: Floats  # `max_rate` divided by `weight`.
-    rate: Floats
-    new_rate: Floats  # Scratch.
-    bottleneck: Ints  # A resource, `BOTTLENECK_IS_OWN_MAX_RATE` or `NO_INDEX`.
+    flow_weight: Floats
+    max_flow_rate: Floats
+    max_rate_per_weight: Floats  # `max_flow_rate` divided by `flow_weight`.
+    flow_rate: Floats
+    new_flow_rate: Floats  # Scratch.
+    bottleneck_resource: Ints  # A resource, `BOTTLENECK_IS_OWN_MAX_RATE` or `NO_INDEX`.
     flow_state: Ints
-    marked_flows: Ints  # Scratch: the list of flows that are being solved.
-    flow_heap: Ints  # Scratch: ordered by `max_level`.
+    affected_flows: Ints  # Scratch: the list of flows that are being solved.
+    flow_heap: Ints  # Scratch: ordered by `max_rate_per_weight`.
     # By hop.
     hop_resource: Ints
-    hop_coefficient: Floats
-    next_hop: Ints
-    previous_hop: Ints
-    path_bits: Ints  # A single number.
+    hop_usage_per_rate: Floats
+    next_hop_at_resource: Ints
+    previous_hop_at_resource: Ints
+    log2_hops_per_flow: Ints  # A single number.
 
 
 def create_network(capacities: Floats, slots: int, max_path_length: int) -> FlowNetwork:
-    """Create a network without flows, with room for `slots` concurrent ones."""
+    """Create the solver state for the given resources, with room for `slots` concurrent flows."""
     resources, path_bits = len(capacities), max(0, max_path_length - 1).bit_length()
     hops = slots << path_bits
     return FlowNetwork(
-        capacity=np.array(capacities, np.float64),
-        first_hop=np.full(resources, NO_INDEX, np.int64),
+        resource_capacity=np.array(capacities, np.float64),
+        first_hop_by_resource=np.full(resources, NO_INDEX, np.int64),
         used_capacity=np.zeros(resources),
-        busy_s=np.zeros(resources),
-        busy_until_s=np.zeros(resources),
+        busy_s_by_resource=np.zeros(resources),
+        busy_time_updated_at_s=np.zeros(resources),
         spare_capacity=np.zeros(resources),
-        growing_weight=np.zeros(resources),
-        growing_count=np.zeros(resources, np.int64),
+        growing_flow_weight_sum=np.zeros(resources),
+        growing_flow_count=np.zeros(resources, np.int64),
         resource_state=np.full(resources, RESOURCE_UNAFFECTED, np.int64),
-        max_frozen_level=np.zeros(resources),
-        saturation_level=np.zeros(resources),
-        marked_resources=np.zeros(resources, np.int64),
+        max_frozen_rate_per_weight=np.zeros(resources),
+        saturating_rate_per_weight=np.zeros(resources),
+        affected_resources=np.zeros(resources, np.int64),
         resource_heap=np.zeros(resources + 1, np.int64),
         path_length=np.zeros(slots, np.int64),
-        weight=np.zeros(slots),
-        max_rate=np.zeros(slots),
-        max_level=np.zeros(slots),
-        rate=np.zeros(slots),
-        new_rate=np.zeros(slots),
-        bottleneck=np.full(slots, NO_INDEX, np.int64),
+        flow_weight=np.zeros(slots),
+        max_flow_rate=np.zeros(slots),
+        max_rate_per_weight=np.zeros(slots),
+        flow_rate=np.zeros(slots),
+        new_flow_rate=np.zeros(slots),
+        bottleneck_resource=np.full(slots, NO_INDEX, np.int64),
         flow_state=np.full(slots, FLOW_UNAFFECTED, np.int64),
-        marked_flows=np.zeros(slots, np.int64),
+        affected_flows=np.zeros(slots, np.int64),
         flow_heap=np.zeros(slots + 1, np.int64),
         hop_resource=np.zeros(hops, np.int64),
-        hop_coefficient=np.zeros(hops),
-        next_hop=np.full(hops, NO_INDEX, np.int64),
-        previous_hop=np.full(hops, NO_INDEX, np.int64),
-        path_bits=np.array([path_bits], np.int64),
+        hop_usage_per_rate=np.zeros(hops),
+        next_hop_at_resource=np.full(hops, NO_INDEX, np.int64),
+        previous_hop_at_resource=np.full(hops, NO_INDEX, np.int64),
+        log2_hops_per_flow=np.array([path_bits], np.int64),
     )
 
 
 def add_flow(
     net: FlowNetwork, slot: int, path: Ints, coefficients: Floats, weight: float, max_rate: float
 ) -> None:
-    """Put a flow into a free slot. Its rate is 0 until `recompute_rates_around_flow` is called."""
-    net.path_length[slot], net.rate[slot], net.bottleneck[slot] = len(path), 0.0, NO_INDEX
-    net.weight[slot], net.max_rate[slot], net.max_level[slot] = weight, max_rate, max_rate / weight
+    """Add a flow to the network, in the unused array position `slot`.
+
+    The flow's rate is 0 until `recompute_rates_around_flow` is called.
+    """
+    net.path_length[slot], net.flow_rate[slot], net.bottleneck_resource[slot] = (
+        len(path),
+        0.0,
+        NO_INDEX,
+    )
+    net.flow_weight[slot], net.max_flow_rate[slot], net.max_rate_per_weight[slot] = (
+        weight,
+        max_rate,
+        max_rate / weight,
+    )
     for i in range(len(path)):
-        hop, resource = (slot << net.path_bits[0]) + i, path[i]
-        net.hop_resource[hop], net.hop_coefficient[hop] = resource, coefficients[i]
-        net.next_hop[hop], net.previous_hop[hop] = net.first_hop[resource], NO_INDEX
-        if net.first_hop[resource] != NO_INDEX:
-            net.previous_hop[net.first_hop[resource]] = hop
-        net.first_hop[resource] = hop
+        hop, resource = (slot << net.log2_hops_per_flow[0]) + i, path[i]
+        net.hop_resource[hop], net.hop_usage_per_rate[hop] = resource, coefficients[i]
+        net.next_hop_at_resource[hop], net.previous_hop_at_resource[hop] = (
+            net.first_hop_by_resource[resource],
+            NO_INDEX,
+        )
+        if net.first_hop_by_resource[resource] != NO_INDEX:
+            net.previous_hop_at_resource[net.first_hop_by_resource[resource]] = hop
+        net.first_hop_by_resource[resource] = hop
 
 
 def unlink_flow(net: FlowNetwork, slot: int) -> None:
-    """Remove a flow from the lists of its resources. Its path stays for `recompute_rates_around_flow`."""
-    first_hop = slot << net.path_bits[0]
+    """Remove a finished flow from the resources that it used.
+
+    The flow's path is kept, because `recompute_rates_around_flow` still needs it.
+    """
+    first_hop = slot << net.log2_hops_per_flow[0]
     for hop in range(first_hop, first_hop + net.path_length[slot]):
-        before, after = net.previous_hop[hop], net.next_hop[hop]
+        before, after = net.previous_hop_at_resource[hop], net.next_hop_at_resource[hop]
         if before != NO_INDEX:
-            net.next_hop[before] = after
+            net.next_hop_at_resource[before] = after
         else:
-            net.first_hop[net.hop_resource[hop]] = after
+            net.first_hop_by_resource[net.hop_resource[hop]] = after
         if after != NO_INDEX:
-            net.previous_hop[after] = before
+            net.previous_hop_at_resource[after] = before
 
 
 def recompute_rates_around_flow(net: FlowNetwork, slot: int) -> tuple[int, int]:
-    """Compute the new rates after a flow was added or unlinked.
+    """Recompute the max-min fair rates of the flows affected by adding or removing one flow.
 
-    The caller copies `new_rate` to `rate` for the marked flows, and then calls `finish_rate_update`.
+    The caller copies `new_flow_rate` to `flow_rate` for the affected flows, and then calls
+    `finish_rate_update`.
 
     Returns:
-        The number of entries in `marked_resources` and in `marked_flows`.
+        The number of entries in `affected_resources` and in `affected_flows`.
     """
     resource_count = flow_count = visited = 0
-    first_hop = slot << net.path_bits[0]
+    first_hop = slot << net.log2_hops_per_flow[0]
     for hop in range(first_hop, first_hop + net.path_length[slot]):
         resource_count = _mark_resource_affected(
             net, net.hop_resource[hop], RESOURCE_DIRTY, resource_count
@@ -157,18 +180,18 @@ def recompute_rates_around_flow(net: FlowNetwork, slot: int) -> tuple[int, int]:
     while True:
         for i in range(visited, resource_count):
             resource_count, flow_count = _mark_flows_through_dirty_resource(
-                net, net.marked_resources[i], resource_count, flow_count
+                net, net.affected_resources[i], resource_count, flow_count
             )
         # A resource that was on the boundary in an earlier round may be dirty by now.
         for i in range(visited):
             resource_count, flow_count = _mark_flows_through_dirty_resource(
-                net, net.marked_resources[i], resource_count, flow_count
+                net, net.affected_resources[i], resource_count, flow_count
             )
         visited = resource_count
         _run_progressive_filling(net, resource_count, flow_count)
         is_fair = True
         for i in range(resource_count):
-            resource = net.marked_resources[i]
+            resource = net.affected_resources[i]
             if net.resource_state[resource] == RESOURCE_ON_BOUNDARY and _violates_fairness_at(
                 net, resource
             ):
@@ -181,9 +204,12 @@ def recompute_rates_around_flow(net: FlowNetwork, slot: int) -> tuple[int, int]:
 def _mark_resource_affected(
     net: FlowNetwork, resource: int, state: int, resource_count: int
 ) -> int:
-    """Raise a resource to at least this state, and return the new number of marked resources."""
+    """Mark a resource as affected by a rate change, and return the new number of such resources.
+
+    The resource's state is raised to `state`, but never lowered.
+    """
     if net.resource_state[resource] == RESOURCE_UNAFFECTED:
-        net.marked_resources[resource_count] = resource
+        net.affected_resources[resource_count] = resource
         resource_count += 1
     net.resource_state[resource] = max(net.resource_state[resource], state)
     return resource_count
@@ -192,177 +218,197 @@ def _mark_resource_affected(
 def _mark_flows_through_dirty_resource(
     net: FlowNetwork, resource: int, resource_count: int, flow_count: int
 ) -> tuple[int, int]:
-    """Mark the flows through a dirty resource, and put their other resources on the boundary."""
-    bits = net.path_bits[0]
-    hop = net.first_hop[resource] if net.resource_state[resource] == RESOURCE_DIRTY else NO_INDEX
+    """Mark all flows through a resource for recomputation, if the resource's load has changed.
+
+    The other resources of those flows are marked for a fairness check. Returns the new numbers of
+    affected resources and flows.
+    """
+    bits = net.log2_hops_per_flow[0]
+    hop = (
+        net.first_hop_by_resource[resource]
+        if net.resource_state[resource] == RESOURCE_DIRTY
+        else NO_INDEX
+    )
     while hop != NO_INDEX:
         slot = hop >> bits
         if net.flow_state[slot] == FLOW_UNAFFECTED:
             net.flow_state[slot] = FLOW_RATE_GROWING
-            net.marked_flows[flow_count] = slot
+            net.affected_flows[flow_count] = slot
             flow_count += 1
             for other_hop in range(slot << bits, (slot << bits) + net.path_length[slot]):
                 resource_count = _mark_resource_affected(
                     net, net.hop_resource[other_hop], RESOURCE_ON_BOUNDARY, resource_count
                 )
-        hop = net.next_hop[hop]
+        hop = net.next_hop_at_resource[hop]
     return resource_count, flow_count
 
 
 def _violates_fairness_at(net: FlowNetwork, resource: int) -> bool:
-    """Return whether the new rates violate max-min fairness at a boundary resource.
+    """Return whether the recomputed flow rates violate max-min fairness at a resource.
 
     They do if an unaffected flow has lost this bottleneck, or if a flow is limited here while
     another one has a higher level.
     """
-    bits = net.path_bits[0]
+    bits = net.log2_hops_per_flow[0]
     max_frozen_level, is_saturated = (
-        net.max_frozen_level[resource],
-        net.spare_capacity[resource] <= RELATIVE_TOLERANCE * net.capacity[resource],
+        net.max_frozen_rate_per_weight[resource],
+        net.spare_capacity[resource] <= RELATIVE_TOLERANCE * net.resource_capacity[resource],
     )
     fastest, slowest = -1.0, np.inf
-    hop = net.first_hop[resource]
+    hop = net.first_hop_by_resource[resource]
     while hop != NO_INDEX:
         slot = hop >> bits
         if net.flow_state[slot] == FLOW_UNAFFECTED:
-            level = net.rate[slot] / net.weight[slot]
+            level = net.flow_rate[slot] / net.flow_weight[slot]
             fastest = max(fastest, level)
-            if net.bottleneck[slot] == resource:
+            if net.bottleneck_resource[slot] == resource:
                 if not is_saturated:
                     return True
                 slowest = min(slowest, level)
-        hop = net.next_hop[hop]
+        hop = net.next_hop_at_resource[hop]
     if slowest < max_frozen_level * (1.0 - RELATIVE_TOLERANCE):
         return True
     if fastest < 0:
         return False
-    hop = net.first_hop[resource]
+    hop = net.first_hop_by_resource[resource]
     while hop != NO_INDEX:
         slot = hop >> bits
-        is_slower = net.new_rate[slot] / net.weight[slot] < fastest * (1.0 - RELATIVE_TOLERANCE)
+        is_slower = net.new_flow_rate[slot] / net.flow_weight[slot] < fastest * (
+            1.0 - RELATIVE_TOLERANCE
+        )
         if (
             net.flow_state[slot] != FLOW_UNAFFECTED
-            and net.bottleneck[slot] == resource
+            and net.bottleneck_resource[slot] == resource
             and is_slower
         ):
             return True
-        hop = net.next_hop[hop]
+        hop = net.next_hop_at_resource[hop]
     return False
 
 
 def _run_progressive_filling(net: FlowNetwork, resource_count: int, flow_count: int) -> None:
-    """Raise the levels of all marked flows together, freezing each one when it meets a limit."""
-    bits = net.path_bits[0]
+    """Compute max-min fair rates for the affected flows by progressive filling.
+
+    All rates grow in proportion to their weights. A flow stops growing when it reaches its maximum
+    rate or a resource on its path is saturated.
+    """
+    bits = net.log2_hops_per_flow[0]
     for i in range(resource_count):
-        resource = net.marked_resources[i]
-        spare, weight_sum, growing = net.capacity[resource], 0.0, 0
-        hop = net.first_hop[resource]
+        resource = net.affected_resources[i]
+        spare, weight_sum, growing = net.resource_capacity[resource], 0.0, 0
+        hop = net.first_hop_by_resource[resource]
         while hop != NO_INDEX:
             slot = hop >> bits
             if net.flow_state[slot] != FLOW_UNAFFECTED:
-                weight_sum += net.hop_coefficient[hop] * net.weight[slot]
+                weight_sum += net.hop_usage_per_rate[hop] * net.flow_weight[slot]
                 growing += 1
             else:
-                spare -= net.hop_coefficient[hop] * net.rate[slot]
-            hop = net.next_hop[hop]
+                spare -= net.hop_usage_per_rate[hop] * net.flow_rate[slot]
+            hop = net.next_hop_at_resource[hop]
         net.spare_capacity[resource] = max(0.0, spare)
-        net.growing_weight[resource] = weight_sum
-        net.growing_count[resource] = growing
-        net.max_frozen_level[resource] = 0.0
+        net.growing_flow_weight_sum[resource] = weight_sum
+        net.growing_flow_count[resource] = growing
+        net.max_frozen_rate_per_weight[resource] = 0.0
     resource_heap_size = 0
     for i in range(resource_count):
-        resource = net.marked_resources[i]
-        if net.growing_weight[resource] > 0.0:
-            net.saturation_level[resource] = (
-                net.spare_capacity[resource] / net.growing_weight[resource]
+        resource = net.affected_resources[i]
+        if net.growing_flow_weight_sum[resource] > 0.0:
+            net.saturating_rate_per_weight[resource] = (
+                net.spare_capacity[resource] / net.growing_flow_weight_sum[resource]
             )
             resource_heap_size = push(
-                net.resource_heap, net.saturation_level, resource_heap_size, resource
+                net.resource_heap, net.saturating_rate_per_weight, resource_heap_size, resource
             )
     flow_heap_size = 0
     for i in range(flow_count):
-        slot = net.marked_flows[i]
+        slot = net.affected_flows[i]
         net.flow_state[slot] = FLOW_RATE_GROWING
-        if net.max_rate[slot] < np.inf:
-            flow_heap_size = push(net.flow_heap, net.max_level, flow_heap_size, slot)
+        if net.max_flow_rate[slot] < np.inf:
+            flow_heap_size = push(net.flow_heap, net.max_rate_per_weight, flow_heap_size, slot)
     growing_flows = flow_count
     while growing_flows > 0:
         while flow_heap_size > 0 and net.flow_state[net.flow_heap[0]] == FLOW_RATE_FROZEN:
-            flow_heap_size = pop(net.flow_heap, net.max_level, flow_heap_size)
+            flow_heap_size = pop(net.flow_heap, net.max_rate_per_weight, flow_heap_size)
         level = np.inf
         # Saturation levels only rise as flows freeze, so heap keys are refreshed lazily.
         while resource_heap_size > 0:
             resource = net.resource_heap[0]
             if (
-                net.growing_weight[resource] <= 1e-9 * RELATIVE_TOLERANCE
-                or net.growing_count[resource] == 0
+                net.growing_flow_weight_sum[resource] <= 1e-9 * RELATIVE_TOLERANCE
+                or net.growing_flow_count[resource] == 0
             ):
                 resource_heap_size = pop(
-                    net.resource_heap, net.saturation_level, resource_heap_size
+                    net.resource_heap, net.saturating_rate_per_weight, resource_heap_size
                 )
                 continue
-            current_level = max(0.0, net.spare_capacity[resource]) / net.growing_weight[resource]
-            if current_level > net.saturation_level[resource]:
-                net.saturation_level[resource] = current_level
-                sift_down(net.resource_heap, net.saturation_level, resource_heap_size, 0)
+            current_level = (
+                max(0.0, net.spare_capacity[resource]) / net.growing_flow_weight_sum[resource]
+            )
+            if current_level > net.saturating_rate_per_weight[resource]:
+                net.saturating_rate_per_weight[resource] = current_level
+                sift_down(net.resource_heap, net.saturating_rate_per_weight, resource_heap_size, 0)
                 if net.resource_heap[0] != resource:
                     continue
-            level = net.saturation_level[resource]
+            level = net.saturating_rate_per_weight[resource]
             break
-        if flow_heap_size > 0 and net.max_level[net.flow_heap[0]] <= level:
+        if flow_heap_size > 0 and net.max_rate_per_weight[net.flow_heap[0]] <= level:
             slot = net.flow_heap[0]
-            flow_heap_size = pop(net.flow_heap, net.max_level, flow_heap_size)
-            _freeze_flow_rate(net, slot, net.max_rate[slot], BOTTLENECK_IS_OWN_MAX_RATE)
+            flow_heap_size = pop(net.flow_heap, net.max_rate_per_weight, flow_heap_size)
+            _freeze_flow_rate(net, slot, net.max_flow_rate[slot], BOTTLENECK_IS_OWN_MAX_RATE)
             growing_flows -= 1
         elif resource_heap_size > 0:
             resource = net.resource_heap[0]
-            resource_heap_size = pop(net.resource_heap, net.saturation_level, resource_heap_size)
-            hop = net.first_hop[resource]
+            resource_heap_size = pop(
+                net.resource_heap, net.saturating_rate_per_weight, resource_heap_size
+            )
+            hop = net.first_hop_by_resource[resource]
             while hop != NO_INDEX:
                 slot = hop >> bits
                 if net.flow_state[slot] == FLOW_RATE_GROWING:
-                    _freeze_flow_rate(net, slot, level * net.weight[slot], resource)
+                    _freeze_flow_rate(net, slot, level * net.flow_weight[slot], resource)
                     growing_flows -= 1
-                hop = net.next_hop[hop]
+                hop = net.next_hop_at_resource[hop]
             net.spare_capacity[resource] = 0.0
         else:  # Nothing limits the remaining flows.
             for i in range(flow_count):
-                if net.flow_state[net.marked_flows[i]] == FLOW_RATE_GROWING:
-                    _freeze_flow_rate(net, net.marked_flows[i], np.inf, NO_INDEX)
+                if net.flow_state[net.affected_flows[i]] == FLOW_RATE_GROWING:
+                    _freeze_flow_rate(net, net.affected_flows[i], np.inf, NO_INDEX)
                     growing_flows -= 1
 
 
 def _freeze_flow_rate(net: FlowNetwork, slot: int, rate: float, bottleneck: int) -> None:
     """Fix a flow's new rate, and subtract its usage from the spare capacity on its path."""
     net.flow_state[slot] = FLOW_RATE_FROZEN
-    net.new_rate[slot] = rate
-    net.bottleneck[slot] = bottleneck
-    level = rate / net.weight[slot]
-    first_hop = slot << net.path_bits[0]
+    net.new_flow_rate[slot] = rate
+    net.bottleneck_resource[slot] = bottleneck
+    level = rate / net.flow_weight[slot]
+    first_hop = slot << net.log2_hops_per_flow[0]
     for hop in range(first_hop, first_hop + net.path_length[slot]):
         resource = net.hop_resource[hop]
-        net.spare_capacity[resource] -= net.hop_coefficient[hop] * rate
-        net.growing_weight[resource] -= net.hop_coefficient[hop] * net.weight[slot]
-        net.growing_count[resource] -= 1
-        if level > net.max_frozen_level[resource]:
-            net.max_frozen_level[resource] = level
+        net.spare_capacity[resource] -= net.hop_usage_per_rate[hop] * rate
+        net.growing_flow_weight_sum[resource] -= net.hop_usage_per_rate[hop] * net.flow_weight[slot]
+        net.growing_flow_count[resource] -= 1
+        if level > net.max_frozen_rate_per_weight[resource]:
+            net.max_frozen_rate_per_weight[resource] = level
 
 
 def finish_rate_update(
     net: FlowNetwork, resource_count: int, flow_count: int, now_s: float
 ) -> None:
-    """Clear the marks, and bring the busy time and usage of the marked resources up to date."""
-    bits = net.path_bits[0]
+    """Update the usage and busy time of the affected resources, and reset the solver's marks."""
+    bits = net.log2_hops_per_flow[0]
     for i in range(flow_count):
-        net.flow_state[net.marked_flows[i]] = FLOW_UNAFFECTED
+        net.flow_state[net.affected_flows[i]] = FLOW_UNAFFECTED
     for i in range(resource_count):
-        resource = net.marked_resources[i]
+        resource = net.affected_resources[i]
         net.resource_state[resource] = RESOURCE_UNAFFECTED
-        net.busy_s[resource] += net.used_capacity[resource] * (now_s - net.busy_until_s[resource])
-        net.busy_until_s[resource] = now_s
+        net.busy_s_by_resource[resource] += net.used_capacity[resource] * (
+            now_s - net.busy_time_updated_at_s[resource]
+        )
+        net.busy_time_updated_at_s[resource] = now_s
         used = 0.0
-        hop = net.first_hop[resource]
+        hop = net.first_hop_by_resource[resource]
         while hop != NO_INDEX:
-            used += net.hop_coefficient[hop] * net.rate[hop >> bits]
-            hop = net.next_hop[hop]
+            used += net.hop_usage_per_rate[hop] * net.flow_rate[hop >> bits]
+            hop = net.next_hop_at_resource[hop]
         net.used_capacity[resource] = used

@@ -53,22 +53,22 @@ class FluidSolution:
     """The progress of all open flows, sampled at the boundaries of the time slices.
 
     Attributes:
-        costs: The cost of each flow.
-        resources: Names of the resources that the flows use.
+        flow_costs: The cost of each flow.
+        resource_names: Names of the resources that the flows use.
         sent_bytes: Cumulative payload, with shape (boundaries, flows).
-        busy_s: Cumulative busy time including ACKs, with shape (boundaries, resources).
-        ends_s: Completion time of each flow, or NaN if it did not complete.
-        saturated: The resources that reached `SATURATED_UTILIZATION` in some time slice.
-        saturated_after_loss: The cores that would reach it with the small skbs that follow a loss.
+        cumulative_busy_s: Cumulative busy time including ACKs, with shape (boundaries, resources).
+        flow_end_times_s: Completion time of each flow, or NaN if it did not complete.
+        saturated_resources: The resources that reached `SATURATED_UTILIZATION` in some time slice.
+        cores_saturated_after_loss: The cores that would reach it with the small skbs that follow a loss.
     """
 
-    costs: list[FlowCost]
-    resources: list[str]
+    flow_costs: list[FlowCost]
+    resource_names: list[str]
     sent_bytes: Floats
-    busy_s: Floats
-    ends_s: Floats
-    saturated: list[str]
-    saturated_after_loss: list[str]
+    cumulative_busy_s: Floats
+    flow_end_times_s: Floats
+    saturated_resources: list[str]
+    cores_saturated_after_loss: list[str]
 
 
 def simulate(
@@ -105,7 +105,10 @@ def simulate(
     calculator = FlowCostCalculator(world, opener.plane.link_conditions.nominal_rates_bps)
     solution = _solve_flow_rates(world, calculator, open_flows, boundaries_s)
     sent_bytes = (solution.sent_bytes[-1] - solution.sent_bytes[0]).tolist()
-    events = sum(size * cost.events for size, cost in zip(sent_bytes, solution.costs, strict=True))
+    events = sum(
+        size * cost.events_per_byte
+        for size, cost in zip(sent_bytes, solution.flow_costs, strict=True)
+    )
     if on_progress is not None:
         on_progress(scenario.duration)
     return RunRecord(
@@ -116,7 +119,9 @@ def simulate(
         simulated_ps=scenario.duration + scenario.warmup_ps,
         events=round(events),
         slice_ps=width_ps,
-        workloads=_build_workload_records(scenario, flows, solution.ends_s.tolist(), sent_bytes),
+        workloads=_build_workload_records(
+            scenario, flows, solution.flow_end_times_s.tolist(), sent_bytes
+        ),
         resources=_build_resource_records(world, solution, sent_bytes),
         warnings=_find_accuracy_warnings(open_flows, solution),
     )
@@ -128,7 +133,10 @@ def _solve_flow_rates(
     flows: Sequence[BulkFlow],
     boundaries_s: Sequence[float],
 ) -> FluidSolution:
-    """Alternate between computing the flows' costs and their rates."""
+    """Compute the progress of all flows over time, by iterating between costs and rates.
+
+    The cost per byte depends on a flow's rate, and the fair rate depends on that cost.
+    """
     duration_s = boundaries_s[-1]
     opened_s = np.array([flow.handshake_end_ps for flow in flows]) / PS_PER_S
     rates = np.full(len(flows), np.inf)  # Bytes per second.
@@ -142,7 +150,11 @@ def _solve_flow_rates(
         ]
         rtts_s = [cost.rtt_s for cost in costs]
         resources = list(
-            dict.fromkeys(name for cost in costs for name in (*cost.data_s, *cost.ack_s))
+            dict.fromkeys(
+                name
+                for cost in costs
+                for name in (*cost.data_busy_s_by_resource, *cost.ack_busy_s_by_resource)
+            )
         )
         capacities = _list_resource_capacities(world.model, resources)
         transfers, start_order = _build_transfers(world, flows, costs, resources, rates)
@@ -152,7 +164,7 @@ def _solve_flow_rates(
         for time_s in boundaries_s:
             fluid.advance(time_s)
             sent_bytes.append(fluid.sent_bytes[flow_order])
-            busy_s.append(fluid.busy_s)
+            busy_s.append(fluid.busy_s_by_resource)
         ends_s = fluid.ends_s[flow_order]
         active_s = np.maximum(np.where(np.isfinite(ends_s), ends_s, duration_s) - opened_s, 1e-9)
         rates = sent_bytes[-1] / active_s
@@ -179,10 +191,10 @@ def _solve_flow_rates(
 
 
 def _sum_ack_time(costs: Sequence[FlowCost], sizes_bytes: Floats) -> defaultdict[str, float]:
-    """Return the seconds that each resource spends on the ACKs for this payload of each flow."""
+    """Return each resource's seconds spent on ACKs when the flows send the given bytes."""
     ack_s = defaultdict[str, float](float)
     for cost, size_bytes in zip(costs, sizes_bytes.tolist(), strict=True):
-        for name, seconds in cost.ack_s.items():
+        for name, seconds in cost.ack_busy_s_by_resource.items():
             ack_s[name] += size_bytes * seconds
     return ack_s
 
@@ -196,7 +208,7 @@ def _count_cores(model: Model) -> dict[str, int]:
 
 
 def _list_resource_capacities(model: Model, resources: Sequence[str]) -> Floats:
-    """Return the busy seconds per second that each resource offers. A link or a core offers 1."""
+    """Return each resource's capacity: 1 for a link or core, or else its number of CPUs."""
     capacities = {f"{name}/cpu": float(cores) for name, cores in _count_cores(model).items()}
     for task in model.tasks.values():
         if task.spec.resources.limits.cpus is not None:
@@ -205,7 +217,7 @@ def _list_resource_capacities(model: Model, resources: Sequence[str]) -> Floats:
 
 
 def _slow_start_delay_s(rtt_s: float, rate_bytes_per_s: float, initial_bytes: float) -> float:
-    """Return the time that slow start loses against a flow that sends at full rate at once.
+    """Return how much longer a transfer takes because of TCP slow start, in seconds.
 
     The window doubles every round trip and reaches the rate after n of them. By then it has sent
     the data of 1 - 2**-n round trips at full rate.
@@ -227,15 +239,15 @@ def _build_transfers(
     max_rates, starts_s = [], []
     for flow, cost, rate in zip(flows, costs, rates_bytes_per_s, strict=True):
         max_rate = min(
-            1 / cost.thread_s if cost.thread_s else math.inf,
+            1 / cost.thread_cpu_s_per_byte if cost.thread_cpu_s_per_byte else math.inf,
             world.tcp.window_limit_bytes / cost.rtt_s if cost.rtt_s else math.inf,
         )
         initial_bytes = world.tcp.initial_window_packets * cost.mss_bytes
         delay_s = _slow_start_delay_s(cost.rtt_s, min(max_rate, rate), initial_bytes)
         max_rates.append(max_rate)
-        starts_s.append(flow.handshake_end_ps / PS_PER_S + cost.one_way_s + delay_s)
+        starts_s.append(flow.handshake_end_ps / PS_PER_S + cost.one_way_delay_s + delay_s)
     order = np.argsort(starts_s, kind="stable")
-    usages = [costs[k].data_s for k in order]
+    usages = [costs[k].data_busy_s_by_resource for k in order]
     resource_index = {name: k for k, name in enumerate(resources)}
     transfers = Transfers(
         np.array(starts_s)[order],
@@ -252,7 +264,10 @@ def _build_transfers(
 def _build_workload_records(
     scenario: Scenario, flows: Sequence[BulkFlow], ends_s: list[float], sent_bytes: list[float]
 ) -> dict[str, WorkloadRecord]:
-    """Count each flow as one request. `ends_s` and `sent_bytes` cover the open flows only."""
+    """Build the result record of each workload, counting each bulk flow as one request.
+
+    `ends_s` and `sent_bytes` have entries only for the flows whose connection opened.
+    """
     names = sorted(scenario.load)
     completed, goodput_bytes = [0] * len(names), [0] * len(names)
     workload_ids = [names.index(flow.workload) for flow in flows]
@@ -265,13 +280,13 @@ def _build_workload_records(
             if math.isfinite(end_s):
                 ends_ps[k], outcomes[k] = round(end_s * PS_PER_S), RequestOutcome.COMPLETED
                 completed[workload_ids[k]] += 1
-        elif flow.failure is not None:
-            ends_ps[k], outcomes[k] = flow.handshake_end_ps, flow.failure
+        elif flow.failure_outcome is not None:
+            ends_ps[k], outcomes[k] = flow.handshake_end_ps, flow.failure_outcome
     starts_ps = np.array([flow.requested_at_ps for flow in flows], np.int64)
     is_completed = outcomes == RequestOutcome.COMPLETED
     rows = build_request_rows(
         workload_ids,
-        [flow.index for flow in flows],
+        [flow.index_in_workload for flow in flows],
         starts_ps,
         ends_ps,
         outcomes,
@@ -289,13 +304,20 @@ def _build_workload_records(
 def _build_resource_records(
     world: Topology, solution: FluidSolution, sent_bytes: Sequence[float]
 ) -> dict[str, ResourceRecord]:
-    """Record busy time and bytes. The CPU time of threads is spread evenly over a node's cores."""
+    """Build the result records with the busy time and bytes of each link and CPU core.
+
+    The CPU time of application threads is spread evenly over a node's cores.
+    """
     records = {
         name: ResourceRecord(name, resource.kind, resource.node, resource.servers)
         for name, resource in world.resources.by_name.items()
     }
     busy_ps = dict(
-        zip(solution.resources, np.diff(solution.busy_s, axis=0).T * PS_PER_S, strict=True)
+        zip(
+            solution.resource_names,
+            np.diff(solution.cumulative_busy_s, axis=0).T * PS_PER_S,
+            strict=True,
+        )
     )
     softirq_ps: dict[str, Floats] = {}
     for name, slices_ps in busy_ps.items():
@@ -310,8 +332,8 @@ def _build_resource_records(
         if name in busy_ps:
             record.busy_by_slice_ps = [round(ps) for ps in busy_ps[name]]
             record.busy_ps = sum(record.busy_by_slice_ps)
-    for size_bytes, cost in zip(sent_bytes, solution.costs, strict=True):
-        for name, wire_bytes in cost.wire_bytes.items():
+    for size_bytes, cost in zip(sent_bytes, solution.flow_costs, strict=True):
+        for name, wire_bytes in cost.wire_bytes_by_link.items():
             records[name].bytes_sent += round(size_bytes * wire_bytes)
     return records
 
@@ -326,11 +348,11 @@ def _find_cores_saturated_after_loss(
     rates_bytes_per_s: Floats,
     utilization: Mapping[str, float],
 ) -> list[str]:
-    """Return the cores that could not sustain these rates with the small skbs after a loss."""
+    """Return the CPU cores that would saturate if packet loss made TCP send smaller buffers."""
     load = defaultdict[str, float](float)
     for flow, rate in zip(flows, rates_bytes_per_s, strict=True):
         cost = calculator.compute_cost(flow, rate, 0.0, utilization, SEGMENTS_PER_SKB_AFTER_LOSS)
-        for name, seconds in cost.data_s.items():
+        for name, seconds in cost.data_busy_s_by_resource.items():
             load[name] += rate * seconds
     return [
         name
@@ -344,14 +366,16 @@ def _find_cores_saturated_after_loss(
 def _find_accuracy_warnings(flows: Sequence[BulkFlow], solution: FluidSolution) -> list[Message]:
     """Warn once about each situation in which TCP is known to deviate from max-min fairness."""
     flows_at = {
-        name: {k for k, cost in enumerate(solution.costs) if name in cost.data_s}
-        for name in solution.saturated
+        name: {
+            k for k, cost in enumerate(solution.flow_costs) if name in cost.data_busy_s_by_resource
+        }
+        for name in solution.saturated_resources
     }
     warnings = []
-    for k, (flow, cost) in enumerate(zip(flows, solution.costs, strict=True)):
+    for k, (flow, cost) in enumerate(zip(flows, solution.flow_costs, strict=True)):
         if flow.sender_node is not None and flow.sender_node == flow.receiver_node:
             warnings.append(message("flow.same_node", node=flow.sender_node))
-        bottlenecks = [name for name in cost.data_s if name in flows_at]
+        bottlenecks = [name for name in cost.data_busy_s_by_resource if name in flows_at]
         warnings += [
             message("flow.several_bottlenecks", resource=name)
             for name in bottlenecks
@@ -359,10 +383,12 @@ def _find_accuracy_warnings(flows: Sequence[BulkFlow], solution: FluidSolution) 
         ]
         warnings += [
             message("flow.queued_acks", resource=name)
-            for name in cost.ack_s
+            for name in cost.ack_busy_s_by_resource
             if name in flows_at and k not in flows_at[name]
         ]
-    cpus = filter(_is_cpu_resource, solution.saturated + solution.saturated_after_loss)
+    cpus = filter(
+        _is_cpu_resource, solution.saturated_resources + solution.cores_saturated_after_loss
+    )
     warnings += [message("flow.saturated_cpu", resource=name) for name in cpus]
     first_by_code: dict[str, Message] = {}
     for warning in warnings:

@@ -92,7 +92,7 @@ def find_unsupported_key(scenario: Scenario) -> str | None:
 
 
 def _find_unsupported_key_paths(value: object, prefix: str) -> Iterator[str]:
-    """Yield the paths of all unlisted fields that differ from their defaults."""
+    """Yield the paths of the scenario keys that are set but that the flow engine cannot model."""
     if isinstance(value, Mapping):
         for key, item in value.items():
             yield from _find_unsupported_key_paths(item, f"{prefix}{key}.")

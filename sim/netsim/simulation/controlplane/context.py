@@ -55,7 +55,7 @@ class SwarmContext:
 
 
 class SwarmComponent:
-    """Base class that makes the most used parts of the context available as attributes."""
+    """Base class of control plane components, with shortcuts to the shared `SwarmContext`."""
 
     def __init__(self, context: SwarmContext) -> None:
         self.context = context

@@ -35,35 +35,39 @@ MIN_GRANTED_CPU_FRACTION = 1e-3
 
 
 class CpuUsageTrace(NamedTuple):
-    """CPU usage in one data plane pass. The arrays are indexed by interval and machine.
+    """The CPU usage measured while simulating requests, by time interval and machine.
 
     Attributes:
-        edges_ps: The boundaries of the intervals.
+        interval_boundaries_ps: The boundaries of the intervals.
         idle_fraction: The fraction of the CPU that requests did not use.
         runnable_threads: The number of request threads that wanted a core.
-        job_fraction: The fraction of their CPU demand that busy threads got; NaN without any.
+        granted_job_cpu_fraction: The fraction of their CPU demand that busy threads got; NaN
+            without any.
     """
 
-    edges_ps: list[int]
+    interval_boundaries_ps: list[int]
     idle_fraction: Floats
     runnable_threads: Floats
-    job_fraction: Floats
+    granted_job_cpu_fraction: Floats
 
 
 class SpareCpu:
     """CPU capacity of one machine that request processing leaves unused, over time."""
 
     def __init__(self, usage: CpuUsageTrace, machine: int, cores: float) -> None:
-        self.edges_ps, self.cores = usage.edges_ps, cores
+        self.edges_ps, self.cores = usage.interval_boundaries_ps, cores
         self._idle_fraction: list[float] = usage.idle_fraction[:, machine].tolist()
         self._runnable_threads: list[float] = usage.runnable_threads[:, machine].tolist()
-        self._job_fraction: list[float] = usage.job_fraction[:, machine].tolist()
+        self._job_fraction: list[float] = usage.granted_job_cpu_fraction[:, machine].tolist()
 
     def _find_interval(self, now_ps: int) -> int:
         return min(max(0, bisect_right(self.edges_ps, now_ps) - 1), len(self._idle_fraction) - 1)
 
-    def get_available_fraction(self, now_ps: int, demand_cores: float) -> float:
-        """Return the fraction of a demand that is met by idle CPU, or else by a fair share."""
+    def get_satisfied_demand_fraction(self, now_ps: int, demand_cores: float) -> float:
+        """Return the fraction of `demand_cores` that dockerd can get alongside the requests.
+
+        The work gets the idle CPU or, on a saturated machine, a fair share by number of threads.
+        """
         interval = self._find_interval(now_ps)
         idle = self._idle_fraction[interval]
         if idle < MAX_IDLE_FRACTION_OF_SATURATED_CPU:
@@ -71,15 +75,15 @@ class SpareCpu:
             idle = max(MIN_GRANTED_CPU_FRACTION, idle, fair_share)
         return min(1.0, idle * self.cores / demand_cores)
 
-    def get_job_fraction(self, now_ps: int, demand_cores: float) -> float:
-        """Return the fraction of their CPU demand that busy threads get."""
+    def get_granted_job_cpu_fraction(self, now_ps: int, demand_cores: float) -> float:
+        """Return the fraction of their CPU demand that CPU-bound container threads get."""
         fraction = self._job_fraction[self._find_interval(now_ps)]
         if np.isnan(fraction):
-            return self.get_available_fraction(now_ps, demand_cores)
+            return self.get_satisfied_demand_fraction(now_ps, demand_cores)
         return max(MIN_GRANTED_CPU_FRACTION, fraction)
 
-    def get_time_to_change_ps(self, now_ps: int) -> float:
-        """Return the time until the next interval starts; infinite after the last one."""
+    def get_time_to_next_interval_ps(self, now_ps: int) -> float:
+        """Return the time until the next CPU measurement interval; infinite after the last one."""
         edge = bisect_right(self.edges_ps, now_ps)
         return float(self.edges_ps[edge] - now_ps) if edge < len(self.edges_ps) else float("inf")
 
@@ -94,7 +98,7 @@ class CpuUsageRecorder:
         # By machine: total CPU time, that of busy threads, that of dockerd, and runnable threads.
         self.samples = [np.zeros((len(machines), 4), np.int64)]
 
-    def advance(
+    def advance_and_sample(
         self, plane: DataPlane, until_ps: int, run_until: Callable[[DataPlane, int], None]
     ) -> None:
         """Run the data plane with `run_until`, sampling at every full second and at the end."""
@@ -103,7 +107,7 @@ class CpuUsageRecorder:
             self.edges_ps.append(plane.now_ps)
             self.samples.append(plane.sample_cpu_usage())
 
-    def has_significant_effect(self, machines: Sequence[tuple[DockerdCpu, BusyThreadCpu]]) -> bool:
+    def would_shift_task_timing(self, machines: Sequence[tuple[DockerdCpu, BusyThreadCpu]]) -> bool:
         """Return whether the measured usage would noticeably shift container starts or job ends."""
         if not machines:
             return False
@@ -114,14 +118,16 @@ class CpuUsageRecorder:
             any(
                 abs(delay_ps)
                 > max(limits.start_tolerance_ps, limits.start_tolerance_fraction * busy_ps)
-                for busy_ps, delay_ps in dockerd.estimate_delays(
+                for busy_ps, delay_ps in dockerd.estimate_contention_delays(
                     SpareCpu(usage, machine, jobs.total_cores)
                 )
             )
             or any(
                 abs(delay_ps)
                 > max(limits.job_tolerance_ps, limits.job_tolerance_fraction * busy_ps)
-                for busy_ps, delay_ps in jobs.estimate_delays(self.edges_ps, job_cpu_ps[machine])
+                for busy_ps, delay_ps in jobs.estimate_completion_delays(
+                    self.edges_ps, job_cpu_ps[machine]
+                )
             )
             for machine, (dockerd, jobs) in enumerate(machines)
         )
@@ -140,7 +146,12 @@ class CpuUsageRecorder:
         job_fraction, job_cpu_ps = np.full(used.shape, np.nan), self._get_job_cpu_ps()
         for machine, (_, jobs) in enumerate(machines):
             has_jobs = any(cores for _, cores, _ in jobs.demand_history)
-            if has_jobs and (demand_ps := np.diff(jobs.integrate_demand(self.edges_ps))).any():
+            if (
+                has_jobs
+                and (
+                    demand_ps := np.diff(jobs.compute_cumulative_cpu_demand_ps(self.edges_ps))
+                ).any()
+            ):
                 job_fraction[:, machine] = _compute_granted_cpu_fractions(
                     demand_ps, np.diff(job_cpu_ps[machine])
                 )
@@ -149,7 +160,10 @@ class CpuUsageRecorder:
 
 
 def _compute_granted_cpu_fractions(demand_ps: Floats, received_ps: Floats) -> Floats:
-    """Divide received by demanded CPU time, using nearby intervals where there was no demand."""
+    """Return the ratio of received to demanded CPU time in each interval.
+
+    An interval without demand gets the ratio of nearby intervals that had demand.
+    """
     active = np.flatnonzero(demand_ps > 0)
     fractions = np.empty(len(demand_ps))
     for k, end in enumerate(np.searchsorted(active, np.arange(len(demand_ps)), "right").tolist()):

@@ -47,7 +47,7 @@ class PicosecondEnvironment(simpy.Environment):
         return None
 
     def call_later(self, delay_ps: int, callback: Callable[[], None]) -> None:
-        """Call a function after a delay. This takes one event, whereas a process takes three."""
+        """Call a function after a simulated delay, which is cheaper than a SimPy process."""
         event = simpy.Timeout(self, delay_ps)
         assert event.callbacks is not None
         event.callbacks.append(lambda _: callback())

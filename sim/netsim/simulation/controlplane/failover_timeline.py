@@ -28,38 +28,38 @@ class FailoverRecord:
         at_ps: When the event happened.
         failed_nodes: The nodes that the event took down.
         ended_tasks: The tasks that the event ends.
-        services: The services that must get back to their desired number of replicas.
-        hit_leader: Whether the Raft leader is among the failed nodes.
+        affected_services: The services that must get back to their desired number of replicas.
+        took_down_leader: Whether the Raft leader is among the failed nodes.
         drained_nodes: Nodes whose tasks do not count as replicas although they are running.
-        waits_for_completion: Whether a job's tasks must complete, rather than only start.
-        is_pending: Whether the operation is waiting for the key-value store.
-        is_refused: Whether the operation was refused.
-        is_active: Whether the fault has not ended yet.
+        waits_for_job_completion: Whether a job's tasks must complete, rather than only start.
+        is_waiting_for_kv_store: Whether the operation is waiting for the key-value store.
+        is_operation_refused: Whether the operation was refused.
+        is_fault_active: Whether the fault has not ended yet.
         cause: Why the operation was refused or rolled back, or what lasting damage it did.
-        last_task_id: The highest task ID before the event.
-        milestones_s: The time from the event to each milestone reached, by name.
+        last_task_id_before_event: The highest task ID before the event.
+        milestone_times_s: The time from the event to each milestone reached, by name.
         nodes_marked_down: The failed nodes that the managers have marked Down.
         nodes_returned: The nodes that were marked Down and are Ready again.
-        removed_at_ps: When each node stopped sending traffic to the lost tasks.
+        backend_removed_at_ps_by_node: When each node stopped sending traffic to the lost tasks.
     """
 
     label: str
     at_ps: int
     failed_nodes: frozenset[int] = frozenset()
     ended_tasks: tuple[StoredTask, ...] = ()
-    services: tuple[str, ...] = ()
-    hit_leader: bool = False
+    affected_services: tuple[str, ...] = ()
+    took_down_leader: bool = False
     drained_nodes: frozenset[int] = frozenset()
-    waits_for_completion: bool = False
-    is_pending: bool = False
-    is_refused: bool = False
-    is_active: bool = False
+    waits_for_job_completion: bool = False
+    is_waiting_for_kv_store: bool = False
+    is_operation_refused: bool = False
+    is_fault_active: bool = False
     cause: Cause | None = None
-    last_task_id: int = 0
-    milestones_s: dict[str, float] = field(default_factory=dict)
+    last_task_id_before_event: int = 0
+    milestone_times_s: dict[str, float] = field(default_factory=dict)
     nodes_marked_down: set[int] = field(default_factory=set)
     nodes_returned: set[int] = field(default_factory=set)
-    removed_at_ps: dict[int, int] = field(default_factory=dict)
+    backend_removed_at_ps_by_node: dict[int, int] = field(default_factory=dict)
 
     @property
     def verb(self) -> str:
@@ -67,9 +67,9 @@ class FailoverRecord:
         return self.label.partition(" ")[0]
 
     @property
-    def is_open(self) -> bool:
+    def is_awaiting_recovery(self) -> bool:
         """Whether the swarm has yet to recover from the event."""
-        return "recovered_s" not in self.milestones_s and not self.is_refused
+        return "recovered_s" not in self.milestone_times_s and not self.is_operation_refused
 
 
 class FailoverTimeline(SwarmComponent):
@@ -88,28 +88,30 @@ class FailoverTimeline(SwarmComponent):
         self.record_added = self.env.event()
         self._last_vip_holder: int | None = None
 
-    def add(self, record: FailoverRecord) -> FailoverRecord:
+    def add_record(self, record: FailoverRecord) -> FailoverRecord:
         """Start tracking a fault or operation that is happening now, and return its record."""
-        record.last_task_id = self.store.last_task_id
+        record.last_task_id_before_event = self.store.last_task_id
         self.records.append(record)
         self.record_added.succeed()
         self.record_added = self.env.event()
         return record
 
-    def has_open_records(self) -> bool:
+    def has_unrecovered_failovers(self) -> bool:
         """Return whether the swarm has yet to recover from any event."""
-        return any(record.is_open for record in self.records)
+        return any(record.is_awaiting_recovery for record in self.records)
 
     def _reach_milestone(self, record: FailoverRecord, milestone: str) -> None:
-        """Record the time of a milestone, unless it was reached before."""
-        record.milestones_s.setdefault(milestone, (self.env.now - record.at_ps) / PS_PER_S)
+        """Record the time of a recovery milestone, such as `node_down_s`, if it is not yet set."""
+        record.milestone_times_s.setdefault(milestone, (self.env.now - record.at_ps) / PS_PER_S)
 
     def on_oom_kill(self, task: StoredTask) -> None:
         """Track the first out-of-memory kill in each service as a separate fault."""
         label = f"oom_kill {task.service}"
         if not any(record.label == label for record in self.records):
-            self.add(
-                FailoverRecord(label, self.env.now, ended_tasks=(task,), services=(task.service,))
+            self.add_record(
+                FailoverRecord(
+                    label, self.env.now, ended_tasks=(task,), affected_services=(task.service,)
+                )
             )
 
     def on_task_exit(self, task: StoredTask) -> None:
@@ -119,7 +121,10 @@ class FailoverTimeline(SwarmComponent):
                 self._reach_milestone(record, "exit_detected_s")
 
     def on_node_down(self, node: int) -> None:
-        """Record that a node is marked Down. The last of a fault's nodes sets the milestone."""
+        """Record that the managers have marked a node Down.
+
+        A fault reaches its `node_down_s` milestone once all of its nodes are marked Down.
+        """
         for record in self.records:
             if node in record.failed_nodes:
                 record.nodes_marked_down.add(node)
@@ -137,11 +142,15 @@ class FailoverTimeline(SwarmComponent):
     def on_leader_elected(self) -> None:
         """Record an election for the faults that took down the previous leader."""
         for record in self.records:
-            if record.hit_leader:
+            if record.took_down_leader:
                 self._reach_milestone(record, "leader_elected_s")
 
     def on_vip_moved(self, previous: int | None, holder: int | None) -> None:
-        """Attribute a VRRP takeover to the last holder's faults, or else to the latest event."""
+        """Record the `takeover_s` milestone when the VRRP virtual IP moves to a new node.
+
+        The milestone goes to the faults that hit the previous holder or, if there are none, to the
+        latest fault or operation.
+        """
         if previous is not None:
             self._last_vip_holder = previous
         if holder is not None:
@@ -158,38 +167,41 @@ class FailoverTimeline(SwarmComponent):
                 and len(tasks) <= MAX_TASKS_TRACKED_PER_FAILOVER
             )
             if is_tracked and not any(self.views.has_backend(node, other) for other in tasks):
-                record.removed_at_ps.setdefault(node, self.env.now)
+                record.backend_removed_at_ps_by_node.setdefault(node, self.env.now)
 
     def on_member_dead(self, observers: Ints) -> None:
-        """Record which nodes have now declared all of a fault's nodes dead."""
+        """Record when each observer node has declared all the failed nodes of a fault dead."""
         for record in self.records:
             failed = list(record.failed_nodes - self.context.kv_nodes)
-            if not failed or "gossip_removed_s" in record.milestones_s:
+            if not failed or "gossip_removed_s" in record.milestone_times_s:
                 continue
-            informed = self.members.find_observers_of_death(np.array(failed))
+            informed = self.members.find_nodes_considering_dead(np.array(failed))
             for observer in observers[informed[observers]].tolist():
                 if observer not in record.failed_nodes:
-                    record.removed_at_ps.setdefault(observer, self.env.now)
+                    record.backend_removed_at_ps_by_node.setdefault(observer, self.env.now)
             survivors = self.underlay.live.copy()
             survivors[failed] = False
             if 0 < np.count_nonzero(survivors) == np.count_nonzero(informed & survivors):
                 self._reach_milestone(record, "gossip_removed_s")
 
-    def check_replicas(self) -> None:
-        """Set the `replaced_s` milestone of the records whose services are complete again."""
+    def update_replacement_milestones(self) -> None:
+        """Record `replaced_s` for each failover whose services have all their replicas again."""
         for record in self.records:
             if (
-                record.services
-                and "replaced_s" not in record.milestones_s
+                record.affected_services
+                and "replaced_s" not in record.milestone_times_s
                 and self.env.now > record.at_ps
-                and all(self.has_all_replicas(record, name) for name in record.services)
+                and all(self.has_all_replicas(record, name) for name in record.affected_services)
             ):
                 self._reach_milestone(record, "replaced_s")
 
     def has_all_replicas(self, record: FailoverRecord, service_name: str) -> bool:
-        """Return whether a service is complete without the nodes and tasks that an event took."""
+        """Return whether a service has its desired replicas again after a fault or operation.
+
+        Tasks that the event ended, and tasks on failed or drained nodes, do not count.
+        """
         service, ended = self.store.services[service_name], record.ended_tasks
-        if service.spec.is_job and record.waits_for_completion:
+        if service.spec.is_job and record.waits_for_job_completion:
             return self.store.is_job_complete(service)
         lost_nodes = (record.failed_nodes - record.nodes_returned) | record.drained_nodes
         running = service.running_tasks
@@ -207,19 +219,19 @@ class FailoverTimeline(SwarmComponent):
             for node in self.store.find_eligible_nodes(service) - lost_nodes
         )
 
-    def check_recovery(self, has_converged: Callable[[], bool]) -> None:
+    def update_recovery_milestones(self, has_converged: Callable[[], bool]) -> None:
         """Set `recovered_s` once tasks are replaced, a leader exists and gossip has converged."""
         for record in self.records:
-            reached = record.milestones_s
+            reached = record.milestone_times_s
             awaits_gossip = record.failed_nodes - self.context.kv_nodes and not (
                 "gossip_removed_s" in reached or record.nodes_returned
             )
             if (
-                record.is_open
-                and not record.is_pending
+                record.is_awaiting_recovery
+                and not record.is_waiting_for_kv_store
                 and not awaits_gossip
-                and (not record.services or "replaced_s" in reached)
-                and (not record.hit_leader or "leader_elected_s" in reached)
+                and (not record.affected_services or "replaced_s" in reached)
+                and (not record.took_down_leader or "leader_elected_s" in reached)
                 and has_converged()
             ):
                 self._reach_milestone(record, "recovered_s")

@@ -46,23 +46,23 @@ class CommandJournal:
         # The tasks that the Swarm API lists as running; None if no client queries the API.
         self._listed: set[StoredTask] | None = set() if has_task_discovery(scenario) else None
 
-    def adopt(self, tasks: Sequence[StoredTask], names: Iterable[str]) -> None:
+    def adopt_initial_tasks(self, tasks: Sequence[StoredTask], names: Iterable[str]) -> None:
         """Register tasks that are already running when the simulation starts."""
         for task, name in zip(tasks, names, strict=True):
-            self._register(task, name)
-            self.set_listed(task, is_running=True)
+            self._register_task(task, name)
+            self.record_api_task_listing(task, is_running=True)
 
     def record_task_start(self, task: StoredTask, addresses: dict[str, str]) -> None:
         """Register a new container, which starts listening after its startup time."""
         assert task.node is not None
         name, node = f"{task.name}.{task.id}", self.underlay.names[task.node]
-        self._register(task, name)
+        self._register_task(task, name)
         self.runtime_tasks.append(
             RuntimeTask(task.service, name, task.slot, node, task.spec, addresses)
         )
         self.record_container_event(CommandKind.TASK_LISTENING, name, task.spec.image.startup_time)
 
-    def _register(self, task: StoredTask, name: str) -> None:
+    def _register_task(self, task: StoredTask, name: str) -> None:
         assert task.node is not None
         self.task_names[task] = name
         self.tasks_by_node.setdefault(task.node, []).append(task)
@@ -70,7 +70,7 @@ class CommandJournal:
         if task.desired_state <= TaskState.RUNNING:
             self._removed_slots.discard((task.service, task.slot))
 
-    def set_listed(self, task: StoredTask, *, is_running: bool) -> None:
+    def record_api_task_listing(self, task: StoredTask, *, is_running: bool) -> None:
         """Record whether the Swarm API lists a task as running, for clients that poll the API."""
         listed = self._listed
         if listed is None or task not in self.task_names or (task in listed) == is_running:
@@ -85,7 +85,7 @@ class CommandJournal:
         self.commands.append(DataPlaneCommand(kind, name, self.env.now, value=int(is_running)))
 
     def record_task_event(self, kind: CommandKind, task: StoredTask) -> None:
-        """Record an event of a task, unless the task was never started."""
+        """Record a data plane command, such as an exit, for a task that has been started."""
         if task in self.task_names:
             self.record_container_event(kind, self.task_names[task])
             if kind in (CommandKind.TASK_EXITED, CommandKind.SANDBOX_REMOVED):
@@ -96,15 +96,18 @@ class CommandJournal:
         self.commands.append(DataPlaneCommand(kind, name, self.env.now + delay_ps))
 
     def record_slot_removal(self, service: str, slot: int) -> None:
-        """Record a scale-down. The load that the slot generates ends with its last process."""
+        """Record that scaling down has removed a replica slot of a service.
+
+        The requests that the replica sends stop when its last process has exited.
+        """
         self._removed_slots.add((service, slot))
-        self._end_slot_if_empty(service, slot)
+        self._end_removed_slot_if_empty(service, slot)
 
     def _record_exit(self, task: StoredTask) -> None:
         self._live_tasks_by_slot[task.service, task.slot].discard(task)
-        self._end_slot_if_empty(task.service, task.slot)
+        self._end_removed_slot_if_empty(task.service, task.slot)
 
-    def _end_slot_if_empty(self, service: str, slot: int) -> None:
+    def _end_removed_slot_if_empty(self, service: str, slot: int) -> None:
         key = service, slot
         if key in self._removed_slots and not self._live_tasks_by_slot.get(key):
             self.commands.append(
@@ -114,7 +117,10 @@ class CommandJournal:
     def record_node_event(
         self, kind: CommandKind, node: int, value: int = 0, link: LinkState | None = None
     ) -> None:
-        """Record an event of a node. The meaning of `value` and `link` depends on `kind`."""
+        """Record a data plane command for a node, such as a power loss or a link change.
+
+        The meaning of `value` and `link` depends on `kind`.
+        """
         name = self.underlay.names[node]
         self.commands.append(DataPlaneCommand(kind, name, self.env.now, value=value, link=link))
         if kind == CommandKind.NODE_DOWN:
@@ -127,15 +133,15 @@ class CommandJournal:
             CommandKind.CPU_STEAL, node, min(MAX_STEAL_PPM, round(fraction * 1e6))
         )
 
-    def record_background_rate(self, source: str, group: int, rate_bps: int) -> None:
+    def record_background_traffic_rate(self, source: str, group: int, rate_bps: int) -> None:
         """Record the bandwidth that a source ("pulls" or "gossip") uses on a transmitter group."""
         rates_bps = self._background_bps.setdefault(group, {})
         rates_bps[source] = rate_bps
-        self.commands += self.underlay.transmitters.build_background_commands(
+        self.commands += self.underlay.transmitters.build_background_traffic_commands(
             group, sum(rates_bps.values()), self.env.now
         )
 
-    def record_topology(self) -> None:
+    def record_topology_changes(self) -> None:
         """Record the links and partitions that have changed since the previous call."""
         underlay = self.underlay
         for node in range(len(underlay.names)):

@@ -25,19 +25,20 @@ MAX_TICKS_BETWEEN_WARMUP_SAMPLES = 4
 
 @dataclass(slots=True)
 class LinkLoadTrace:
-    """The congestion of all transmitter groups during one data plane pass.
+    """The queueing delays and drops that application traffic caused on links over time.
 
     Attributes:
-        delay_step_ps: The resolution of queueing delays.
-        tick_ps: The gossip interval.
-        changes: An entry for each change: its time (ps), each group's queueing delay in steps, and
+        delay_resolution_ps: The resolution of queueing delays.
+        gossip_interval_ps: The gossip interval.
+        congestion_changes: An entry for each change: its time (ps), each group's queueing delay in
+            steps, and
             the number of samples in the previous tick that found the group's queue full.
         received_bps: The rate at which each node received data in each tick from time 0.
     """
 
-    delay_step_ps: int
-    tick_ps: int
-    changes: list[tuple[int, npt.NDArray[np.int32], npt.NDArray[np.int8]]] = field(
+    delay_resolution_ps: int
+    gossip_interval_ps: int
+    congestion_changes: list[tuple[int, npt.NDArray[np.int32], npt.NDArray[np.int8]]] = field(
         default_factory=list
     )
     received_bps: list[BitRatesByNode] = field(default_factory=list)
@@ -47,36 +48,40 @@ class LinkLoadTrace:
 
         This matters when a slow link regains its rate and its backlog drains faster than expected.
         """
-        for k in range(len(self.changes) - 2, -1, -1):
-            (at_ps, steps, full), (next_at_ps, next_steps, _) = self.changes[k : k + 2]
+        for k in range(len(self.congestion_changes) - 2, -1, -1):
+            (at_ps, steps, full), (next_at_ps, next_steps, _) = self.congestion_changes[k : k + 2]
             # Floor division of the negative difference rounds the gap up.
-            max_steps = next_steps.astype(np.int64) - (at_ps - next_at_ps) // self.delay_step_ps
-            self.changes[k] = at_ps, np.minimum(steps, max_steps).astype(np.int32), full
+            max_steps = (
+                next_steps.astype(np.int64) - (at_ps - next_at_ps) // self.delay_resolution_ps
+            )
+            self.congestion_changes[k] = at_ps, np.minimum(steps, max_steps).astype(np.int32), full
         return self
 
     def find_longest_delay(self, transmitters: TransmitterGroups) -> tuple[int, str]:
         """Return the longest queueing delay (ps) and the name of its transmitter."""
-        steps = max((steps for _, steps, _ in self.changes), key=lambda steps: int(steps.max()))
+        steps = max(
+            (steps for _, steps, _ in self.congestion_changes), key=lambda steps: int(steps.max())
+        )
         group = int(steps.argmax())
-        return int(steps[group]) * self.delay_step_ps, transmitters.resources[group][0]
+        return int(steps[group]) * self.delay_resolution_ps, transmitters.resources[group][0]
 
     def has_same_congestion(self, other: LinkLoadTrace) -> bool:
         """Return whether both traces affect control messages in the same way."""
-        return len(self.changes) == len(other.changes) and all(
+        return len(self.congestion_changes) == len(other.congestion_changes) and all(
             mine[0] == theirs[0]
             and np.array_equal(mine[1], theirs[1])
             and np.array_equal(mine[2], theirs[2])
-            for mine, theirs in zip(self.changes, other.changes, strict=True)
+            for mine, theirs in zip(self.congestion_changes, other.congestion_changes, strict=True)
         )
 
     def get_received_bps(self, now_ps: int) -> BitRatesByNode | None:
-        """Return each node's receive rate in the last complete tick, or None if it is unknown."""
-        tick = now_ps // self.tick_ps - 1
+        """Return each node's receive rate in the last full gossip interval, or None if unknown."""
+        tick = now_ps // self.gossip_interval_ps - 1
         return self.received_bps[tick] if 0 <= tick < len(self.received_bps) else None
 
     def list_received_bps(self, start_ps: int, end_ps: int) -> list[BitRatesByNode]:
-        """Return each node's receive rate in all ticks that overlap a period."""
-        first, stop = start_ps // self.tick_ps, -(-end_ps // self.tick_ps)
+        """Return each node's receive rate in every gossip interval that overlaps a time range."""
+        first, stop = start_ps // self.gossip_interval_ps, -(-end_ps // self.gossip_interval_ps)
         return self.received_bps[max(0, first) : max(0, stop)]
 
 
@@ -111,7 +116,7 @@ class LinkLoadRecorder:
         self.link_sent_bytes = np.zeros(len(self.links), np.int64)
         self.is_congested, self.record_rates = False, record_rates
 
-    def advance(self, plane: DataPlane, until_ps: int) -> None:
+    def advance_and_sample(self, plane: DataPlane, until_ps: int) -> None:
         """Run the data plane until the given time, pausing to take samples."""
         while not plane.stopped and plane.now_ps < until_ps:
             gap_ps = (
@@ -130,11 +135,11 @@ class LinkLoadRecorder:
         # The worst link of a group counts, because a connection stays on one link.
         worst = np.zeros((len(self.delay_steps), 2), np.int64)
         worst[self.nonempty_groups] = np.maximum.reduceat(samples[:, :2], self.group_offsets)
-        steps = (worst[:, 0] // self.trace.delay_step_ps).astype(np.int32)
+        steps = (worst[:, 0] // self.trace.delay_resolution_ps).astype(np.int32)
         is_full = worst[:, 1].astype(np.int8)
         has_backlog = bool(np.count_nonzero(steps) or np.count_nonzero(is_full))
         if not has_backlog and not self.is_congested and not self.record_rates:
-            self._adapt_sample_gap(now_ps, int((samples[:, 2] - self.link_sent_bytes).max()))
+            self._adapt_sample_interval(now_ps, int((samples[:, 2] - self.link_sent_bytes).max()))
             self.link_sent_bytes = samples[:, 2]
             return
         self.sample_gap_ps = self.tick_ps
@@ -150,10 +155,10 @@ class LinkLoadRecorder:
         if np.count_nonzero(steps != self.delay_steps) or np.count_nonzero(
             full != self.full_in_last_tick
         ):
-            self.trace.changes.append((now_ps, steps, full.copy()))
+            self.trace.congestion_changes.append((now_ps, steps, full.copy()))
         self.delay_steps, self.full_in_last_tick = steps, full
 
-    def _adapt_sample_gap(self, now_ps: int, max_sent_bytes: int) -> None:
+    def _adapt_sample_interval(self, now_ps: int, max_sent_bytes: int) -> None:
         """Double the time between samples while no link carries 1% of the slowest NIC's rate."""
         slowest_bps = self.transmitters.slowest_nic_bps
         is_busy = 100 * 8 * max_sent_bytes * PS_PER_S >= slowest_bps * self.sample_gap_ps

@@ -25,11 +25,11 @@ def evaluate_recovery_outcomes(swarm: SwarmCluster) -> list[RecoveryOutcome]:
     for record in swarm.failovers.records:
         incomplete = [
             name
-            for name in record.services
-            if "replaced_s" not in record.milestones_s
+            for name in record.affected_services
+            if "replaced_s" not in record.milestone_times_s
             and _is_service_missing_replicas(swarm, record, name)
         ]
-        is_leaderless = record.hit_leader and swarm.raft.active_leader is None
+        is_leaderless = record.took_down_leader and swarm.raft.leader_with_quorum is None
         due = {
             "exit_detected_s": record.ended_tasks and not record.failed_nodes,
             "node_down_s": _has_unreachable_node(swarm, record.failed_nodes),
@@ -39,11 +39,11 @@ def evaluate_recovery_outcomes(swarm: SwarmCluster) -> list[RecoveryOutcome]:
             "leader_elected_s": is_leaderless,
             "replaced_s": incomplete,
         }
-        missed = {name for name, is_due in due.items() if is_due} - record.milestones_s.keys()
+        missed = {name for name, is_due in due.items() if is_due} - record.milestone_times_s.keys()
         state, cause = _classify_recovery(
             swarm, record, incomplete, awaits_leader="leader_elected_s" in missed
         )
-        if state != "recovered" and "recovered_s" not in record.milestones_s:
+        if state != "recovered" and "recovered_s" not in record.milestone_times_s:
             missed.add("recovered_s")
         is_permanent = is_settled and cause is not None and cause.code in PERSISTENT_CAUSE_CODES
         outcomes.append(RecoveryOutcome(state, cause, frozenset(missed), is_permanent))
@@ -53,11 +53,16 @@ def evaluate_recovery_outcomes(swarm: SwarmCluster) -> list[RecoveryOutcome]:
 def _classify_recovery(
     swarm: SwarmCluster, record: FailoverRecord, incomplete: Sequence[str], *, awaits_leader: bool
 ) -> tuple[Literal["recovered", "degraded", "not_recovered"] | None, Cause | None]:
-    """Return the state and cause of an outcome. The state is None if recovery is in progress."""
+    """Return whether the swarm is recovered, degraded or not recovered after an event, and why.
+
+    The state is None if the run ended while recovery was still in progress.
+    """
     cause = (
-        record.cause if record.is_refused else _explain_missing_replicas(swarm, record, incomplete)
+        record.cause
+        if record.is_operation_refused
+        else _explain_missing_replicas(swarm, record, incomplete)
     )
-    if record.is_refused or cause is not None:
+    if record.is_operation_refused or cause is not None:
         return "not_recovered", cause
     no_quorum = swarm.blockers.explain_lost_quorum()
     if incomplete or (awaits_leader and no_quorum is None):
@@ -71,7 +76,7 @@ def _classify_recovery(
         return "degraded", add_consequence(no_quorum, message("cause.swarm_frozen"))
     if cause := record.cause or _explain_degradation(swarm, record):
         return "degraded", cause
-    for name in record.services:
+    for name in record.affected_services:
         kill = swarm.blockers.last_forced_kills.get(name)
         if kill is not None and kill.at_ps >= record.at_ps:
             consequence = message("cause.drops_requests", service=name)
@@ -81,9 +86,13 @@ def _classify_recovery(
 
 def _explain_degradation(swarm: SwarmCluster, record: FailoverRecord) -> Cause | None:
     """Return why the swarm is worse off than before an event, although all its tasks run."""
-    for name in record.services:
+    for name in record.affected_services:
         failure = swarm.blockers.last_failures.get(name)
-        if failure and failure.cause.code == "memory" and failure.task_id > record.last_task_id:
+        if (
+            failure
+            and failure.cause.code == "memory"
+            and failure.task_id > record.last_task_id_before_event
+        ):
             return add_consequence(failure.cause, message("cause.killed_repeatedly", service=name))
     rejoin_errors = swarm.underlay.rejoin_errors
     if excluded := sorted(record.failed_nodes & rejoin_errors.keys()):
@@ -91,7 +100,9 @@ def _explain_degradation(swarm: SwarmCluster, record: FailoverRecord) -> Cause |
         reason = message("cause.rejoin_error", error=rejoin_errors[excluded[0]])
         cause = Cause(code="kept_out", where=names[0], message=reason)
         return add_consequence(cause, message("cause.not_rejoined", nodes=names))
-    if record.is_active and (record.verb == "link" or not (record.failed_nodes or record.services)):
+    if record.is_fault_active and (
+        record.verb == "link" or not (record.failed_nodes or record.affected_services)
+    ):
         where = (record.label.split()[1:] or ["registry"])[0]
         reason = message("cause.fault_lasts", event=record.label)
         return Cause(code="fault_lasts", where=where, message=reason)
@@ -101,11 +112,15 @@ def _explain_degradation(swarm: SwarmCluster, record: FailoverRecord) -> Cause |
 def _explain_missing_replicas(
     swarm: SwarmCluster, record: FailoverRecord, incomplete: Sequence[str]
 ) -> Cause | None:
-    """Return what blocks the incomplete services, starting with the most widespread cause."""
+    """Return why services still lack replicas, naming first the cause that affects the most."""
     causes = {
         name: cause
         for name in incomplete
-        if (cause := swarm.blockers.explain_missing_tasks(name, record.at_ps, record.last_task_id))
+        if (
+            cause := swarm.blockers.explain_missing_tasks(
+                name, record.at_ps, record.last_task_id_before_event
+            )
+        )
     }
     services_by_reason: dict[Message, list[str]] = {}
     for name, cause in causes.items():
@@ -126,7 +141,7 @@ def _explain_missing_replicas(
 def _describe_consequence(
     swarm: SwarmCluster, record: FailoverRecord, names: Sequence[str], cause_code: str
 ) -> Message:
-    """Describe what did not happen to the named services because of one cause."""
+    """Build the message that says how the named services are affected, such as "not scaled"."""
     services = swarm.store.services
     if cause_code == "no_address":
         if len(names) == 1 and services[names[0]].replicas == 1:
@@ -152,10 +167,10 @@ def _is_service_missing_replicas(swarm: SwarmCluster, record: FailoverRecord, na
     # If the nodes came back before they were marked Down, missing tasks belong to a later event.
     if (
         any(
-            later.at_ps > record.at_ps and name in later.services
+            later.at_ps > record.at_ps and name in later.affected_services
             for later in swarm.failovers.records
         )
-        and "node_down_s" not in record.milestones_s
+        and "node_down_s" not in record.milestone_times_s
         and not _has_unreachable_node(swarm, record.failed_nodes)
     ):
         return False

@@ -29,12 +29,12 @@ _CAUSE_CODE_BY_FILTER = {
 
 @dataclass(frozen=True, slots=True)
 class TaskFailure:
-    """The unwanted exit of a task. `is_final` is true if no task replaces it."""
+    """The time and cause of an unexpected exit of a task."""
 
     at_ps: int
     task_id: int
     cause: Cause
-    is_final: bool = False
+    is_never_restarted: bool = False
 
 
 def add_consequence(cause: Cause, consequence: Message) -> Cause:
@@ -72,7 +72,7 @@ class RecoveryBlockers(SwarmComponent):
         self._logged_codes: set[tuple[str, str]] = set()
         self._initial_managers = frozenset(raft.peers)
 
-    def report_address_wait(self, task: StoredTask) -> None:
+    def report_waiting_for_address(self, task: StoredTask) -> None:
         """Log that a new task is waiting for an IP address."""
         if (task.service, "no_address") not in self._logged_codes:
             self._log_once(task.service, self._explain_no_address(task))
@@ -105,7 +105,7 @@ class RecoveryBlockers(SwarmComponent):
         cause = Cause(code="grace_period", where=task.service, message=reason)
         self.last_forced_kills[task.service] = TaskFailure(self.env.now, task.id, cause)
 
-    def check_quorum(self) -> None:
+    def update_quorum_loss_time(self) -> None:
         """Update `quorum_lost_at_ps` after a change of nodes, links or managers."""
         cause = self.explain_lost_quorum()
         if cause is None:
@@ -118,7 +118,7 @@ class RecoveryBlockers(SwarmComponent):
         """Return why there is no quorum, or None if there is one, even during an election."""
         peers, manager = self.raft.peers, self.raft.find_best_connected_peer()
         connected = 0 if manager is None else self.raft.count_connected_peers(manager)
-        if connected >= self.raft.quorum:
+        if connected >= self.raft.quorum_size:
             return None
         rejoin_errors = Counter(self.underlay.rejoin_errors.get(node) for node in peers)
         reason = message(
@@ -158,7 +158,7 @@ class RecoveryBlockers(SwarmComponent):
         if (
             failure is not None
             and failure.at_ps >= since_ps
-            and (failure.is_final or failure.task_id > last_task_id)
+            and (failure.is_never_restarted or failure.task_id > last_task_id)
         ):
             return failure.cause
         return self._explain_stalled_job(service)

@@ -16,7 +16,7 @@ ItemT = TypeVar("ItemT")
 
 
 class SwarmRandomStreams:
-    """The random streams of one run.
+    """Independent, reproducible random number streams for the control plane of one run.
 
     Each pair of an entity, such as a node name, and a purpose, such as "heartbeat", has its own
     stream, so that draws for one entity do not shift those of another. Changing either string
@@ -29,7 +29,7 @@ class SwarmRandomStreams:
         self._keys: dict[tuple[str, str], int] = {}
         self._draw_counts: Counter[tuple[str, str]] = Counter()
 
-    def derive_key(self, entity: str, purpose: str) -> int:
+    def derive_stream_key(self, entity: str, purpose: str) -> int:
         """Return the key that seeds a stream."""
         return make_stream_key(self.seed, self.replication, entity, f"swarm {purpose}")
 
@@ -37,7 +37,7 @@ class SwarmRandomStreams:
         """Draw a uniformly distributed number between `low` and `high`."""
         stream = (entity, purpose)
         if stream not in self._keys:
-            self._keys[stream] = self.derive_key(entity, purpose)
+            self._keys[stream] = self.derive_stream_key(entity, purpose)
         self._draw_counts[stream] += 1
         return low + (high - low) * uniform(self._keys[stream], self._draw_counts[stream])
 
@@ -72,4 +72,4 @@ class SwarmRandomStreams:
 
     def create_generator(self, entity: str) -> np.random.Generator:
         """Create a NumPy generator, for drawing values for all nodes at once."""
-        return np.random.Generator(np.random.Philox(key=self.derive_key(entity, "arrays")))
+        return np.random.Generator(np.random.Philox(key=self.derive_stream_key(entity, "arrays")))

@@ -29,8 +29,8 @@ def collect_service_counters(
             job = service.job
             at_s = None if job.completed_at_ps is None else job.completed_at_ps / PS_PER_S
             counters[name] = {
-                "completed": job.completed,
-                "failed": job.failed,
+                "completed": job.completed_task_count,
+                "failed": job.failed_task_count,
                 "finished_at_s": at_s,
             }
         elif service.spec.autoscale is not None:

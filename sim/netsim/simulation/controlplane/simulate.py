@@ -80,18 +80,23 @@ def collect_failovers(swarm: SwarmCluster) -> list[dict[str, str | float | None]
         {
             "fault": record.label,
             "at_s": record.at_ps / PS_PER_S,
-            **{name: record.milestones_s.get(name) for name in names},
+            **{name: record.milestone_times_s.get(name) for name in names},
         }
         for record in swarm.failovers.records
     ]
 
 
 def collect_backend_removal_times(swarm: SwarmCluster) -> list[dict[str, float]]:
-    """Return, for each event, how long each node took to stop using the lost tasks (s)."""
+    """Return how many seconds each node took to stop sending traffic to lost tasks.
+
+    The list has one dictionary, keyed by node name, for each fault and operation.
+    """
     return [
         {
             swarm.underlay.names[node]: (at_ps - record.at_ps) / PS_PER_S
-            for node, at_ps in sorted(record.removed_at_ps.items(), key=lambda item: item[1])
+            for node, at_ps in sorted(
+                record.backend_removed_at_ps_by_node.items(), key=lambda item: item[1]
+            )
         }
         for record in swarm.failovers.records
     ]
@@ -129,7 +134,7 @@ def build_swarm(
         swarm.agents.pulls.link_load = link_load
         swarm.env.process(_replay_congestion(swarm, link_load))
     if cpu_usage is not None:
-        swarm.cpus.apply_cpu_usage(cpu_usage)
+        swarm.cpus.apply_measured_cpu_usage(cpu_usage)
     swarm.env.process(swarm.watch_recovery())
     return swarm
 
@@ -137,15 +142,15 @@ def build_swarm(
 def _replay_reaction(swarm: SwarmCluster, reaction: LoadTriggeredEvent) -> ProcessSteps:
     yield swarm.env.timeout(reaction.at_ps - swarm.env.now)
     if isinstance(reaction, OomKills):
-        swarm.oom_killer.replay_kills(reaction)
+        swarm.oom_killer.replay_oom_kills(reaction)
     else:
-        swarm.log("autoscale", reaction.service, reaction.detail)
+        swarm.log("autoscale", reaction.service, reaction.timeline_detail)
         yield from swarm.orchestrator.scale(reaction.service, reaction.replicas)
 
 
 def _replay_congestion(swarm: SwarmCluster, trace: LinkLoadTrace) -> ProcessSteps:
-    for at_ps, delay_steps, full_samples in trace.changes:
+    for at_ps, delay_steps, full_samples in trace.congestion_changes:
         yield swarm.env.timeout(at_ps - swarm.env.now)
-        delay_ps = delay_steps.astype(np.int64) * trace.delay_step_ps
+        delay_ps = delay_steps.astype(np.int64) * trace.delay_resolution_ps
         if swarm.underlay.set_congestion(delay_ps, full_samples / LINK_SAMPLES_PER_GOSSIP_TICK):
             swarm.on_connectivity_change()

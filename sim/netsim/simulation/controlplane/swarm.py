@@ -79,7 +79,7 @@ class SwarmCluster(SwarmComponent):
         self.jobs = JobOrchestrator(context, self.orchestrator, self.failovers)
         self.updater = ServiceUpdater(context, self.jobs, self.blockers, self.failovers)
 
-        self.cpus = NodeCpus(context, on_daemon_slow=self.membership.wake)
+        self.cpus = NodeCpus(context, on_daemon_slow=self.membership.resume_gossip)
         self.oom_killer = OomKiller(context)
         self.bindings = ServiceBindings(context, self.views, self.traffic, self.cpus)
         self.agents = Agents(
@@ -91,12 +91,12 @@ class SwarmCluster(SwarmComponent):
         vrrp = self.scenario.outside.load_balancer.vrrp
         self.vrrp = None if vrrp is None else VrrpGroup(context, vrrp, self.raft, self.on_vip_moved)
         for name in self.scenario.services:
-            self._adopt_service(name)
+            self._adopt_initial_service(name)
 
     def _create_session_tracker(self) -> SessionTracker:
         return Dispatcher(self.context, self.raft, self.on_node_down, self.on_node_ready)
 
-    def _adopt_service(self, name: str) -> None:
+    def _adopt_initial_service(self, name: str) -> None:
         """Add a service to the store, with its initial tasks already running."""
         spec, placed = self.scenario.services[name], self.model.services.get(name, [])
         replicas = len(placed) if spec.is_global else spec.replicas
@@ -106,24 +106,24 @@ class SwarmCluster(SwarmComponent):
             node = initial.node.index
             task = self.store.add_task(service, node if spec.is_global else initial.slot)
             task.node, task.state, task.started_at_ps = node, TaskState.RUNNING, self.env.now
-            task.is_published = task.has_service_binding
+            task.is_published_as_backend = task.has_service_binding
             self.store.nodes[node].tasks.add(task)
             tasks.append(task)
         service.running_tasks.update(tasks)
         if tasks:
             names = [initial.name for initial in placed]
-            self.journal.adopt(tasks, names)
+            self.journal.adopt_initial_tasks(tasks, names)
             self.views.add_tasks(tasks)
-            self.allocator.adopt(tasks, names)
-            self.scheduler.adopt(tasks)
-            self.agents.adopt(tasks)
+            self.allocator.adopt_initial_tasks(tasks, names)
+            self.scheduler.adopt_initial_tasks(tasks)
+            self.agents.adopt_initial_tasks(tasks)
         if spec.is_job:
-            service.job.active_tasks, service.job.slots_used = set(tasks), len(tasks)
+            service.job.active_tasks, service.job.highest_used_slot = set(tasks), len(tasks)
         elif not spec.is_global:
             for task_name in self.model.tasks_without_address:
                 service_name, _, slot = task_name.rpartition(".")
                 if service_name == name:
-                    self.tasks.create(service, int(slot))
+                    self.tasks.create_task(service, int(slot))
 
     def on_task_scheduled(self, task: StoredTask) -> None:
         """Send a task to the agent of the node that the scheduler has chosen."""
@@ -139,7 +139,7 @@ class SwarmCluster(SwarmComponent):
         A task that is still waiting to start is replaced only when its delay is over (SwarmKit
         orchestrator/restart/restart.go, waitRestart).
         """
-        if task.is_delayed:
+        if task.is_start_delayed:
             task.needs_replacement = True
         elif task.spec.is_job:
             self.jobs.handle_task_end(task)
@@ -216,26 +216,28 @@ class SwarmCluster(SwarmComponent):
 
     def on_topology_change(self) -> None:
         """Propagate a change of links, switches or partitions in the underlay."""
-        self.underlay.refresh()
+        self.underlay.refresh_cached_flags()
         self.on_connectivity_change()
-        self.agents.pulls.reallocate()
-        self.journal.record_topology()
+        self.agents.pulls.reallocate_rates()
+        self.journal.record_topology_changes()
 
     def on_connectivity_change(self) -> None:
-        """Wake the components that sleep while all daemons can reach each other."""
-        self.membership.wake()
-        self.blockers.check_quorum()
+        """Resume gossip, the quorum check and VRRP after reachability between nodes has changed."""
+        self.membership.resume_gossip()
+        self.blockers.update_quorum_loss_time()
         if self.vrrp is not None:
-            self.vrrp.wake()
+            self.vrrp.reevaluate_instances()
 
-    def set_attachment(self, container: str, network: str, *, attached: bool) -> ProcessSteps:
+    def set_network_attachment(
+        self, container: str, network: str, *, attached: bool
+    ) -> ProcessSteps:
         """Run `docker network connect` or `disconnect` for a standalone container."""
         self.log(
             "connected" if attached else "disconnected",
             container,
             message("swarm.network", network=network),
         )
-        self.standalone.set_attachment(container, network, attached=attached)
+        self.standalone.set_network_attachment(container, network, attached=attached)
         self.announce_endpoint(container, network, attached=attached)
         yield self.env.timeout(0)
 
@@ -243,7 +245,7 @@ class SwarmCluster(SwarmComponent):
         """Add or remove a container's endpoint on its node, and gossip the change to the others."""
         node = self.model.tasks[container].node.index
         entry_id = self._get_endpoint_id(container, network)
-        self.views.write_endpoint(container, network, node, entry_id, attached=attached)
+        self.views.record_endpoint_change(container, network, node, entry_id, attached=attached)
         if self.model.networks[network].driver.scope == "swarm":
             self.networkdb.write_entry(entry_id, node)
 
@@ -251,10 +253,13 @@ class SwarmCluster(SwarmComponent):
         """Return the ID of a container's NetworkDB entry: negative, to differ from task IDs."""
         return self._endpoint_ids.setdefault((container, network), -1 - len(self._endpoint_ids))
 
-    def select_restorable(
+    def select_containers_to_restart(
         self, node: int, containers: list[StandaloneContainer]
     ) -> list[StandaloneContainer]:
-        """Return the containers that dockerd manages to restart when it starts: all of them."""
+        """Return those of the given containers that dockerd can restart when it starts.
+
+        In swarm mode it can restart all of them. `KvCluster` overrides this.
+        """
         return containers
 
     def can_force_disconnect(self) -> bool:
@@ -263,21 +268,21 @@ class SwarmCluster(SwarmComponent):
 
     def has_converged(self) -> bool:
         """Return whether the nodes that the leader reaches agree on members and backends."""
-        nodes = self.underlay.find_reachable_nodes(self.raft.active_leader)
+        nodes = self.underlay.find_reachable_nodes(self.raft.leader_with_quorum)
         return (
-            self.members.is_in_agreement(nodes)
+            self.members.has_consistent_membership(nodes)
             and not self.networkdb.has_undelivered_entries(nodes)
-            and not self.bindings.has_pending_work()
+            and not self.bindings.has_unprogrammed_services()
             and not self.networkdb.has_lost_backends(nodes)
         )
 
     def watch_recovery(self) -> ProcessSteps:
-        """Check once per gossip interval whether the swarm has recovered from open failovers."""
+        """Check periodically whether the swarm has recovered from each fault and operation."""
         start_ps, interval_ps = self.env.now, self.constants.gossip_interval_ps
         while True:
-            if self.failovers.has_open_records():
+            if self.failovers.has_unrecovered_failovers():
                 if self.blockers.quorum_lost_at_ps is None:
-                    self.failovers.check_recovery(self.has_converged)
+                    self.failovers.update_recovery_milestones(self.has_converged)
                 yield self.env.timeout(interval_ps)
             else:
                 yield self.failovers.record_added

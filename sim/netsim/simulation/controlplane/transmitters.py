@@ -23,7 +23,7 @@ from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand, 
 
 
 class TransmitterGroups:
-    """The transmitters between nodes, in groups of parallel links such as those of a bond.
+    """The NICs and switch ports between nodes, grouped so that parallel links count as one.
 
     Groups are numbered: first each node's NIC, then the switch port toward each node, and then
     the uplinks and downlinks of hypervisors, racks and sites.
@@ -52,7 +52,7 @@ class TransmitterGroups:
         }
         if uplinks:
             downlinks = {machine: (f"switch/{machine}",) for machine in uplinks}
-            self._add_layer([node.machine for node in nodes], uplinks, downlinks)
+            self._add_topology_layer([node.machine for node in nodes], uplinks, downlinks)
         if model.fabric.leaf_spine is not None:
             spines = range(1, model.fabric.leaf_spine.spines + 1)
             to_spines, from_spines = (
@@ -62,10 +62,12 @@ class TransmitterGroups:
                 }
                 for kind in (DIRECTION_UPLINK, DIRECTION_DOWNLINK)
             )
-            self._add_layer([rack_of(model, node) for node in nodes], to_spines, from_spines)
+            self._add_topology_layer(
+                [rack_of(model, node) for node in nodes], to_spines, from_spines
+            )
         if model.fabric.wan is not None:
             sites = [site_of(model, node) for node in nodes]
-            self._add_layer(
+            self._add_topology_layer(
                 sites, {site: (fabric_port_name(site, DIRECTION_WAN),) for site in sites}, {}
             )
         # For each layer and node, the fraction of the other nodes that are in another zone.
@@ -79,13 +81,16 @@ class TransmitterGroups:
             np.float64,
         )
 
-    def _add_layer(
+    def _add_topology_layer(
         self,
         zones: list[str],
         egress: Mapping[str, tuple[str, ...]],
         ingress: Mapping[str, tuple[str, ...]],
     ) -> None:
-        """Add a topology level, given each node's zone and the transmitters of each zone."""
+        """Add the uplinks and downlinks of one topology level: hypervisors, racks or sites.
+
+        `zones` has each node's hypervisor, rack or site. `egress` and `ingress` have their links.
+        """
         zone_ids = assign_ids_to_names(zones)
         first_egress = len(self.resources)
         self.resources += [egress.get(zone, ()) for zone in dict.fromkeys(zones)]
@@ -94,14 +99,17 @@ class TransmitterGroups:
         self.layers.append((zone_ids, first_egress + zone_ids, first_ingress + zone_ids))
 
     def compute_group_rates(self, tx_bps: Floats, rx_bps: Floats) -> Floats:
-        """Return each group's traffic (bit/s) if nodes spread theirs evenly over all others."""
+        """Return the traffic (bit/s) on each link group, given each node's send and receive rate.
+
+        Each node is assumed to spread its traffic evenly over all other nodes.
+        """
         group_bps = np.zeros(len(self.resources))
         for (_, egress, ingress), remote in zip(self.layers, self._remote_fractions, strict=True):
             for groups, node_bps in ((egress, tx_bps), (ingress, rx_bps)):
                 group_bps += np.bincount(groups, node_bps * remote, len(group_bps))
         return group_bps
 
-    def build_background_commands(
+    def build_background_traffic_commands(
         self, group: int, rate_bps: int, at_ps: int
     ) -> Iterator[DataPlaneCommand]:
         """Yield the data plane commands that set the background traffic of a group."""

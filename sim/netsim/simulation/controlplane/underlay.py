@@ -24,7 +24,7 @@ HOST_STACK_DELAY_PS = 40_000_000
 class Underlay:
     """The state of all nodes and their links, in arrays indexed by node.
 
-    Change a node's state with `set_node_state`. After changing any other array, call `refresh`.
+    Change a node's state with `set_node_state`. After changing any other array, call `refresh_cached_flags`.
 
     Attributes:
         powered: Whether the host is on.
@@ -113,7 +113,7 @@ class Underlay:
         was_congested = self._is_congested
         self.queue_delay_ps[:], self.queue_drop_rate[:] = queue_delay_ps, queue_drop_rate
         self._is_congested = bool(queue_delay_ps.any() or queue_drop_rate.any())
-        self.refresh()
+        self.refresh_cached_flags()
         return self._is_congested and not was_congested
 
     def partition(self, groups: Iterable[Iterable[int]]) -> None:
@@ -121,10 +121,10 @@ class Underlay:
         self.partition_side[:] = 0
         for side, members in enumerate(groups, 1):
             self.partition_side[list(members)] = side
-        self.refresh()
+        self.refresh_cached_flags()
 
-    def refresh(self) -> None:
-        """Recompute the flags that let the per-message queries skip the general case."""
+    def refresh_cached_flags(self) -> None:
+        """Recompute `has_extra_delay`, `is_lossless` and `is_ideal` after a link has changed."""
         self.has_extra_delay = self._is_congested or bool(
             np.count_nonzero(self.link_delay_ps) or np.count_nonzero(self.daemon_delay_ps)
         )
@@ -153,7 +153,7 @@ class Underlay:
         """Return whether a node's NIC has a link in at least one direction."""
         return bool(self.fabric.switch_up and (self.tx_up[node] or self.rx_up[node]))
 
-    def has_full_link(self, node: int) -> bool:
+    def has_bidirectional_link(self, node: int) -> bool:
         """Return whether a node's link to the switch works in both directions."""
         return bool(self.fabric.switch_up and self.tx_up[node] and self.rx_up[node])
 
@@ -191,7 +191,7 @@ class Underlay:
             return self.live.copy()
         same_side = self.partition_side == self.partition_side[origin]
         reachable: Bools = self.live & self.tx_up & self.rx_up & same_side
-        if not self.has_full_link(origin):
+        if not self.has_bidirectional_link(origin):
             reachable[:] = False
         reachable[origin] = self.live[origin]
         return reachable

@@ -37,16 +37,16 @@ class AddressLease:
     """The period in which a task has an address.
 
     Attributes:
-        learned_ps: When each node first receives the task's entry.
-        forgotten_ps: When each node finally deletes that entry.
+        learned_at_ps_by_node: When each node first receives the task's entry.
+        forgotten_at_ps_by_node: When each node finally deletes that entry.
         is_cached_by_clients: Whether clients cache DNS, and so may use the address after that.
     """
 
     task: Task
     start_ps: int
     end_ps: int
-    learned_ps: Ints
-    forgotten_ps: Ints
+    learned_at_ps_by_node: Ints
+    forgotten_at_ps_by_node: Ints
     is_cached_by_clients: bool
 
 
@@ -66,7 +66,7 @@ def apply_address_reuse(
     for network, leases in history.find_reused_addresses():
         for index, lease in enumerate(leases[1:], 1):
             listed_ps = _compute_backend_listing_times(lease, leases[:index])
-            if (listed_ps > lease.learned_ps).any():
+            if (listed_ps > lease.learned_at_ps_by_node).any():
                 delayed_listings.setdefault(lease.task.name, {})[network] = listed_ps
             extra += _block_misrouted_traffic(lease, leases[:index], listed_ps, network)
         for old, new in combinations(leases, 2):
@@ -155,34 +155,38 @@ class _AddressLeaseHistory:
 
 
 def _compute_backend_listing_times(lease: AddressLease, earlier: Sequence[AddressLease]) -> Ints:
-    """Return when each node's load balancer gives the task a separate backend."""
-    times_ps = lease.learned_ps
+    """Return when each node's load balancer lists the task that reuses an IP address.
+
+    A node first has to forget all earlier tasks of the same service that had the address.
+    """
+    times_ps = lease.learned_at_ps_by_node
     for old in earlier:
         if old.task.service == lease.task.service:
-            times_ps = np.maximum(times_ps, old.forgotten_ps)
+            times_ps = np.maximum(times_ps, old.forgotten_at_ps_by_node)
     return times_ps
 
 
 def _compute_misrouting_end_times(lease: AddressLease, earlier: Sequence[AddressLease]) -> Ints:
-    """Return until when each node has an older entry that sends the address to another host."""
-    times_ps = np.zeros(len(lease.learned_ps), np.int64)
+    """Return when each node stops sending a reused IP address to a previous owner's host."""
+    times_ps = np.zeros(len(lease.learned_at_ps_by_node), np.int64)
     for old in earlier:
         if old.task.node.name != lease.task.node.name:
-            times_ps = np.maximum(times_ps, old.forgotten_ps)
+            times_ps = np.maximum(times_ps, old.forgotten_at_ps_by_node)
     return times_ps
 
 
 def _compute_reachable_times(lease: AddressLease, earlier: Sequence[AddressLease]) -> Ints:
-    """Return from when each node's packets for the address reach the task."""
+    """Return when each node's packets for a reused IP address start to reach the new task."""
     return np.maximum(
-        np.maximum(lease.learned_ps, lease.start_ps), _compute_misrouting_end_times(lease, earlier)
+        np.maximum(lease.learned_at_ps_by_node, lease.start_ps),
+        _compute_misrouting_end_times(lease, earlier),
     )
 
 
 def _block_misrouted_traffic(
     lease: AddressLease, earlier: Sequence[AddressLease], listed_ps: Ints, network: str
 ) -> Iterator[DataPlaneCommand]:
-    """Make a task unreachable from the nodes that list it but forward its address elsewhere."""
+    """Yield commands that make a task unreachable from nodes that misroute its reused address."""
     reachable_ps = _compute_reachable_times(lease, earlier)
     is_misrouted = (reachable_ps > listed_ps) & (listed_ps < NEVER_PS)
     if is_misrouted.any():
@@ -201,17 +205,17 @@ def _block_misrouted_traffic(
 def _redirect_stale_traffic(
     old: AddressLease, new: AddressLease, leases: Sequence[AddressLease], network: str
 ) -> Iterator[DataPlaneCommand]:
-    """Send the old task's traffic to the new task once a node's entry leads to the new host."""
+    """Yield commands that send traffic meant for an old task to the new owner of its address."""
     since_ps = _compute_reachable_times(new, leases[: leases.index(new)])
     if old.task.node.name == new.task.node.name:
         via_old_ps = np.maximum(
             new.start_ps, _compute_misrouting_end_times(old, leases[: leases.index(old)])
         )
         since_ps = np.where(
-            via_old_ps < old.forgotten_ps, np.minimum(since_ps, via_old_ps), since_ps
+            via_old_ps < old.forgotten_at_ps_by_node, np.minimum(since_ps, via_old_ps), since_ps
         )
     is_affected = (since_ps < new.end_ps) & (
-        (since_ps < old.forgotten_ps) | old.is_cached_by_clients
+        (since_ps < old.forgotten_at_ps_by_node) | old.is_cached_by_clients
     )
     if not is_affected.any():
         return
@@ -233,7 +237,7 @@ def _build_address_holder_command(
     times_ps: Ints,
     holder: AddressLease | None = None,
 ) -> DataPlaneCommand:
-    """Return the command that sets what each node finds at the address of a lease's task."""
+    """Build the command that tells each node who now answers at a task's IP address."""
     groups = () if holder is None else ((holder.task.name,),)
     return DataPlaneCommand(
         CommandKind.ADDRESS_REUSED,
@@ -251,7 +255,7 @@ def _delay_backend_addition(
     listed_ps: dict[str, Ints],
     related: Sequence[DataPlaneCommand],
 ) -> Iterator[DataPlaneCommand]:
-    """Split a backend's addition by network, and hold each back until older entries are gone.
+    """Delay a backend's addition on each network until nodes forget the address's old owner.
 
     The addition is dropped on nodes where the task is drained or removed before that.
     """

@@ -38,15 +38,15 @@ from netsim.simulation.dataplane.engine import MAX_DRAIN_PS
 
 @dataclass(frozen=True, slots=True)
 class ControlPlaneTrace:
-    """The output of one control plane pass.
+    """The data plane commands and the results from one simulation of the control plane.
 
     Attributes:
         model: The model, including `runtime_tasks`.
         commands: The commands for the data plane.
         runtime_tasks: The tasks that were started during the run.
-        pulls: The image pulls, with their rates over time.
-        machines: The CPU demand of dockerd and of busy threads on each machine.
-        processes: The container processes that use memory.
+        image_pulls: The image pulls, with their rates over time.
+        machine_cpus: The CPU demand of dockerd and of busy threads on each machine.
+        container_processes: The container processes that use memory.
     """
 
     model: Model
@@ -55,13 +55,13 @@ class ControlPlaneTrace:
     timeline: list[dict[str, object]] = field(default_factory=list)
     failovers: list[dict[str, str | float | None]] = field(default_factory=list)
     outcomes: list[RecoveryOutcome] = field(default_factory=list)
-    removal_times: list[dict[str, float]] = field(default_factory=list)
+    backend_removal_times_s: list[dict[str, float]] = field(default_factory=list)
     service_counters: dict[str, dict[str, float | None]] = field(default_factory=dict)
-    pulls: ImagePulls | None = None
-    machines: Sequence[tuple[DockerdCpu, BusyThreadCpu]] = ()
-    processes: Sequence[ContainerProcess] = ()
+    image_pulls: ImagePulls | None = None
+    machine_cpus: Sequence[tuple[DockerdCpu, BusyThreadCpu]] = ()
+    container_processes: Sequence[ContainerProcess] = ()
 
-    def add_to_record(self, record: RunRecord) -> RunRecord:
+    def merge_into_run_record(self, record: RunRecord) -> RunRecord:
         """Return a copy of a data plane's record with the control plane's results.
 
         The worker pools of runtime tasks are left out, because they differ from run to run.
@@ -72,7 +72,7 @@ class ControlPlaneTrace:
             timeline=self.timeline,
             failovers=self.failovers,
             outcomes=self.outcomes,
-            removed_by_node_s=self.removal_times,
+            removed_by_node_s=self.backend_removal_times_s,
             services=self.service_counters,
             resources=ResourceTable.from_records(record.resources).without(runtime_pools),
         )
@@ -117,16 +117,16 @@ def run_control_plane(
         timeline=timeline,
         failovers=failovers,
         outcomes=outcomes,
-        removal_times=removal_times,
+        backend_removal_times_s=removal_times,
         service_counters=service_counters,
-        pulls=swarm.agents.pulls,
-        machines=swarm.cpus.machines,
-        processes=swarm.oom_killer.processes,
+        image_pulls=swarm.agents.pulls,
+        machine_cpus=swarm.cpus.machines,
+        container_processes=swarm.oom_killer.processes,
     )
 
 
 class ControlPlaneCache:
-    """Reuses one run's first control plane pass for scenarios that differ only in their calls."""
+    """Caches a control plane simulation for scenarios that differ only in their service calls."""
 
     def __init__(self) -> None:
         self._trace: ControlPlaneTrace | None = None

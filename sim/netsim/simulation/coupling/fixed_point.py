@@ -101,7 +101,10 @@ def simulate_with_control_plane(
 
 
 class FixedPointIteration:
-    """The passes of one run. `reactions`, `link_load` and `cpu_usage` hold the feedback so far."""
+    """Alternates control plane and data plane simulations of one run until they are consistent.
+
+    `reactions`, `link_load` and `cpu_usage` hold what the data plane passes have measured so far.
+    """
 
     def __init__(
         self,
@@ -127,7 +130,7 @@ class FixedPointIteration:
         self.warnings: list[Message] = []
 
     def run(self) -> RunRecord:
-        """Repeat passes until the feedback changes nothing, and return the last pass's record."""
+        """Simulate both planes repeatedly until they agree, and return the final run record."""
         if self.scenario.has_task_changes:
             trace = self.run_control_plane()
         else:
@@ -138,21 +141,24 @@ class FixedPointIteration:
         while True:
             plane, link_load, cpus, reaction = self.run_data_plane(trace)
             applied = trace
-            if not plane.stopped and self._take_feedback(trace, link_load, cpus):
+            if not plane.stopped and self._adopt_significant_measurements(trace, link_load, cpus):
                 trace = self.run_control_plane()
-                if self._should_repeat(applied, trace, plane.now_ps):
+                if self._should_repeat_data_plane(applied, trace, plane.now_ps):
                     continue
             if reaction is None:
                 break
             self.reactions.append(reaction)
             trace = self.run_control_plane()
-        record = replace(trace, runtime_tasks=applied.runtime_tasks).add_to_record(
+        record = replace(trace, runtime_tasks=applied.runtime_tasks).merge_into_run_record(
             drain_requests(plane)
         )
-        return replace(record, warnings=[*record.warnings, *self._warn_of_delays(), *self.warnings])
+        return replace(
+            record,
+            warnings=[*record.warnings, *self._list_control_delay_warnings(), *self.warnings],
+        )
 
     def run_control_plane(self) -> ControlPlaneTrace:
-        """Run the control plane with the feedback so far."""
+        """Simulate the control plane under the link load, CPU usage and events measured so far."""
         run = self.model, self.seed, self.replication
         if self.cache and not self.reactions and self.link_load is None and self.cpu_usage is None:
             return self.cache.get_trace(*run)
@@ -161,7 +167,7 @@ class FixedPointIteration:
     def run_data_plane(
         self, trace: ControlPlaneTrace
     ) -> tuple[DataPlane, LinkLoadTrace, CpuUsageRecorder, LoadTriggeredEvent | None]:
-        """Run a data plane to the end of the measured period, or to the first new reaction."""
+        """Simulate the requests until the run ends or they trigger a new scaling or OOM event."""
         world = Topology(
             self.scenario,
             trace.model,
@@ -182,37 +188,48 @@ class FixedPointIteration:
         cpus = CpuUsageRecorder(self.model, self.start_ps)
         # CPU usage matters only if containers start, stop or compute.
         advance = (
-            partial(cpus.advance, run_until=links.advance) if trace.machines else links.advance
+            partial(cpus.advance_and_sample, run_until=links.advance_and_sample)
+            if trace.machine_cpus
+            else links.advance_and_sample
         )
         plane.apply(trace.commands)
-        finder = LoadTriggeredEventFinder(trace.model, trace.processes, self.reactions)
-        reaction = finder.run_until_reaction(plane, advance)
+        finder = LoadTriggeredEventFinder(trace.model, trace.container_processes, self.reactions)
+        reaction = finder.run_until_next_event(plane, advance)
         return plane, links.trace.enforce_fifo_order(), cpus, reaction
 
-    def _take_feedback(
+    def _adopt_significant_measurements(
         self, trace: ControlPlaneTrace, link_load: LinkLoadTrace, cpus: CpuUsageRecorder
     ) -> bool:
-        """Adopt the measurements that would affect the control plane, and return whether any do.
+        """Keep the link and CPU measurements that would affect the control plane.
+
+        Returns whether any measurement was kept.
 
         The others keep their old values, so that noise does not make the passes differ.
         """
-        pulls = trace.pulls
+        pulls = trace.image_pulls
         if self.link_load is None:
-            links_matter = bool(link_load.changes or (pulls and pulls.is_limited_by(link_load)))
+            links_matter = bool(
+                link_load.congestion_changes or (pulls and pulls.is_slowed_by_link_load(link_load))
+            )
         else:
             has_pulls = bool(pulls and pulls.rate_history)
             links_matter = has_pulls or not self.link_load.has_same_congestion(link_load)
         if links_matter:
             self.link_load = link_load
         can_feed_back = self.cpu_feedback_count < MAX_CPU_FEEDBACK_PASSES + len(self.reactions)
-        if can_feed_back and cpus.has_significant_effect(trace.machines):
-            self.cpu_usage = cpus.build_trace(trace.machines)
+        if can_feed_back and cpus.would_shift_task_timing(trace.machine_cpus):
+            self.cpu_usage = cpus.build_trace(trace.machine_cpus)
             self.cpu_feedback_count += 1
             return True
         return links_matter
 
-    def _should_repeat(self, old: ControlPlaneTrace, new: ControlPlaneTrace, until_ps: int) -> bool:
-        """Return whether changed commands call for another data plane pass that is possible."""
+    def _should_repeat_data_plane(
+        self, old: ControlPlaneTrace, new: ControlPlaneTrace, until_ps: int
+    ) -> bool:
+        """Return whether to simulate the data plane again because its commands have changed.
+
+        The result is False, with a warning, if no further pass is allowed.
+        """
         since_ps = find_first_command_difference(
             old.commands, new.commands, self.start_ps, until_ps
         )
@@ -235,9 +252,9 @@ class FixedPointIteration:
             )
         return self.passes_left > 0
 
-    def _warn_of_delays(self) -> Iterator[Message]:
+    def _list_control_delay_warnings(self) -> Iterator[Message]:
         """Yield a warning if control messages queue for longer than a gossip probe waits."""
-        if self.link_load is None or not self.link_load.changes:
+        if self.link_load is None or not self.link_load.congestion_changes:
             return
         (delay_ps, resource) = self.link_load.find_longest_delay(self.transmitters)
         constants = load_swarm_constants()

@@ -36,14 +36,17 @@ from netsim.simulation.dataplane.engine import MAX_DRAIN_PS
 
 @dataclass(slots=True)
 class HostPortTarget(HealthCheckTarget):
-    """An address with a host-mode port. `tasks` has the start (ps) and name of each owner."""
+    """A load balancer target with a host-mode port, and the tasks that own the port over time.
 
-    tasks: list[tuple[int, str]] = field(default_factory=list)
+    `owners_by_start_time` has the start time (ps) and the name of each of these tasks.
+    """
 
-    def get_owner(self, at_ps: int) -> str | None:
+    owners_by_start_time: list[tuple[int, str]] = field(default_factory=list)
+
+    def get_port_owner_at(self, at_ps: int) -> str | None:
         """Return the task that has the port at a time, or that had it last."""
-        index = bisect_right(self.tasks, at_ps, key=itemgetter(0)) - 1
-        return self.tasks[index][1] if index >= 0 else None
+        index = bisect_right(self.owners_by_start_time, at_ps, key=itemgetter(0)) - 1
+        return self.owners_by_start_time[index][1] if index >= 0 else None
 
 
 def build_host_port_commands(
@@ -85,7 +88,7 @@ def _list_host_port_targets(
     outages: Mapping[str, TimeIntervalsPs],
     start_ps: int,
 ) -> list[HostPortTarget]:
-    """Return every address at which a route has a task at some time."""
+    """Return one load balancer target for each address that ever publishes the host-mode port."""
     started_at_ps = dict.fromkeys(route.candidates, start_ps)
     stopped_at_ps: dict[str, int] = {}
     for command in commands:
@@ -102,8 +105,10 @@ def _list_host_port_targets(
     for name in route.candidates:
         node = model.tasks[name].node.name
         target = targets.setdefault(node if is_by_node else name, HostPortTarget())
-        target.is_initially_listed |= name not in runtime_tasks
-        target.tasks = sorted([*target.tasks, (started_at_ps[name], name)])
+        target.is_initially_in_rotation |= name not in runtime_tasks
+        target.owners_by_start_time = sorted(
+            [*target.owners_by_start_time, (started_at_ps[name], name)]
+        )
         target.listening_periods.append((started_at_ps[name], stopped_at_ps.get(name, NEVER_PS)))
         target.outage_periods = outages.get(node, [])
     return list(targets.values())
@@ -112,15 +117,18 @@ def _list_host_port_targets(
 def _build_lb_rotation_commands(
     target: HostPortTarget, status_changes: Iterable[tuple[int, bool]], start_ps: int
 ) -> Iterator[DataPlaneCommand]:
-    """Keep the target's current owner listed for as long as the target is in rotation."""
-    statuses = [(start_ps, target.is_initially_listed), *status_changes]
-    listed = target.tasks[0][1] if target.is_initially_listed else None
-    for _, name in target.tasks:
+    """Yield the commands that add and remove a host port's tasks at the external load balancer.
+
+    The task that currently owns the port is listed while the target passes its health checks.
+    """
+    statuses = [(start_ps, target.is_initially_in_rotation), *status_changes]
+    listed = target.owners_by_start_time[0][1] if target.is_initially_in_rotation else None
+    for _, name in target.owners_by_start_time:
         if name != listed:
             yield DataPlaneCommand(CommandKind.HOST_PORT_REMOVE, name, start_ps)
-    for at_ps in sorted({at_ps for at_ps, _ in (*statuses, *target.tasks)}):
+    for at_ps in sorted({at_ps for at_ps, _ in (*statuses, *target.owners_by_start_time)}):
         _, is_in_rotation = statuses[bisect_right(statuses, at_ps, key=itemgetter(0)) - 1]
-        owner = target.get_owner(at_ps) if is_in_rotation else None
+        owner = target.get_port_owner_at(at_ps) if is_in_rotation else None
         if owner != listed:
             if listed is not None:
                 yield DataPlaneCommand(CommandKind.HOST_PORT_REMOVE, listed, at_ps)
@@ -150,7 +158,7 @@ def build_localhost_commands(
         if route.kind != "proxy":
             continue
         (target,) = _list_host_port_targets(model, route, runtime_tasks, commands, {}, start_ps)
-        for at_ps, name in target.tasks:
+        for at_ps, name in target.owners_by_start_time:
             times_ps = np.full(len(model.nodes), NEVER_PS, np.int64)
             times_ps[model.nodes[node].index] = at_ps
             yield DataPlaneCommand(

@@ -47,10 +47,10 @@ def build_network_move_commands(
         if selector == NetworkSelectionMethod.FIXED:
             continue
         if selector == NetworkSelectionMethod.DNS_NAME:
-            moves = history.follow_dns_name(source, target)
+            moves = history.list_dns_network_moves(source, target)
         else:
             is_port = selector == NetworkSelectionMethod.PUBLISHED_PORT
-            moves = history.follow_default_route(source, target, is_published_port=is_port)
+            moves = history.list_default_route_moves(source, target, is_published_port=is_port)
         for at_ps, network in moves:
             yield DataPlaneCommand(
                 CommandKind.CHANGE_CLIENT_NETWORK,
@@ -91,7 +91,7 @@ class _NetworkAttachmentHistory:
             elif command.kind in (CommandKind.BACKEND_ADD, CommandKind.BACKEND_REMOVE):
                 self._backend_commands.setdefault(command.subject, []).append(command)
 
-    def follow_default_route(
+    def list_default_route_moves(
         self, source: str, target: str, *, is_published_port: bool
     ) -> Iterator[tuple[int, str]]:
         """Yield the time and network of each move of a container's default route.
@@ -115,8 +115,8 @@ class _NetworkAttachmentHistory:
                 current = route
                 yield at_ps, route
 
-    def follow_dns_name(self, source: str, target: str) -> Iterator[tuple[int, str]]:
-        """Yield each change of the source's first network on which the target's name resolves."""
+    def list_dns_network_moves(self, source: str, target: str) -> Iterator[tuple[int, str]]:
+        """Yield the time and new network whenever `source` resolves `target` on another network."""
         candidates = list_networks_reaching_target(self.model, source, target)
         if len(candidates) < 2:
             return
@@ -125,7 +125,9 @@ class _NetworkAttachmentHistory:
         initial = initial_networks(self.model, source) if task.service is None else task.networks
         changes = [(self.start_ps, network, 1, endpoints) for network in set(initial)]
         changes += [(*change, endpoints) for change in self._attachments.get(source, ())]
-        changes += [(*change, names) for change in self._list_name_changes(task.node.index, name)]
+        changes += [
+            (*change, names) for change in self._list_dns_record_changes(task.node.index, name)
+        ]
         current = candidates[0]
         for at_ps, simultaneous in groupby(sorted(changes, key=itemgetter(0)), itemgetter(0)):
             for _, network, delta, counts in simultaneous:
@@ -135,8 +137,11 @@ class _NetworkAttachmentHistory:
                 current = first
                 yield at_ps, first
 
-    def _list_name_changes(self, node: int, name: str) -> Iterator[NetworkCountChange]:
-        """Yield when a node learns or forgets a name. A service's name counts once per task."""
+    def _list_dns_record_changes(self, node: int, name: str) -> Iterator[NetworkCountChange]:
+        """Yield the time, network and +1 or -1 whenever a node learns or forgets a DNS name.
+
+        A service's name counts once for each of its tasks.
+        """
         model = self.model
         if name in model.containers:
             yield from ((self.start_ps, network, 1) for network in initial_networks(model, name))

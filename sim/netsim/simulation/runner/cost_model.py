@@ -49,40 +49,49 @@ CGROUP_MEMORY_LIMIT_FILES = (
 
 
 class RunCost(NamedTuple):
-    """The estimated cost of simulating a scenario.
+    """The estimated wall-clock time and memory that simulating a scenario needs.
 
     Attributes:
-        startup_s: Time to start a process and build the model, spent once.
-        setup_s: Time for each replication before its clock starts.
-        simulation_s: Time for each replication after that.
-        process_bytes: Memory of one process while it simulates.
-        record_bytes: Memory of the record that each replication leaves.
+        process_startup_time_s: Time to start a process and build the model, spent once.
+        setup_time_s: Time for each replication before its clock starts.
+        simulation_time_s: Time for each replication after that.
+        process_memory_bytes: Memory of one process while it simulates.
+        record_memory_bytes: Memory of the record that each replication leaves.
     """
 
-    startup_s: float
-    setup_s: float
-    simulation_s: float
-    process_bytes: float
-    record_bytes: float
+    process_startup_time_s: float
+    setup_time_s: float
+    simulation_time_s: float
+    process_memory_bytes: float
+    record_memory_bytes: float
 
     def total_time_s(self, replications: int, jobs: int = 1) -> float:
         """Return the wall-clock time of these replications on `jobs` processes."""
-        return self.startup_s + math.ceil(replications / jobs) * (self.setup_s + self.simulation_s)
+        return self.process_startup_time_s + math.ceil(replications / jobs) * (
+            self.setup_time_s + self.simulation_time_s
+        )
 
     def total_memory_bytes(self, replications: int, jobs: int = 1) -> float:
-        """Return the memory of all local processes. `jobs` is 0 if Dask workers simulate."""
+        """Return the estimated memory of all simulation processes on this machine.
+
+        `jobs` is the number of local processes, or 0 if Dask workers run the simulation.
+        """
         workers = min(jobs, replications)
         parent_bytes = 0 if workers == 1 else load_unit_costs()["startup_bytes"]
-        return parent_bytes + workers * self.process_bytes + replications * self.record_bytes
+        return (
+            parent_bytes
+            + workers * self.process_memory_bytes
+            + replications * self.record_memory_bytes
+        )
 
     @property
-    def setup_fraction(self) -> float:
+    def setup_time_fraction(self) -> float:
         """The fraction of a replication's run time that is spent on setup."""
-        return self.setup_s / (self.setup_s + self.simulation_s or 1)
+        return self.setup_time_s / (self.setup_time_s + self.simulation_time_s or 1)
 
 
 def estimate_cost(size: WorkloadSize, engine: str) -> RunCost:
-    """Estimate the cost of a scenario.
+    """Estimate the wall-clock time and memory that an engine needs for a scenario.
 
     Args:
         size: The counts from `estimate_workload_size`.

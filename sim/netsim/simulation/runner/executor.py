@@ -38,17 +38,19 @@ class WorkerDiedError(EngineError):
 
 @dataclass
 class WorkerChannel:
-    """Memory that a pool shares with its local workers. On Dask, each side has its own copy.
+    """The stop flag and progress values that a worker pool shares with its local processes.
+
+    Dask workers share no memory with the pool, so each of them has an unconnected copy.
 
     It has no lock, because a worker that is killed could never release it.
 
     Attributes:
         stop_flag: Its `value` is True if the running tasks should end early.
-        progress: The progress of each task by its number, from 0 to 1.
+        progress_by_task: The progress of each task by its number, from 0 to 1.
     """
 
     stop_flag: Any = field(default_factory=ctypes.c_bool)
-    progress: Any = field(default_factory=ctypes.c_double * MAX_TASKS_REPORTING_PROGRESS)
+    progress_by_task: Any = field(default_factory=ctypes.c_double * MAX_TASKS_REPORTING_PROGRESS)
 
     def should_stop(self) -> bool:
         """Return whether the running tasks should end early."""

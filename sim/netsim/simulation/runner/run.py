@@ -45,14 +45,14 @@ class SimulationJob(NamedTuple):
         model: The network model, which includes the scenario.
         engine: An engine name that `get_simulator` accepts.
         seed: The random seed.
-        setup_fraction: The fraction of a replication's run time that passes before its clock
+        setup_time_fraction: The fraction of a replication's run time that passes before its clock
             starts. It is used only to report progress.
     """
 
     model: Model
     engine: str
     seed: int
-    setup_fraction: float = 0.0
+    setup_time_fraction: float = 0.0
 
 
 class Simulator(Protocol):
@@ -161,7 +161,7 @@ def prepare_runs(
     is_cluster = sum(group.count for group in scenario.nodes.values()) > 1 and scenario.services
     if scenario.load and engine != "flow" and (scenario.has_task_changes or is_cluster):
         engine += "-swarm"
-    return SimulationJob(model, engine, seed, cost.setup_fraction), cost
+    return SimulationJob(model, engine, seed, cost.setup_time_fraction), cost
 
 
 def run_replications(
@@ -247,10 +247,10 @@ def simulate_batch(
     else:
 
         def report_progress() -> None:
-            running = (pool.channel.progress[k] for k in replications if k not in records)
+            running = (pool.channel.progress_by_task[k] for k in replications if k not in records)
             on_progress(len(records) + sum(running))
 
-        shared = (pickle.dumps(job.model.scenario), job.engine, job.seed, job.setup_fraction)
+        shared = (pickle.dumps(job.model.scenario), job.engine, job.seed, job.setup_time_fraction)
         arguments = {index: (*shared, index) for index in replications}
         for index, record in pool.run_tasks(_simulate_in_worker, arguments, stop, report_progress):
             records[index] = record
@@ -259,7 +259,7 @@ def simulate_batch(
 
 @lru_cache(maxsize=1)
 def _build_model_once(pickled_scenario: bytes) -> Model:
-    """Build the model once per worker, which is faster than sending it."""
+    """Build the model from a pickled scenario, and cache it for the worker's later runs."""
     return build_model(pickle.loads(pickled_scenario))
 
 
@@ -267,7 +267,7 @@ def _simulate_in_worker(
     pickled_scenario: bytes, engine: str, seed: int, setup_fraction: float, index: int
 ) -> RunRecord:
     job = SimulationJob(_build_model_once(pickled_scenario), engine, seed, setup_fraction)
-    report_progress = partial(worker_channel.progress.__setitem__, index)
+    report_progress = partial(worker_channel.progress_by_task.__setitem__, index)
     return _simulate_replication(job, index, report_progress, worker_channel.should_stop)
 
 
@@ -281,7 +281,7 @@ def _simulate_replication(
     def report_clock(now_ps: int) -> None:
         if now_ps > -warmup_ps:
             simulated = min((now_ps + warmup_ps) / span_ps, 1.0)
-            on_progress(job.setup_fraction + (1 - job.setup_fraction) * simulated)
+            on_progress(job.setup_time_fraction + (1 - job.setup_time_fraction) * simulated)
 
     if index and job.engine.endswith("swarm"):
         _free_previous_control_plane()
@@ -292,7 +292,7 @@ _next_gc_time_s = 0.0
 
 
 def _free_previous_control_plane() -> None:
-    """Collect garbage, within a time budget.
+    """Run the garbage collector between replications, unless it has used up its time budget.
 
     SimPy processes form reference cycles that hold large arrays. Python's collector counts
     objects and not bytes, so it would free them too late.

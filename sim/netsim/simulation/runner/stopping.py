@@ -34,56 +34,56 @@ class StoppingRule:
 
     Attributes:
         planned_runs: The total number of replications at the end of the current batch.
-        precision: The target relative half-width, or None for a fixed number of replications.
+        target_precision: The target relative half-width, or None for a fixed number of replications.
         max_runs: The limit on `planned_runs`.
         max_time_s: The budget of wall-clock time, or None for no limit.
         started_at_s: The `time.perf_counter` value at which the budget started.
-        runs_at_checks: The number of replications at each check so far.
-        least_precise: The path and relative half-width of the worst metric at the last check.
-        stopped_by: `precision`, `max_runs`, `max_time` or `no_data`, once the rule has stopped.
+        run_counts_at_precision_checks: The number of replications at each check so far.
+        least_precise_metric: The path and relative half-width of the worst metric at the last check.
+        stop_reason: `target_precision`, `max_runs`, `max_time` or `no_data`, once the rule has stopped.
     """
 
     planned_runs: int
-    precision: float | None = None
+    target_precision: float | None = None
     max_runs: int = DEFAULT_MAX_RUNS
     max_time_s: float | None = None
     started_at_s: float = 0.0
-    runs_at_checks: list[int] = field(default_factory=list)
-    least_precise: tuple[str, float] | None = None
-    stopped_by: str = ""
+    run_counts_at_precision_checks: list[int] = field(default_factory=list)
+    least_precise_metric: tuple[str, float] | None = None
+    stop_reason: str = ""
 
     def is_out_of_time(self) -> bool:
-        """Return whether the time budget is used up. It never cuts the first batch short."""
+        """Return whether the wall-clock time limit has passed; always False in the first batch."""
         return (
-            bool(self.runs_at_checks)
+            bool(self.run_counts_at_precision_checks)
             and self.max_time_s is not None
             and time.perf_counter() - self.started_at_s >= self.max_time_s
         )
 
     def plan_next_batch(self, scenario: Scenario, records: Sequence[RunRecord]) -> bool:
         """Check the precision. If more replications are needed, plan them and return True."""
-        if self.precision is None:
+        if self.target_precision is None:
             return False
         self._check_precision(scenario, records)
-        if self.least_precise is None:
-            self.stopped_by = "no_data"
-        elif self.least_precise[1] <= self.precision:
-            self.stopped_by = "precision"
+        if self.least_precise_metric is None:
+            self.stop_reason = "no_data"
+        elif self.least_precise_metric[1] <= self.target_precision:
+            self.stop_reason = "precision"
         elif len(records) >= self.max_runs:
-            self.stopped_by = "max_runs"
+            self.stop_reason = "max_runs"
         elif self.is_out_of_time():
-            self.stopped_by = "max_time"
+            self.stop_reason = "max_time"
         else:
             needed = plan_next_replication_count(
-                len(records), self.least_precise[1], self.precision
+                len(records), self.least_precise_metric[1], self.target_precision
             )
             self.planned_runs = min(self.max_runs, needed)
-        return not self.stopped_by
+        return not self.stop_reason
 
     def stop_mid_batch(self, scenario: Scenario, records: Sequence[RunRecord]) -> None:
-        """Record that the time budget ran out during a batch, leaving these replications."""
+        """Record that the time limit ended the simulation, and the precision that was reached."""
         self._check_precision(scenario, records)
-        self.stopped_by = "max_time"
+        self.stop_reason = "max_time"
 
     def _check_precision(self, scenario: Scenario, records: Sequence[RunRecord]) -> None:
         samples_by_path = {}
@@ -95,21 +95,21 @@ class StoppingRule:
             ):
                 if None not in samples[metric]:
                     samples_by_path[f"workloads.{name}.{metric}"] = samples[metric]
-        self.runs_at_checks.append(len(records))
-        self.least_precise = find_least_precise_metric(samples_by_path)
+        self.run_counts_at_precision_checks.append(len(records))
+        self.least_precise_metric = find_least_precise_metric(samples_by_path)
 
     def build_report(self) -> PrecisionReport | None:
         """Return the precision that was reached, or None if no precision was requested."""
-        if self.precision is None:
+        if self.target_precision is None:
             return None
-        metric, achieved = self.least_precise or (None, None)
+        metric, achieved = self.least_precise_metric or (None, None)
         return PrecisionReport.model_validate(
             {
-                "target": self.precision,
+                "target": self.target_precision,
                 "achieved": achieved,
                 "metric": metric,
-                "stopped_by": self.stopped_by,
-                "runs_at_checks": self.runs_at_checks,
+                "stopped_by": self.stop_reason,
+                "runs_at_checks": self.run_counts_at_precision_checks,
             }
         )
 

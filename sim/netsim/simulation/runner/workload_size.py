@@ -37,7 +37,7 @@ WorkloadSize = dict[str, float]
 
 
 def load_unit_costs() -> dict[str, float]:
-    """Return the values in `data/run_costs.yaml`, by name."""
+    """Load the time and memory that each unit of simulation work costs (`data/run_costs.yaml`)."""
     return {name: float(row["value"]) for name, row in load_data_table("run_costs.yaml").items()}
 
 
@@ -46,8 +46,8 @@ class _EndpointPairTraffic(NamedTuple):
 
     source: str
     target: str
-    requests: float
-    sizes_bytes: tuple[int, int]  # Request and response.
+    request_count: float
+    request_and_response_bytes: tuple[int, int]  # Request and response.
     connection: ConnectionPolicy
     is_datagram: bool = False
 
@@ -71,7 +71,7 @@ def estimate_workload_size(model: Model) -> WorkloadSize:
         rate = _estimate_request_rate(model, load)
         requests, events = rate * _simulated_time_s(scenario), 0.0
         for calls in _list_endpoint_pair_traffic(scenario, load, requests):
-            events += calls.requests * _count_events_per_request(model, calls)
+            events += calls.request_count * _count_events_per_request(model, calls)
             _add_counts(counts, connections := _count_connections(model, calls))
             clients[resolve_target_to_endpoint(scenario, calls.target, calls.source)] += (
                 connections["client"]
@@ -150,7 +150,9 @@ def _count_connections(model: Model, calls: _EndpointPairTraffic) -> WorkloadSiz
     )
     is_short_lived = calls.connection.kind == "new" and not calls.is_datagram
     opened = (
-        calls.requests if is_short_lived else min(calls.requests, tasks * calls.connection.pool)
+        calls.request_count
+        if is_short_lived
+        else min(calls.request_count, tasks * calls.connection.pool)
     )
     tracked = (
         opened

@@ -251,7 +251,9 @@ operations: [{at: 40s, connect: {late: shop}}]"""
     ]
     assert received_s == pytest.approx([50, 40.25, 50, 50], abs=0.05)
     # Recovery is complete only when every host has the name.
-    assert cluster.failovers.records[-1].milestones_s["recovered_s"] == pytest.approx(10, abs=0.3)
+    assert cluster.failovers.records[-1].milestone_times_s["recovered_s"] == pytest.approx(
+        10, abs=0.3
+    )
 
 
 CRASHED_HOST_YAML = """faults: [{at: 5s, crash: host-1}{more}]

@@ -56,13 +56,15 @@ class Agents(SwarmComponent):
         self.pulls = ImagePulls(context)
         self.health = HealthMonitor(context, cpus, self._on_unhealthy)
 
-    def adopt(self, tasks: Iterable[StoredTask]) -> None:
+    def adopt_initial_tasks(self, tasks: Iterable[StoredTask]) -> None:
         """Create running containers for tasks that exist when the simulation starts."""
         for task in tasks:
             container = self._add_container(task)
-            container.is_alive = container.is_attached = container.is_dormant = True
+            container.is_alive = container.is_attached_to_networks = (
+                container.is_unchanged_since_start
+            ) = True
             self.images[container.node].add(task.spec.image.name)
-            self.health.adopt(container)
+            self.health.adopt_initial_container(container)
             self._on_process_start(container)
 
     def get_container(self, task: StoredTask) -> TaskContainer | None:
@@ -72,31 +74,31 @@ class Agents(SwarmComponent):
     def handle_assignment(self, task: StoredTask) -> None:
         """Start a controller for a new task, or notify the controller of a changed one."""
         if container := self.get_container(task):
-            self._wake(container)
+            self._wake_controller(container)
         elif task.state < TaskState.RUNNING and task.is_runnable and task not in self.final_states:
             container = self._add_container(task)
-            container.controller = self.env.process(self._run_controller(container))
+            container.controller_process = self.env.process(self._run_controller(container))
 
-    def kill(self, task: StoredTask, state: TaskState = TaskState.FAILED) -> None:
-        """End a task's process, if it is running, with the given final state."""
+    def kill_task(self, task: StoredTask, state: TaskState = TaskState.FAILED) -> None:
+        """Kill a task's process if it is running, and let the task end in the given state."""
         container = self.get_container(task)
         if container is not None and container.is_alive:
             self._on_process_exit(container)
             container.exit_state = state
             if state == TaskState.COMPLETE and not task.spec.is_job:
                 self.blockers.report_failure(task, "exit_code", message("cause.exits_by_itself"))
-            self._wake(container)
+            self._wake_controller(container)
 
     def on_power_loss(self, node: int) -> None:
         """Discard all containers of a node that has lost power."""
         for task, container in self.containers[node].items():
             self._release_resources(container)
-            task.is_published = False
+            task.is_published_as_backend = False
             self._remove_sandbox(task)
             self._stop_controller(container)
         self.containers[node].clear()
 
-    def shut_down(self, node: int) -> list[simpy.Process]:
+    def shut_down_containers(self, node: int) -> list[simpy.Process]:
         """Stop all containers of a node in parallel, as dockerd does when it exits gracefully.
 
         Unlike in a stop that the managers request, the containers stay in the load balancers until
@@ -116,7 +118,7 @@ class Agents(SwarmComponent):
     def _shut_down_container(self, container: TaskContainer) -> ProcessSteps:
         task = container.task
         if container.is_alive:
-            is_graceful = yield from self._terminate(container)
+            is_graceful = yield from self._terminate_process(container)
             self.final_states[task] = TaskState.COMPLETE if is_graceful else TaskState.FAILED
             yield from self._clean_up_after_exit(container)
         self.containers[container.node].pop(task, None)
@@ -132,7 +134,7 @@ class Agents(SwarmComponent):
         """Resume the containers that outlived dockerd, or kill them without live-restore."""
         for task, container in list(self.containers[node].items()):
             if live_restore:
-                container.controller = self.env.process(self._resume_controller(container))
+                container.controller_process = self.env.process(self._resume_controller(container))
                 continue
             self._on_process_exit(container)
             del self.containers[node][task]
@@ -147,54 +149,56 @@ class Agents(SwarmComponent):
         container = self.containers[task.node][task] = TaskContainer(task, task.node, self.env.now)
         return container
 
-    def _wake(self, container: TaskContainer) -> None:
-        if container.is_dormant:
-            container.is_dormant = False
-            container.controller = self.env.process(self._supervise(container))
+    def _wake_controller(self, container: TaskContainer) -> None:
+        if container.is_unchanged_since_start:
+            container.is_unchanged_since_start = False
+            container.controller_process = self.env.process(self._supervise_container(container))
         else:
             container.notify_change()
 
     def _stop_controller(self, container: TaskContainer) -> None:
-        if container.controller is not None and container.controller.is_alive:
-            container.controller.interrupt()
-        container.is_dormant, container.controller = False, None
+        if container.controller_process is not None and container.controller_process.is_alive:
+            container.controller_process.interrupt()
+        container.is_unchanged_since_start, container.controller_process = False, None
 
     def _on_process_start(self, container: TaskContainer, startup_ps: int = 0) -> None:
-        """Account for a new process's memory and threads, and schedule its exit if it has one.
+        """Reserve a new container process's memory and threads, and schedule its exit, if any.
 
         The process exits after its run time even if dockerd is down. For a process with busy
         threads, the run time is CPU time.
         """
         task, node, spec = container.task, container.node, container.task.spec
         name, on_oom_kill = self.journal.task_names[task], partial(self._on_oom_kill, task)
-        container.memory = self.oom_killer.add_process(name, node, spec, on_oom_kill)
+        container.memory_accounting_entry = self.oom_killer.add_process(
+            name, node, spec, on_oom_kill
+        )
         if not container.is_alive:
             return  # It ran out of memory immediately.
         run_ps = None
         if spec.image.job_duration is not None:
             run_ps = max(1, self.rng.draw_duration_ps(task.name, "run", spec.image.job_duration))
-        container.busy_threads = self.cpus.busy_threads[node].start_threads(
-            node, spec, run_ps, lambda: self.kill(task, TaskState.COMPLETE), startup_ps
+        container.busy_threads_process = self.cpus.busy_threads[node].start_threads(
+            node, spec, run_ps, lambda: self.kill_task(task, TaskState.COMPLETE), startup_ps
         )
-        if run_ps is not None and container.busy_threads is None:
-            self.env.process(self._complete_after(task, run_ps))
+        if run_ps is not None and container.busy_threads_process is None:
+            self.env.process(self._complete_task_after(task, run_ps))
 
-    def _complete_after(self, task: StoredTask, run_ps: int) -> ProcessSteps:
+    def _complete_task_after(self, task: StoredTask, run_ps: int) -> ProcessSteps:
         yield self.env.timeout(run_ps)
-        self.kill(task, TaskState.COMPLETE)
+        self.kill_task(task, TaskState.COMPLETE)
 
     def _on_oom_kill(self, task: StoredTask, reason: Message) -> None:
         self.log("oom_kill", task.name, reason)
         self.tasks.failovers.on_oom_kill(task)
         self.blockers.report_failure(task, "memory", reason)
-        self.kill(task)
+        self.kill_task(task)
 
     def _on_unhealthy(self, container: TaskContainer, reason: Message) -> None:
         container.is_unhealthy = True
         location = message("swarm.on_node", node=self.underlay.names[container.node])
         self.log("unhealthy", container.task.name, location)
         self.blockers.report_failure(container.task, "unhealthy", reason)
-        self._wake(container)
+        self._wake_controller(container)
 
     def _on_process_exit(self, container: TaskContainer) -> None:
         self._release_resources(container)
@@ -202,31 +206,33 @@ class Agents(SwarmComponent):
 
     def _release_resources(self, container: TaskContainer) -> None:
         container.is_alive = False
-        self.oom_killer.remove_process(container.memory)
-        self.cpus.busy_threads[container.node].stop_threads(container.busy_threads)
+        self.oom_killer.remove_process(container.memory_accounting_entry)
+        self.cpus.busy_threads[container.node].stop_threads(container.busy_threads_process)
 
     def _run_controller(self, container: TaskContainer) -> ProcessSteps:
-        """Take a container from its assignment to its removal."""
+        """Manage a container's whole life: pull the image, start, watch, stop and remove it."""
         task = container.task
         try:
-            if final_state := (yield from self._prepare(container)):
-                yield from self._finish(container, final_state)
+            if final_state := (yield from self._prepare_container(container)):
+                yield from self._remove_container_and_report(container, final_state)
                 return
             self.env.process(self.tasks.report_status(task, TaskState.READY, container.node))
             while task.desired_state < TaskState.RUNNING:
                 yield container.wait_for_change(self.env)
             if task.desired_state == TaskState.RUNNING:
-                yield from self.cpus.start_container(container.node, self._count_overlays(task))
-                if not self.allocator.allocate_local(task):
+                yield from self.cpus.start_container(
+                    container.node, self._count_overlay_networks(task)
+                )
+                if not self.allocator.allocate_node_local_addresses(task):
                     self.blockers.report_address_failure(task)
-                    yield from self._finish(container, TaskState.FAILED)
+                    yield from self._remove_container_and_report(container, TaskState.FAILED)
                     return
-                container.is_alive = container.is_attached = True
+                container.is_alive = container.is_attached_to_networks = True
                 self.journal.record_task_start(task, self.allocator.format_addresses(task))
                 self.networkdb.views.add_tasks([task])
                 self._on_process_start(container, task.spec.image.startup_time)
                 yield from self.health.wait_until_healthy(container)
-            yield from self._supervise(container, announce=True)
+            yield from self._supervise_container(container, announce=True)
         except simpy.Interrupt:
             return
 
@@ -235,28 +241,33 @@ class Agents(SwarmComponent):
         if not container.is_alive and container.exit_state is None:
             yield from self._run_controller(container)
             return
-        container.last_check_ps = self.env.now
+        container.last_healthy_check_at_ps = self.env.now
         try:
             if container.task.started_at_ps is None:
                 yield from self.health.wait_until_healthy(container)
-            self.health.monitor_failures(container)
+            self.health.simulate_checks_if_failing(container)
         except simpy.Interrupt:
             return
-        yield from self._supervise(container, announce=container.task.started_at_ps is None)
+        yield from self._supervise_container(
+            container, announce=container.task.started_at_ps is None
+        )
 
-    def _count_overlays(self, task: StoredTask) -> int:
+    def _count_overlay_networks(self, task: StoredTask) -> int:
         """Count a task's overlay networks, including the ingress network."""
         networks = [self.model.networks.get(name) for name in task.spec.networks]
         uses_ingress = any(port.mode == "ingress" for port in task.spec.ports)
         return uses_ingress + sum(n is not None and n.driver.scope == "swarm" for n in networks)
 
-    def _prepare(
+    def _prepare_container(
         self, container: TaskContainer
     ) -> Generator[simpy.Event, object, TaskState | None]:
-        """Pull the image and create the container. Return a final state if it must not start."""
+        """Pull the image of a task and create its container.
+
+        Returns None if the container can start, or else the state in which the task ends.
+        """
         task, node, image = container.task, container.node, container.task.spec.image
         deadline_ps = self.env.now + self.constants.attach_timeout_ps
-        while self.allocator.is_attachment_pending(task):
+        while self.allocator.is_load_balancer_awaiting_address(task):
             if self.env.now >= deadline_ps:
                 self.blockers.report_address_failure(task)
                 return TaskState.REJECTED
@@ -270,11 +281,16 @@ class Agents(SwarmComponent):
             yield from self.pulls.pull(node, image.name, image.size)
         self.images[node].add(image.name)
         yield from self.bindings.join_networks(task, node)
-        yield from self.cpus.run_work(node, "create", self.constants.create_work_ps)
+        yield from self.cpus.run_dockerd_operation(node, "create", self.constants.create_work_ps)
         return TaskState.SHUTDOWN if task.desired_state > TaskState.RUNNING else None
 
-    def _supervise(self, container: TaskContainer, *, announce: bool = False) -> ProcessSteps:
-        """Watch a started container until it ends. With `announce`, first report it as running."""
+    def _supervise_container(
+        self, container: TaskContainer, *, announce: bool = False
+    ) -> ProcessSteps:
+        """Wait until a started container exits, turns unhealthy or must stop, and then remove it.
+
+        With `announce`, the task is first published as a backend and reported as running.
+        """
         task = container.task
         try:
             if announce and container.is_serving and task.desired_state == TaskState.RUNNING:
@@ -285,39 +301,43 @@ class Agents(SwarmComponent):
                 yield container.wait_for_change(self.env)
             if not container.is_alive:
                 yield from self._clean_up_after_exit(container)
-                yield from self._finish(container, container.exit_state or TaskState.SHUTDOWN)
+                yield from self._remove_container_and_report(
+                    container, container.exit_state or TaskState.SHUTDOWN
+                )
             elif container.is_unhealthy:
-                yield from self._stop(container)
-                yield from self._finish(container, TaskState.FAILED)
+                yield from self._drain_and_stop_container(container)
+                yield from self._remove_container_and_report(container, TaskState.FAILED)
             else:
                 yield self.env.timeout(self.constants.controller_retry_ps)
-                yield from self._stop(container)
+                yield from self._drain_and_stop_container(container)
                 yield from self._remove_unused_networks(container)
-                yield from self._finish(container, TaskState.SHUTDOWN)
+                yield from self._remove_container_and_report(container, TaskState.SHUTDOWN)
         except simpy.Interrupt:
             return
 
     def _clean_up_after_exit(self, container: TaskContainer) -> ProcessSteps:
-        """Run dockerd's cleanup, which withdraws the task from NetworkDB partway through."""
-        work_ps = self.cpus.draw_work_ps(container.node, "stop", self.constants.stop_work_ps)
-        if container.task.is_published:
+        """Run dockerd's cleanup of an exited container, and withdraw its task from NetworkDB."""
+        work_ps = self.cpus.draw_cpu_time_ps(container.node, "stop", self.constants.stop_work_ps)
+        if container.task.is_published_as_backend:
             unbind_ps = round(self.constants.unbind_work_fraction * work_ps)
-            yield from self.cpus.consume(container.node, unbind_ps)
+            yield from self.cpus.consume_dockerd_cpu(container.node, unbind_ps)
             self.networkdb.unpublish_task(container.task)
             work_ps -= unbind_ps
-        yield from self.cpus.consume(container.node, work_ps)
+        yield from self.cpus.consume_dockerd_cpu(container.node, work_ps)
 
-    def _stop(self, container: TaskContainer) -> ProcessSteps:
+    def _drain_and_stop_container(self, container: TaskContainer) -> ProcessSteps:
         """Take a container out of load balancing and DNS, wait for gossip, and terminate it."""
         self.networkdb.drain_task(container.task)
         if container.task.has_service_binding:
             yield self.env.timeout(self.constants.binding_drain_ps)
         self.health.stop_monitoring(container)
-        yield from self._terminate(container)
-        yield from self.cpus.run_work(container.node, "stop", self.constants.stop_work_ps)
-        container.is_attached = False
+        yield from self._terminate_process(container)
+        yield from self.cpus.run_dockerd_operation(
+            container.node, "stop", self.constants.stop_work_ps
+        )
+        container.is_attached_to_networks = False
 
-    def _terminate(self, container: TaskContainer) -> Generator[simpy.Event, object, bool]:
+    def _terminate_process(self, container: TaskContainer) -> Generator[simpy.Event, object, bool]:
         """Send SIGTERM, and SIGKILL after the grace period. Return whether SIGTERM was enough."""
         task = container.task
         grace_ps, shutdown_ps = task.spec.stop_grace_period, task.spec.image.shutdown_time
@@ -335,10 +355,14 @@ class Agents(SwarmComponent):
         """Remove the networks that no other container on the node uses."""
         neighbors = self.containers[container.node].values()
         for network in container.task.spec.networks:
-            if not any(c.is_attached and network in c.task.spec.networks for c in neighbors):
+            if not any(
+                c.is_attached_to_networks and network in c.task.spec.networks for c in neighbors
+            ):
                 yield from self.bindings.leave_network(container.node, network)
 
-    def _finish(self, container: TaskContainer, state: TaskState) -> ProcessSteps:
+    def _remove_container_and_report(
+        self, container: TaskContainer, state: TaskState
+    ) -> ProcessSteps:
         """Remove a container and report its task's final state."""
         task = container.task
         self.containers[container.node].pop(task, None)
@@ -350,4 +374,4 @@ class Agents(SwarmComponent):
     def _remove_sandbox(self, task: StoredTask) -> None:
         """Delete a container's network namespace, after which its addresses stop responding."""
         self.journal.record_task_event(CommandKind.SANDBOX_REMOVED, task)
-        self.allocator.release_local(task)
+        self.allocator.release_node_local_addresses(task)

@@ -12,38 +12,40 @@ from netsim.simulation.controlplane.managers.store import StoredTask, TaskState
 
 @dataclass(eq=False, slots=True)
 class TaskContainer:
-    """The container of a task.
+    """The state that a node's agent keeps for the container of one Swarm task.
 
     Attributes:
         task: The task that the container runs.
         node: The index of the container's node.
-        last_check_ps: When a health check last succeeded.
+        last_healthy_check_at_ps: When a health check last succeeded.
         is_alive: Whether the container's process is running.
-        is_attached: Whether the container has endpoints on its networks.
+        is_attached_to_networks: Whether the container has endpoints on its networks.
         is_unhealthy: Whether enough consecutive health checks have failed.
-        is_dormant: Whether the container has been running since the start without any event. It
+        is_unchanged_since_start: Whether the container has been running since the start without any
+            event. It
             needs no controller until then.
         exit_state: The state in which the process exited by itself or was killed.
-        controller: The SimPy process that manages the container.
-        health_monitor: The SimPy process that runs the health checks while they fail.
-        busy_threads: The SimPy process that models the container's CPU-bound threads.
-        memory: The container's entry in the node's memory accounting.
-        check_faults_ps: For each active `unhealthy` fault, the time that a check takes to fail.
+        controller_process: The SimPy process that manages the container.
+        health_check_process: The SimPy process that runs the health checks while they fail.
+        busy_threads_process: The SimPy process that models the container's CPU-bound threads.
+        memory_accounting_entry: The container's entry in the node's memory accounting.
+        failing_check_durations_ps: For each active `unhealthy` fault, the time that a check takes
+            to fail.
     """
 
     task: StoredTask
     node: int
-    last_check_ps: int
+    last_healthy_check_at_ps: int
     is_alive: bool = False
-    is_attached: bool = False
+    is_attached_to_networks: bool = False
     is_unhealthy: bool = False
-    is_dormant: bool = False
+    is_unchanged_since_start: bool = False
     exit_state: TaskState | None = None
-    controller: simpy.Process | None = None
-    health_monitor: simpy.Process | None = None
-    busy_threads: simpy.Process | None = None
-    memory: ContainerProcess | None = None
-    check_faults_ps: list[int] = field(default_factory=list)
+    controller_process: simpy.Process | None = None
+    health_check_process: simpy.Process | None = None
+    busy_threads_process: simpy.Process | None = None
+    memory_accounting_entry: ContainerProcess | None = None
+    failing_check_durations_ps: list[int] = field(default_factory=list)
     _change_event: simpy.Event | None = None
 
     @property

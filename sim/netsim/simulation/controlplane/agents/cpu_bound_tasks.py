@@ -26,7 +26,7 @@ from netsim.simulation.dataplane.commands import NEVER_PS
 
 
 class BusyThreadCpu(MachineCpu):
-    """The cores of a machine as CPU-bound container threads share them.
+    """Shares a machine's CPU cores among the containers that run CPU-bound threads.
 
     Attributes:
         node_cores: The number of cores of each node on the machine, by node index.
@@ -48,7 +48,7 @@ class BusyThreadCpu(MachineCpu):
         on_done: Callable[[], None] | None = None,
         delay_ps: int = 0,
     ) -> simpy.Process | None:
-        """Start the busy threads of a container.
+        """Start the CPU-bound background threads of a container.
 
         Args:
             node: The index of the container's node.
@@ -77,7 +77,7 @@ class BusyThreadCpu(MachineCpu):
         self, job: FairShareJob, on_done: Callable[[], None] | None, delay_ps: int
     ) -> ProcessSteps:
         period_ps = [self.env.now + delay_ps, NEVER_PS]
-        if job.remaining < math.inf:
+        if job.remaining_work < math.inf:
             self.run_periods_ps.append(period_ps)
         try:
             if delay_ps:
@@ -90,12 +90,17 @@ class BusyThreadCpu(MachineCpu):
         if on_done is not None:
             on_done()
 
-    def get_allocation_lifetime_ps(self) -> float:
-        """Return the time until the spare CPU changes, which matters only to jobs that end."""
-        has_finite_job = any(job.remaining < math.inf for job in self.jobs.values())
+    def get_time_to_rate_change_ps(self) -> float:
+        """Return the time until the CPU available to the threads changes.
+
+        The time is infinite if no thread ever finishes, because a change then has no effect.
+        """
+        has_finite_job = any(job.remaining_work < math.inf for job in self.jobs.values())
         return super().get_allocation_lifetime_ps() if has_finite_job else math.inf
 
-    def integrate_demand(self, times_ps: list[int], *, granted_only: bool = False) -> Floats:
+    def compute_cumulative_cpu_demand_ps(
+        self, times_ps: list[int], *, granted_only: bool = False
+    ) -> Floats:
         """Return the CPU time (ps) that the threads demanded, or were granted, up to each time."""
         end_ps = max(times_ps[-1], self.env.now)
         edges_ps = np.array([*(at_ps for at_ps, _, _ in self.demand_history), end_ps], np.float64)
@@ -105,10 +110,10 @@ class BusyThreadCpu(MachineCpu):
         cumulative_ps = np.append(0.0, np.cumsum(np.diff(edges_ps) * np.array(rates)))
         return np.asarray(np.interp(times_ps, edges_ps, cumulative_ps), np.float64)
 
-    def estimate_delays(
+    def estimate_completion_delays(
         self, edges_ps: list[int], measured_ps: Floats
     ) -> Iterator[tuple[int, float]]:
-        """Estimate how much later tasks would complete with the CPU time that was measured.
+        """Estimate how much later CPU-bound tasks would finish with the measured CPU time.
 
         Args:
             edges_ps: The times at which the data plane was sampled.
@@ -119,7 +124,11 @@ class BusyThreadCpu(MachineCpu):
         """
         if not self.run_periods_ps:
             return
-        granted_ps, total_ps, delay_ps = self.integrate_demand(edges_ps, granted_only=True), 0, 0.0
+        granted_ps, total_ps, delay_ps = (
+            self.compute_cumulative_cpu_demand_ps(edges_ps, granted_only=True),
+            0,
+            0.0,
+        )
         for start_ps, finish_ps in self.run_periods_ps:
             end_ps = min(finish_ps, edges_ps[-1])
             first, last = bisect_right(edges_ps, start_ps) - 1, bisect_left(edges_ps, end_ps)
@@ -149,5 +158,9 @@ class BusyThreadCpu(MachineCpu):
             for job in jobs:
                 job.rate = min(container_share, job.max_rate)
         total = min(self.total_cores, sum(demands.values()))
-        granted = 1.0 if self.spare is None else self.spare.get_job_fraction(self.env.now, total)
-        self.apply_contention(total, granted)
+        granted = (
+            1.0
+            if self.spare is None
+            else self.spare.get_granted_job_cpu_fraction(self.env.now, total)
+        )
+        self.scale_rates_for_contention(total, granted)

@@ -52,29 +52,31 @@ class BackgroundThreads:
         return self._create_rng()
 
     @cached_property
-    def _count(self) -> int:
+    def _thread_count(self) -> int:
         return int(self._rng.poisson(self.mean_count))
 
-    def sample_count(self, now_ps: int) -> int:
+    def sample_thread_count(self, now_ps: int) -> int:
         """Draw the current number of threads: survivors of the last sample plus new arrivals."""
         if now_ps > self._sampled_at_ps:
             survival = math.exp((self._sampled_at_ps - now_ps) / self.lifetime_ps)
-            survivors = self._rng.binomial(self._count, survival)
-            self._count = int(survivors + self._rng.poisson(self.mean_count * (1 - survival)))
+            survivors = self._rng.binomial(self._thread_count, survival)
+            self._thread_count = int(
+                survivors + self._rng.poisson(self.mean_count * (1 - survival))
+            )
             self._sampled_at_ps = now_ps
-        return self._count
+        return self._thread_count
 
     def get_sample_interval_ps(self) -> float:
         """Return a time in which the number of threads is unlikely to change."""
         if not self.mean_count:
             return math.inf
         return self.lifetime_ps / (
-            SAMPLES_PER_THREAD_COUNT_CHANGE * (self.mean_count + self._count)
+            SAMPLES_PER_THREAD_COUNT_CHANGE * (self.mean_count + self._thread_count)
         )
 
 
 class MachineCpu(FairShareResource):
-    """The cores of a machine, shared among jobs and with the load.
+    """A machine's CPU cores, which control plane jobs share with request processing.
 
     Attributes:
         total_cores: The number of cores that the machine has.
@@ -93,27 +95,34 @@ class MachineCpu(FairShareResource):
     def set_cores(self, cores: float) -> None:
         """Change the number of available cores from now on."""
         self.cores = cores
-        self.reallocate()
+        self.reallocate_rates()
 
-    def get_allocation_lifetime_ps(self) -> float:
-        """Return the time until the load's CPU usage changes."""
-        return math.inf if self.spare is None else self.spare.get_time_to_change_ps(self.env.now)
+    def get_time_to_rate_change_ps(self) -> float:
+        """Return the time until the CPU usage of request processing next changes."""
+        return (
+            math.inf
+            if self.spare is None
+            else self.spare.get_time_to_next_interval_ps(self.env.now)
+        )
 
-    def apply_contention(self, demand_cores: float, granted_fraction: float) -> None:
-        """Scale all rates to the fraction that the load leaves, and record the demand."""
+    def scale_rates_for_contention(self, demand_cores: float, granted_fraction: float) -> None:
+        """Slow all jobs down to the fraction of CPU that request processing leaves them.
+
+        The demand and the granted fraction are also appended to `demand_history`.
+        """
         self.demand_history.append((self.env.now, demand_cores, granted_fraction))
         if granted_fraction < 1:
             for job in self.jobs.values():
                 job.rate *= granted_fraction
 
-    def _reschedule(self) -> None:
+    def _allocate_rates_and_set_timer(self) -> None:
         if not self.jobs:
             self.demand_history.append((self.env.now, 0.0, 1.0))
         super()._reschedule()
 
 
 class DockerdCpu(MachineCpu):
-    """The cores of a machine as the daemons of its nodes share them.
+    """Shares a machine's CPU cores among the Docker daemons of the nodes that run on it.
 
     Each daemon is its own scheduling group (`sched_autogroup`, man 7 sched). When cores are scarce,
     a node that starts four containers therefore gets no more CPU than a node that starts one.
@@ -137,17 +146,20 @@ class DockerdCpu(MachineCpu):
         self.background = background
         self._on_slowdown = on_slowdown
 
-    def run_work(self, node: int, work_ps: int, max_cores: float = 1.0) -> ProcessSteps:
+    def run_cpu_work(self, node: int, work_ps: int, max_cores: float = 1.0) -> ProcessSteps:
         """Wait until a node's dockerd has used `work_ps` of CPU time on at most `max_cores`."""
         yield from self.run_job(FairShareJob(node, float(work_ps), max_cores))
 
-    def estimate_delays(self, spare: SpareCpu) -> Iterator[tuple[float, float]]:
-        """Yield each busy period's length and its extra time if only `spare` is available (ps)."""
+    def estimate_contention_delays(self, spare: SpareCpu) -> Iterator[tuple[float, float]]:
+        """Estimate how much dockerd's work is delayed if it gets only the CPU in `spare`.
+
+        Yields the length and the additional time (ps) of each period in which dockerd was busy.
+        """
         busy_ps = delay_ps = 0.0
         history = [*self.demand_history, (self.env.now, 0.0, 1.0)]
         for (start_ps, demand, granted), (end_ps, _, _) in pairwise(history):
             if demand:
-                available = spare.get_available_fraction(start_ps, demand)
+                available = spare.get_satisfied_demand_fraction(start_ps, demand)
                 busy_ps += end_ps - start_ps
                 delay_ps += (end_ps - start_ps) * (granted / available - 1)
             elif busy_ps:
@@ -162,15 +174,17 @@ class DockerdCpu(MachineCpu):
             demands[job.node] = demands.get(job.node, 0.0) + job.max_rate
         groups = [(1.0, demand) for demand in demands.values()]
         if self.background is not None:
-            groups += [(1.0, 1.0)] * self.background.sample_count(self.env.now)
+            groups += [(1.0, 1.0)] * self.background.sample_thread_count(self.env.now)
         share = compute_fair_share(self.cores, groups)
         for job in self.jobs.values():
             job.rate = job.max_rate * min(1.0, share / demands[job.node])
         total = sum(job.rate for job in self.jobs.values())
         granted = (
-            1.0 if self.spare is None else self.spare.get_available_fraction(self.env.now, total)
+            1.0
+            if self.spare is None
+            else self.spare.get_satisfied_demand_fraction(self.env.now, total)
         )
-        self.apply_contention(total, granted)
+        self.scale_rates_for_contention(total, granted)
         # A message competes with the other threads of its daemon.
         threads = Counter(job.node for job in self.jobs.values())
         self._on_slowdown(
@@ -180,13 +194,13 @@ class DockerdCpu(MachineCpu):
             }
         )
 
-    def _reschedule(self) -> None:
+    def _allocate_rates_and_set_timer(self) -> None:
         super()._reschedule()
         if not self.jobs:
             self._on_slowdown({})
 
-    def get_allocation_lifetime_ps(self) -> float:
-        """Return the time until the load or the number of background threads may change."""
+    def get_time_to_rate_change_ps(self) -> float:
+        """Return the time until the CPU usage of requests or of unrelated threads may change."""
         sample_ps = (
             math.inf if self.background is None else self.background.get_sample_interval_ps()
         )

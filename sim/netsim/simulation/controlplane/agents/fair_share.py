@@ -35,23 +35,26 @@ def compute_fair_share(capacity: float, groups: Iterable[tuple[float, float]]) -
 
 @dataclass(slots=True)
 class FairShareJob:
-    """Work of one node on a shared capacity.
+    """An amount of work, such as CPU time or a download, that competes for a shared resource.
 
     Attributes:
         node: The index of the node.
-        remaining: The work left, in the unit of the rates times ps; infinite if it never ends.
+        remaining_work: The work left, in the unit of the rates times ps; infinite if it never ends.
         max_rate: The most capacity that the job can use at once.
         rate: The capacity that the job currently gets.
     """
 
     node: int
-    remaining: float
+    remaining_work: float
     max_rate: float
     rate: float = 0.0
 
 
 class FairShareResource(ABC):
-    """A capacity whose rates are reallocated whenever a job starts, ends or is interrupted."""
+    """Base class for a resource, such as CPU cores or bandwidth, that concurrent jobs share.
+
+    The jobs' rates are recomputed whenever a job starts, ends or is interrupted.
+    """
 
     def __init__(self, env: PicosecondEnvironment) -> None:
         self.env = env
@@ -61,45 +64,45 @@ class FairShareResource(ABC):
 
     @abstractmethod
     def allocate_rates(self) -> None:
-        """Set the rate of each job to a positive value."""
+        """Divide the capacity among the running jobs, giving each job a positive `rate`."""
 
     @abstractmethod
-    def get_allocation_lifetime_ps(self) -> float:
+    def get_time_to_rate_change_ps(self) -> float:
         """Return how long the current rates stay valid if no job starts or ends."""
 
     def run_job(self, job: FairShareJob) -> ProcessSteps:
-        """Wait until a job's work is done."""
-        if job.remaining <= 0:
+        """Add a job to the shared resource, and wait until its work is done."""
+        if job.remaining_work <= 0:
             return
         done = self.env.event()
-        self._account_progress()
+        self._update_remaining_work()
         self.jobs[done] = job
-        self._reschedule()
+        self._allocate_rates_and_set_timer()
         try:
             yield done
         finally:
             if done in self.jobs:  # The process was interrupted.
-                self._account_progress()
+                self._update_remaining_work()
                 self.jobs.pop(done, None)
-                self._reschedule()
+                self._allocate_rates_and_set_timer()
 
-    def reallocate(self) -> None:
+    def reallocate_rates(self) -> None:
         """Recompute the rates after a change of the capacity or of a job's limit."""
-        self._account_progress()
-        self._reschedule()
+        self._update_remaining_work()
+        self._allocate_rates_and_set_timer()
 
-    def _account_progress(self) -> None:
+    def _update_remaining_work(self) -> None:
         elapsed_ps, self._updated_at_ps = self.env.now - self._updated_at_ps, self.env.now
         for job in self.jobs.values():
-            job.remaining -= elapsed_ps * job.rate
+            job.remaining_work -= elapsed_ps * job.rate
 
-    def _reschedule(self) -> None:
+    def _allocate_rates_and_set_timer(self) -> None:
         """Allocate the rates and set a timer for the next completion or change."""
         self._allocation_count += 1
         if self.jobs:
             self.allocate_rates()
-            finish_ps = min(job.remaining / job.rate for job in self.jobs.values())
-            delay_ps = min(self.get_allocation_lifetime_ps(), finish_ps)
+            finish_ps = min(job.remaining_work / job.rate for job in self.jobs.values())
+            delay_ps = min(self.get_time_to_rate_change_ps(), finish_ps)
             if delay_ps < math.inf:
                 self.env.process(
                     self._finish_jobs_after(max(1, round(delay_ps)), self._allocation_count)
@@ -109,8 +112,10 @@ class FairShareResource(ABC):
         yield self.env.timeout(delay_ps)
         if allocation_count != self._allocation_count:
             return
-        self._account_progress()
-        for done in [done for done, job in self.jobs.items() if job.remaining < max(1.0, job.rate)]:
+        self._update_remaining_work()
+        for done in [
+            done for done, job in self.jobs.items() if job.remaining_work < max(1.0, job.rate)
+        ]:
             del self.jobs[done]
             done.succeed()
-        self._reschedule()
+        self._allocate_rates_and_set_timer()

@@ -40,11 +40,11 @@ class HealthMonitor(SwarmComponent):
         self.cpus = cpus
         self._on_unhealthy = on_unhealthy
 
-    def adopt(self, container: TaskContainer) -> None:
-        """Give a container that is healthy at the start a random phase in its check interval."""
+    def adopt_initial_container(self, container: TaskContainer) -> None:
+        """Pick a random time for the last health check of a container that exists at the start."""
         if check := get_healthcheck(container):
             age_ps = self.rng.uniform(container.task.name, "health phase", 0, check.interval)
-            container.last_check_ps = self.env.now - round(age_ps)
+            container.last_healthy_check_at_ps = self.env.now - round(age_ps)
 
     def wait_until_healthy(self, container: TaskContainer) -> ProcessSteps:
         """Wait until a new container is healthy, is unhealthy, exits or is being shut down.
@@ -65,8 +65,10 @@ class HealthMonitor(SwarmComponent):
                 timer = self.env.timeout(due_ps - self.env.now)
                 yield self.env.any_of([timer, container.wait_for_change(self.env)])
             if self.env.now >= start_ps + task.spec.image.startup_time:
-                yield from self.cpus.run_work(container.node, "check", self.constants.check_work_ps)
-                container.last_check_ps = self.env.now
+                yield from self.cpus.run_dockerd_operation(
+                    container.node, "check", self.constants.check_work_ps
+                )
+                container.last_healthy_check_at_ps = self.env.now
                 return
             failures += self.env.now - start_ps >= check.start_period
         reason = message(
@@ -76,43 +78,53 @@ class HealthMonitor(SwarmComponent):
         )
         self._on_unhealthy(container, reason)
 
-    def start_failing(self, container: TaskContainer, check_duration_ps: int) -> None:
-        """Make a container's checks fail, each after the given time or the check's timeout."""
-        container.check_faults_ps.append(check_duration_ps)
-        self.monitor_failures(container)
+    def start_failing_checks(self, container: TaskContainer, check_duration_ps: int) -> None:
+        """Make a container's health checks fail from now on.
 
-    def stop_failing(self, container: TaskContainer, check_duration_ps: int) -> ProcessSteps:
-        """Undo `start_failing`, and wait until a check succeeds or the container is unhealthy."""
-        container.check_faults_ps.remove(check_duration_ps)
-        monitor = container.health_monitor
-        if not container.check_faults_ps and monitor is not None and monitor.is_alive:
+        Each check fails after `check_duration_ps` or after its timeout, whichever is shorter.
+        """
+        container.failing_check_durations_ps.append(check_duration_ps)
+        self.simulate_checks_if_failing(container)
+
+    def stop_failing_checks(self, container: TaskContainer, check_duration_ps: int) -> ProcessSteps:
+        """Let a container's health checks pass again.
+
+        Waits until the next check succeeds or the container has been marked unhealthy.
+        """
+        container.failing_check_durations_ps.remove(check_duration_ps)
+        monitor = container.health_check_process
+        if not container.failing_check_durations_ps and monitor is not None and monitor.is_alive:
             yield monitor
 
-    def monitor_failures(self, container: TaskContainer) -> None:
+    def simulate_checks_if_failing(self, container: TaskContainer) -> None:
         """Start simulating a container's checks if a fault makes them fail."""
-        monitor = container.health_monitor
-        if container.check_faults_ps and (monitor is None or not monitor.is_alive):
-            container.health_monitor = self.env.process(self._run_failing_checks(container))
+        monitor = container.health_check_process
+        if container.failing_check_durations_ps and (monitor is None or not monitor.is_alive):
+            container.health_check_process = self.env.process(self._run_failing_checks(container))
 
     def stop_monitoring(self, container: TaskContainer) -> None:
         """Stop the checks of a container that is being stopped or whose dockerd has exited."""
-        if container.health_monitor is not None and container.health_monitor.is_alive:
-            container.health_monitor.interrupt()
-        container.health_monitor = None
+        if container.health_check_process is not None and container.health_check_process.is_alive:
+            container.health_check_process.interrupt()
+        container.health_check_process = None
 
     def _run_failing_checks(self, container: TaskContainer) -> ProcessSteps:
         check = get_healthcheck(container)
         assert check is not None
-        wait_ps = check.interval - (self.env.now - container.last_check_ps) % check.interval
+        wait_ps = (
+            check.interval - (self.env.now - container.last_healthy_check_at_ps) % check.interval
+        )
         try:
             for _ in range(check.retries):
                 yield self.env.timeout(wait_ps)
                 if not container.is_alive:
                     return
-                if not container.check_faults_ps:
-                    container.last_check_ps = self.env.now
+                if not container.failing_check_durations_ps:
+                    container.last_healthy_check_at_ps = self.env.now
                     return
-                yield self.env.timeout(min(max(container.check_faults_ps), check.timeout))
+                yield self.env.timeout(
+                    min(max(container.failing_check_durations_ps), check.timeout)
+                )
                 wait_ps = check.interval
         except simpy.Interrupt:
             return

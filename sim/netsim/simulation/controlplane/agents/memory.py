@@ -30,7 +30,10 @@ MAX_OOM_KILL_ROUNDS = 12
 
 @dataclass(eq=False, slots=True)
 class ContainerProcess:
-    """The process of a container that uses memory. `name` is its name in the data plane."""
+    """A container's process as the out-of-memory killer tracks it.
+
+    `name` is the name that the process has in the data plane.
+    """
 
     name: str
     node: int
@@ -41,7 +44,10 @@ class ContainerProcess:
 
 
 class OomKills(NamedTuple):
-    """The processes that requests drove out of memory at one time, by name and with reasons."""
+    """The processes killed at one instant because their requests used too much memory.
+
+    `victims` has the name of each process and the reason for killing it.
+    """
 
     at_ps: int
     victims: tuple[tuple[str, Message], ...]
@@ -82,7 +88,7 @@ def select_oom_victims(
 
 
 class OomKiller(SwarmComponent):
-    """Tracks the processes on each node and kills those whose base memory does not fit.
+    """Models the kernel's out-of-memory killer for the memory that idle processes use.
 
     Attributes:
         processes: All processes that have used memory during the run.
@@ -100,7 +106,9 @@ class OomKiller(SwarmComponent):
         spec: ServiceSpec | ContainerSpec,
         on_oom_kill: Callable[[Message], None],
     ) -> ContainerProcess | None:
-        """Register a new process, which may be killed at once. Return None if it uses no memory.
+        """Start tracking a process's memory, which may trigger an out-of-memory kill at once.
+
+        Returns None if the process uses no memory.
 
         Processes that exist from the start are checked when the warm-up ends, so that their kills
         appear in the results.
@@ -111,9 +119,9 @@ class OomKiller(SwarmComponent):
         self.processes.append(process)
         self._running_by_node[node].append(process)
         if self.env.now > -self.scenario.warmup_ps:
-            self._check_node(node)
+            self._check_node_memory(node)
         else:
-            self.env.process(self._check_after_warmup(node))
+            self.env.process(self._check_memory_after_warmup(node))
         return process
 
     def remove_process(self, process: ContainerProcess | None) -> None:
@@ -122,19 +130,19 @@ class OomKiller(SwarmComponent):
             process.ended_at_ps = self.env.now
             self._running_by_node[process.node].remove(process)
 
-    def replay_kills(self, kills: OomKills) -> None:
-        """Kill the processes that ran out of memory at this time in an earlier data plane pass."""
+    def replay_oom_kills(self, kills: OomKills) -> None:
+        """Repeat the out-of-memory kills that an earlier simulation of the requests found."""
         for name, reason in kills.victims:
             for process in [
                 p for p in self.processes if p.name == name and p.ended_at_ps == NEVER_PS
             ]:
                 self._kill(process, reason)
 
-    def _check_after_warmup(self, node: int) -> ProcessSteps:
+    def _check_memory_after_warmup(self, node: int) -> ProcessSteps:
         yield self.env.timeout(max(0, -self.env.now))
-        self._check_node(node)
+        self._check_node_memory(node)
 
-    def _check_node(self, node: int) -> None:
+    def _check_node_memory(self, node: int) -> None:
         usage_bytes = {process: process.spec.memory.base for process in self._running_by_node[node]}
         for process, reason in list(select_oom_victims(self.model, usage_bytes)):
             self._kill(process, reason)
@@ -156,13 +164,16 @@ class MemoryUsageMonitor:
         self._previous_busy_ps: dict[str, int] = {}
 
     def list_sample_times(self, duration_ps: int) -> range:
-        """Return the times (ps) at which to call `sample`; none if requests use no memory."""
+        """Return the times (ps) at which to sample memory usage; empty if requests use none."""
         is_needed = any(process.spec.memory.per_request for process in self.processes)
         can_kill = len(self.known_kills) < MAX_OOM_KILL_ROUNDS
         return range(0, duration_ps if is_needed and can_kill else 0, MEMORY_SAMPLE_INTERVAL_PS)
 
-    def sample(self, plane: DataPlane, at_ps: int) -> OomKills | None:
-        """Return the processes to kill now, or None if there are no kills that are new."""
+    def sample_new_oom_kills(self, plane: DataPlane, at_ps: int) -> OomKills | None:
+        """Measure memory usage, and return the out-of-memory kills that it causes.
+
+        Returns None if no process is killed, or if an earlier pass has already covered this time.
+        """
         usage_bytes = {}
         for process in self.processes:
             if process.started_at_ps <= at_ps < process.ended_at_ps:

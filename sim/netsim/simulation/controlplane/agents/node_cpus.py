@@ -49,42 +49,53 @@ class NodeCpus(SwarmComponent):
         self.busy_threads = [by_name[node.machine][1] for node in nodes]
 
     def _set_message_delays(self, nodes: list[int], slowdowns: dict[int, float]) -> None:
-        """Delay the messages of busy daemons, in the same steps as queueing delays on links."""
+        """Set how long control messages wait for the busy dockerd of each given node.
+
+        Delays are rounded down to the resolution that is used for queueing delays on links.
+        """
         underlay, step_ps = self.underlay, self.constants.queue_delay_step_ps
         for node in nodes:
             handling_ps = round(self.constants.message_work_ps * slowdowns.get(node, 0.0))
             delay_ps = handling_ps // step_ps * step_ps
             if delay_ps != underlay.daemon_delay_ps[node]:
                 was_delayed, underlay.daemon_delay_ps[node] = underlay.has_extra_delay, delay_ps
-                underlay.refresh()
+                underlay.refresh_cached_flags()
                 if not was_delayed:
                     self._on_daemon_slow()
 
-    def apply_cpu_usage(self, usage: CpuUsageTrace) -> None:
+    def apply_measured_cpu_usage(self, usage: CpuUsageTrace) -> None:
         """Limit all work to the CPU that the load left unused in an earlier data plane pass."""
         for machine, (dockerd, threads) in enumerate(self.machines):
             dockerd.spare = threads.spare = SpareCpu(usage, machine, threads.total_cores)
 
-    def draw_work_ps(self, node: int, purpose: str, mean_ps: int) -> int:
+    def draw_cpu_time_ps(self, node: int, purpose: str, mean_ps: int) -> int:
         """Draw the CPU time of a dockerd operation, scaled by the speed of the node's CPU."""
         name = self.underlay.names[node]
         scaled_ps = mean_ps / self.model.nodes[name].profile.speed
         return round(self.rng.lognormal(name, purpose, scaled_ps, self.constants.work_cv))
 
-    def consume(self, node: int, work_ps: int, max_cores: float = 1.0) -> ProcessSteps:
-        """Wait until a node's dockerd has used the given CPU time, which requests then lack."""
-        self.journal.record_node_event(CommandKind.DOCKERD_WORK, node, work_ps)
-        yield from self.dockerd[node].run_work(node, work_ps, max_cores)
+    def consume_dockerd_cpu(self, node: int, work_ps: int, max_cores: float = 1.0) -> ProcessSteps:
+        """Wait until a node's dockerd has used `work_ps` of CPU time.
 
-    def run_work(
+        The work is also recorded for the data plane, where it competes with requests.
+        """
+        self.journal.record_node_event(CommandKind.DOCKERD_WORK, node, work_ps)
+        yield from self.dockerd[node].run_cpu_work(node, work_ps, max_cores)
+
+    def run_dockerd_operation(
         self, node: int, purpose: str, mean_ps: int, max_cores: float = 1.0
     ) -> ProcessSteps:
-        """Run a dockerd operation with the given mean CPU time, drawn from stream `purpose`."""
-        yield from self.consume(node, self.draw_work_ps(node, purpose, mean_ps), max_cores)
+        """Wait for a dockerd operation whose CPU time is random with the mean `mean_ps`.
+
+        `purpose` names the random stream from which the time is drawn.
+        """
+        yield from self.consume_dockerd_cpu(
+            node, self.draw_cpu_time_ps(node, purpose, mean_ps), max_cores
+        )
 
     def start_container(self, node: int, overlay_count: int) -> ProcessSteps:
         """Run the work of starting a container that joins the given number of overlay networks."""
         # The measured start time already includes one overlay network.
         attach_ps = (overlay_count - 1) * self.constants.attach_work_ps
         mean_ps = self.context.engines[node].start_work_ps + attach_ps
-        yield from self.run_work(node, "start", mean_ps, self.constants.start_cores)
+        yield from self.run_dockerd_operation(node, "start", mean_ps, self.constants.start_cores)

@@ -21,7 +21,7 @@ from netsim.simulation.controlplane.reachability import DIRECTION_RX
 
 
 class ImagePulls(FairShareResource):
-    """All pulls in progress, as connections of equal weight on the registry's link.
+    """Simulates image downloads, which share the registry's bandwidth equally.
 
     The pulls of one node together are limited by what faults and the load leave of its link.
 
@@ -42,7 +42,7 @@ class ImagePulls(FairShareResource):
         self._in_progress: dict[tuple[int, str], simpy.Event] = {}
 
     def pull(self, node: int, image: str, size_bytes: int) -> Generator[simpy.Event, object, None]:
-        """Wait until a node has an image.
+        """Download an image to a node, and wait until the download is complete.
 
         Concurrent pulls of the same image share one transfer (Moby distribution/xfer). If that
         transfer is interrupted, the next waiter starts its own.
@@ -65,7 +65,7 @@ class ImagePulls(FairShareResource):
         return min(self.nic_rates_bps[node], limit_bps) if limit_bps else self.nic_rates_bps[node]
 
     def _get_guaranteed_bps(self, node: int) -> int:
-        """Return the bandwidth that pulls get on a link which the load also saturates."""
+        """Return the bandwidth that image pulls keep when application traffic fills a link."""
         return max(1, round(self._get_link_bps(node) * self.constants.pull_link_fraction))
 
     def _get_available_bps(self, node: int) -> int:
@@ -82,21 +82,23 @@ class ImagePulls(FairShareResource):
         for job in self.jobs.values():
             job.rate = min(share_bps, self._get_available_bps(job.node) / counts[job.node])
 
-    def get_allocation_lifetime_ps(self) -> float:
-        """Return the time until the next sample of the load, if the load is known."""
+    def get_time_to_rate_change_ps(self) -> float:
+        """Return the time until the next measurement of application traffic; infinite if none."""
         if self.link_load is None or not self.link_load.received_bps:
             return math.inf
-        return float(self.link_load.tick_ps - self.env.now % self.link_load.tick_ps)
+        return float(
+            self.link_load.gossip_interval_ps - self.env.now % self.link_load.gossip_interval_ps
+        )
 
-    def _reschedule(self) -> None:
+    def _allocate_rates_and_set_timer(self) -> None:
         super()._reschedule()
         rates_bps: dict[int, float] = defaultdict(float)
         for job in self.jobs.values():
             rates_bps[job.node] += job.rate
         for node in sorted(rates_bps.keys() | self._reported_bps.keys()):
-            self._report_rate(node, rates_bps[node])
+            self._record_pull_rate(node, rates_bps[node])
 
-    def _report_rate(self, node: int, exact_bps: float) -> None:
+    def _record_pull_rate(self, node: int, exact_bps: float) -> None:
         """Record a node's pull rate as background traffic, ignoring small rates and changes."""
         threshold_bps = self._get_link_bps(node) * self.constants.min_link_fraction
         old_bps = self._reported_bps.get(node, 0)
@@ -108,14 +110,14 @@ class ImagePulls(FairShareResource):
         cap_bps = self._get_guaranteed_bps(node)
         if min(new_bps, cap_bps) != min(old_bps, cap_bps):
             switch_port = len(self.nic_rates_bps) + node
-            self.journal.record_background_rate("pulls", switch_port, min(new_bps, cap_bps))
+            self.journal.record_background_traffic_rate("pulls", switch_port, min(new_bps, cap_bps))
         if new_bps:
             self._reported_bps[node] = new_bps
         else:
             del self._reported_bps[node]
 
-    def is_limited_by(self, link_load: LinkLoadTrace) -> bool:
-        """Return whether the given load would have left any pull less bandwidth than it used."""
+    def is_slowed_by_link_load(self, link_load: LinkLoadTrace) -> bool:
+        """Return whether the measured application traffic would have slowed any image pull."""
         for node, history in self.rate_history.items():
             nic_bps = self.nic_rates_bps[node]
             max_bps = nic_bps + nic_bps * self.constants.min_link_fraction

@@ -34,13 +34,13 @@ class ServiceBindings(SwarmComponent):
         self.views = views
         self.traffic = traffic
         self.cpus = cpus
-        views.select_ready_nodes = self._select_ready_nodes
+        views.select_ready_nodes = self._select_nodes_with_service_vip
         # The backends that are held back, by node and service.
         self._held_tasks: dict[tuple[int, str], list[StoredTask]] = {}
         # The services that each node has yet to program, with their number of networks.
         self._queues: dict[int, deque[tuple[str, int]]] = {}
 
-    def has_pending_work(self) -> bool:
+    def has_unprogrammed_services(self) -> bool:
         """Return whether any live node has yet to program a service that it has learned of."""
         return any(self.underlay.is_live(node) for node, _ in self._held_tasks)
 
@@ -51,21 +51,26 @@ class ServiceBindings(SwarmComponent):
     def join_networks(self, task: StoredTask, node: int) -> ProcessSteps:
         """Create the networks of a task that its node does not have yet."""
         for network in self.traffic.join_networks(node, task.spec.networks):
-            yield from self.cpus.run_work(
+            yield from self.cpus.run_dockerd_operation(
                 node, "network", self.context.engines[node].network_work_ps
             )
             for service, backends in self._find_new_services(network, node):
                 for backend in backends:
-                    self.views.hold_backend(node, backend)
-                self._enqueue(node, service, backends, 1)
+                    self.views.withhold_backend_from_node(node, backend)
+                self._enqueue_service_binding(node, service, backends, 1)
 
     def leave_network(self, node: int, network: str) -> ProcessSteps:
         """Remove a network from a node."""
-        yield from self.cpus.run_work(node, "network", self.constants.network_removal_work_ps)
+        yield from self.cpus.run_dockerd_operation(
+            node, "network", self.constants.network_removal_work_ps
+        )
         self.traffic.leave_network(node, network)
 
-    def _select_ready_nodes(self, task: StoredTask, nodes: Ints) -> Ints:
-        """Return the nodes that can use a new backend at once, and queue it on the others."""
+    def _select_nodes_with_service_vip(self, task: StoredTask, nodes: Ints) -> Ints:
+        """Return the nodes that can use a new backend at once.
+
+        The other nodes must program the service's VIP first, which is queued here.
+        """
         if task.spec.endpoint_mode != "vip" or not task.spec.networks:
             return nodes
         backend_counts = self.views.backend_counts[task.service][nodes]
@@ -76,7 +81,7 @@ class ServiceBindings(SwarmComponent):
             if (node, task.service) in self._held_tasks:
                 self._held_tasks[node, task.service].append(task)
             elif network_count := self._count_shared_networks(task, node):
-                self._enqueue(node, task.service, [task], network_count)
+                self._enqueue_service_binding(node, task.service, [task], network_count)
             else:
                 must_wait[nodes == node] = False
         ready: Ints = nodes[~must_wait]
@@ -100,20 +105,20 @@ class ServiceBindings(SwarmComponent):
                 if backends and self._count_shared_networks(backends[0], node) == 1:
                     yield name, backends
 
-    def _enqueue(
+    def _enqueue_service_binding(
         self, node: int, service: str, tasks: list[StoredTask], network_count: int
     ) -> None:
         self._held_tasks[node, service] = tasks
         if node not in self._queues:
             self._queues[node] = deque()
-            self.env.process(self._program_services(node))
+            self.env.process(self._program_queued_service_vips(node))
         self._queues[node].append((service, network_count))
 
-    def _program_services(self, node: int) -> ProcessSteps:
+    def _program_queued_service_vips(self, node: int) -> ProcessSteps:
         queue, work_ps = self._queues[node], self.context.engines[node].service_work_ps
         while queue:
             service, network_count = queue.popleft()
-            yield from self.cpus.run_work(node, "service", network_count * work_ps)
+            yield from self.cpus.run_dockerd_operation(node, "service", network_count * work_ps)
             for task in self._held_tasks.pop((node, service), ()):
-                self.views.release_backend(node, task)
+                self.views.release_withheld_backend(node, task)
         del self._queues[node]

@@ -40,11 +40,11 @@ class StandaloneContainer:
         networks: The networks that the container is connected to.
         lost_power: Whether the node lost power while the container was running.
         restart_count: The number of restarts after failures.
-        backoff_ps: The delay before the latest restart.
-        epoch: Incremented to cancel a pending restart.
-        withdrawn_networks: The networks on which its name is withdrawn while it is stopped.
-        busy_threads: The SimPy process that models its CPU-bound threads.
-        memory: Its entry in the node's memory accounting.
+        restart_backoff_ps: The delay before the latest restart.
+        restart_generation: Incremented to cancel a pending restart.
+        networks_to_rejoin: The networks on which its name is withdrawn while it is stopped.
+        busy_threads_process: The SimPy process that models its CPU-bound threads.
+        memory_accounting_entry: Its entry in the node's memory accounting.
     """
 
     name: str
@@ -55,11 +55,11 @@ class StandaloneContainer:
     is_running: bool = True
     lost_power: bool = False
     restart_count: int = 0
-    backoff_ps: int = 0
-    epoch: int = 0
-    withdrawn_networks: list[str] = field(default_factory=list)
-    busy_threads: simpy.Process | None = None
-    memory: ContainerProcess | None = None
+    restart_backoff_ps: int = 0
+    restart_generation: int = 0
+    networks_to_rejoin: list[str] = field(default_factory=list)
+    busy_threads_process: simpy.Process | None = None
+    memory_accounting_entry: ContainerProcess | None = None
 
 
 class StandaloneContainers(SwarmComponent):
@@ -93,7 +93,7 @@ class StandaloneContainers(SwarmComponent):
         """Return a node's containers, whether or not they are running."""
         return [container for container in self.by_name.values() if container.node == node]
 
-    def set_attachment(self, name: str, network: str, *, attached: bool) -> None:
+    def set_network_attachment(self, name: str, network: str, *, attached: bool) -> None:
         """Record that a container has been connected to a network or disconnected from it."""
         networks = self.by_name[name].networks
         (networks.add if attached else networks.discard)(network)
@@ -114,20 +114,20 @@ class StandaloneContainers(SwarmComponent):
         if policy == "no" or (max_retries and container.restart_count >= int(max_retries)):
             return
         if self.env.now - container.started_at_ps >= self.constants.restart_backoff_reset_ps:
-            container.backoff_ps = 0
-        container.backoff_ps = min(
-            2 * container.backoff_ps or self.constants.restart_backoff_initial_ps,
+            container.restart_backoff_ps = 0
+        container.restart_backoff_ps = min(
+            2 * container.restart_backoff_ps or self.constants.restart_backoff_initial_ps,
             self.constants.restart_backoff_max_ps,
         )
         container.restart_count += 1
-        self.env.process(self._start(container, container.backoff_ps))
+        self.env.process(self._start(container, container.restart_backoff_ps))
 
     def shut_down(self, node: int) -> list[simpy.Process]:
         """Stop a node's containers gracefully, and return a process for each that is running."""
         return [self.env.process(self._stop(c)) for c in self.list_on_node(node) if c.is_running]
 
     def _stop(self, container: StandaloneContainer) -> ProcessSteps:
-        container.epoch += 1
+        container.restart_generation += 1
         wait_ps, shutdown_ps = self.constants.stop_timeout_ps, container.spec.image.shutdown_time
         if shutdown_ps is not None:  # Otherwise the process ignores SIGTERM.
             self.journal.record_container_event(CommandKind.TASK_STOPPING, container.name)
@@ -145,10 +145,12 @@ class StandaloneContainers(SwarmComponent):
     def on_daemon_stop(self, node: int) -> None:
         """Cancel the pending restarts on a node whose dockerd was killed."""
         for container in self.list_on_node(node):
-            container.epoch += 1
+            container.restart_generation += 1
 
     def on_daemon_start(self, node: int, *, live_restore: bool) -> list[StandaloneContainer]:
-        """Kill surviving containers unless `live_restore` is set, and return those to restore.
+        """Handle a dockerd start, and return the containers that its restart policies start.
+
+        Containers that outlived the previous dockerd are killed unless `live_restore` is set.
 
         The `on-failure` policy does not apply when the daemon restarts (Docker documentation).
         """
@@ -162,18 +164,18 @@ class StandaloneContainers(SwarmComponent):
             if not c.is_running and c.spec.restart in POLICIES_RESTARTED_WITH_DAEMON
         ]
 
-    def restore(self, containers: list[StandaloneContainer]) -> None:
+    def restart_with_daemon(self, containers: list[StandaloneContainer]) -> None:
         """Start containers without delay, as dockerd does when it starts."""
         for container in containers:
             self.env.process(self._start(container, 0))
 
     def _on_process_start(self, container: StandaloneContainer) -> None:
         name, node, spec = container.name, container.node, container.spec
-        container.memory = self.oom_killer.add_process(
+        container.memory_accounting_entry = self.oom_killer.add_process(
             name, node, spec, partial(self._on_oom_kill, name)
         )
         if container.is_running:
-            container.busy_threads = self.cpus.busy_threads[node].start_threads(node, spec)
+            container.busy_threads_process = self.cpus.busy_threads[node].start_threads(node, spec)
 
     def _on_oom_kill(self, name: str, reason: Message) -> None:
         self.log("oom_kill", name, reason)
@@ -181,37 +183,40 @@ class StandaloneContainers(SwarmComponent):
 
     def _release_resources(self, container: StandaloneContainer) -> None:
         container.is_running = False
-        container.epoch += 1
-        self.oom_killer.remove_process(container.memory)
-        self.cpus.busy_threads[container.node].stop_threads(container.busy_threads)
+        container.restart_generation += 1
+        self.oom_killer.remove_process(container.memory_accounting_entry)
+        self.cpus.busy_threads[container.node].stop_threads(container.busy_threads_process)
 
     def _on_exit(self, container: StandaloneContainer) -> None:
-        """Remove an exited container's endpoints. Its node refuses its published ports."""
+        """Release an exited container's resources and remove its network endpoints.
+
+        From then on, the node refuses connections to the container's published ports.
+        """
         self._release_resources(container)
         self.log("exited", container.name)
         self.journal.record_container_event(CommandKind.TASK_EXITED, container.name)
         if not container.spec.ports:
             self.journal.record_container_event(CommandKind.SANDBOX_REMOVED, container.name)
         if container.spec.restart != "no":
-            container.withdrawn_networks = sorted(container.networks & self.overlays)
-            for network in container.withdrawn_networks:
+            container.networks_to_rejoin = sorted(container.networks & self.overlays)
+            for network in container.networks_to_rejoin:
                 self._announce_endpoint(container.name, network, attached=False)
 
     def _start(self, container: StandaloneContainer, delay_ps: int) -> ProcessSteps:
-        epoch = container.epoch
+        epoch = container.restart_generation
         yield self.env.timeout(max(1, delay_ps))
-        if container.epoch != epoch:
+        if container.restart_generation != epoch:
             return
         yield from self.cpus.start_container(
             container.node, len(container.networks & self.overlays)
         )
-        if container.epoch != epoch or not self.underlay.is_daemon_up(container.node):
+        if container.restart_generation != epoch or not self.underlay.is_daemon_up(container.node):
             return
         container.is_running, container.started_at_ps = True, self.env.now
         self.log("started again", container.name)
-        for network in container.withdrawn_networks:
+        for network in container.networks_to_rejoin:
             self._announce_endpoint(container.name, network, attached=True)
-        container.withdrawn_networks = []
+        container.networks_to_rejoin = []
         startup_ps = container.spec.image.startup_time
         self.journal.record_container_event(CommandKind.TASK_RESTARTED, container.name, startup_ps)
         self._on_process_start(container)

@@ -27,8 +27,8 @@ class BondDrivers(SwarmComponent):
             for node, bond in self.bonds.items()
         }
 
-    def set_link(self, node: int, link: int, *, up: bool) -> None:
-        """Bring one link of a bond up or down. A node without any link is cut off."""
+    def set_link_state(self, node: int, link: int, *, up: bool) -> None:
+        """Bring one link of a bonded NIC up or down. With all links down, the node is offline."""
         down_links = self.down_links[node]
         (down_links.discard if up else down_links.add)(link)
         self.journal.record_node_event(CommandKind.BOND_CABLE_STATE, node, link, LinkState(up))
@@ -39,7 +39,7 @@ class BondDrivers(SwarmComponent):
         self.env.process(self._poll_links(node))
 
     def _poll_links(self, node: int) -> ProcessSteps:
-        """Wait for the driver's next poll, and then update the links in use."""
+        """Wait for the bonding driver's next link check, and then switch to the working links."""
         bond, name = self.bonds[node], self.underlay.names[node]
         yield self.env.timeout(round(self.rng.uniform(name, "miimon", 0, bond.miimon)))
         links = [link for link in range(1, bond.links + 1) if link not in self.down_links[node]]

@@ -54,7 +54,7 @@ class FaultInjector(SwarmComponent):
 
     def crash(self, fault: FaultSpec, nodes: list[int]) -> ProcessSteps:
         """Cut the power of the nodes, and boot them when the fault ends."""
-        yield from self._take_down(
+        yield from self._take_nodes_down_during_fault(
             fault,
             nodes,
             self.power.power_off,
@@ -63,46 +63,48 @@ class FaultInjector(SwarmComponent):
 
     def reboot(self, fault: FaultSpec, nodes: list[int]) -> ProcessSteps:
         """Shut the nodes down gracefully, and boot them after the fault's duration, if any."""
-        self._start_failover(fault.label, nodes)
+        self._start_failover_record(fault.label, nodes)
         for node in nodes:
             self.env.process(self.power.reboot(node, fault.for_ or 0))
         yield self.env.timeout(0)
 
     def kill_daemon(self, fault: FaultSpec, nodes: list[int]) -> ProcessSteps:
         """Kill dockerd on the nodes, and start it again when the fault ends."""
-        yield from self._take_down(fault, nodes, self.power.kill_daemon, self.power.start_daemon)
+        yield from self._take_nodes_down_during_fault(
+            fault, nodes, self.power.kill_daemon, self.power.start_daemon
+        )
 
     def link_down(self, fault: FaultSpec, nodes: list[int]) -> ProcessSteps:
         """Take down the network links of the nodes, or one link of their bonds."""
         if fault.cable is None:
-            self._start_failover(fault.label, nodes)
-            self._set_links(nodes, up=False, one_way=fault.one_way)
-            yield from self._wait_for_end(fault)
-            self._set_links(nodes, up=True, one_way=fault.one_way)
+            self._start_failover_record(fault.label, nodes)
+            self._set_node_link_state(nodes, up=False, one_way=fault.one_way)
+            yield from self._wait_for_fault_end(fault)
+            self._set_node_link_state(nodes, up=True, one_way=fault.one_way)
             return
         bonded = [node for node in nodes if node in self.bonds.bonds]
-        self._start_failover(f"{fault.label} cable {fault.cable}")
+        self._start_failover_record(f"{fault.label} cable {fault.cable}")
         for node in bonded:
-            self.bonds.set_link(node, fault.cable, up=False)
-        yield from self._wait_for_end(fault)
+            self.bonds.set_link_state(node, fault.cable, up=False)
+        yield from self._wait_for_fault_end(fault)
         for node in bonded:
-            self.bonds.set_link(node, fault.cable, up=True)
+            self.bonds.set_link_state(node, fault.cable, up=True)
 
     def flap(self, fault: FaultSpec, nodes: list[int]) -> ProcessSteps:
         """Take the links of the nodes down for the first half of each period."""
         period_ps = fault.period or DEFAULT_FLAP_PERIOD_PS
         cycles = DEFAULT_FLAP_CYCLES if fault.for_ is None else max(1, fault.for_ // period_ps)
-        self._start_failover(fault.label, nodes)
+        self._start_failover_record(fault.label, nodes)
         for _ in range(fault.times or cycles):
-            self._set_links(nodes, up=False, one_way=fault.one_way)
+            self._set_node_link_state(nodes, up=False, one_way=fault.one_way)
             yield self.env.timeout(max(1, period_ps // 2))
-            self._set_links(nodes, up=True, one_way=fault.one_way)
+            self._set_node_link_state(nodes, up=True, one_way=fault.one_way)
             yield self.env.timeout(max(1, period_ps - period_ps // 2))
 
     def link(self, fault: FaultSpec, nodes: list[int]) -> ProcessSteps:
         """Add loss or delay to the links of the nodes, or limit their bandwidth."""
         underlay = self.underlay
-        self._start_failover(fault.label, nodes)
+        self._start_failover_record(fault.label, nodes)
         links = np.ix_([DIRECTION_TX] if fault.one_way else [DIRECTION_TX, DIRECTION_RX], nodes)
         saved = [
             column[links].copy()
@@ -113,7 +115,7 @@ class FaultInjector(SwarmComponent):
         if fault.rate is not None:
             underlay.rate_limit_bps[links] = fault.rate
         self.swarm.on_topology_change()
-        yield from self._wait_for_end(fault)
+        yield from self._wait_for_fault_end(fault)
         underlay.loss_rate[links], underlay.link_delay_ps[links], underlay.rate_limit_bps[links] = (
             saved
         )
@@ -125,17 +127,17 @@ class FaultInjector(SwarmComponent):
         saved = underlay.partition_side.copy()
         underlay.partition([underlay.index[name] for name in group] for group in fault.target)
         sides = underlay.partition_side.tolist()
-        if raft.active_leader is not None:
-            quorum_side = sides[raft.active_leader]
+        if raft.leader_with_quorum is not None:
+            quorum_side = sides[raft.leader_with_quorum]
         else:
             manager_sides = [sides[node] for node in raft.peers]
             quorum_side = max(sorted(set(manager_sides)), key=manager_sides.count)
-            if manager_sides.count(quorum_side) < raft.quorum:
+            if manager_sides.count(quorum_side) < raft.quorum_size:
                 quorum_side = None
         isolated = [node for node, side in enumerate(sides) if quorum_side not in (None, side)]
-        self._start_failover(fault.label, isolated)
+        self._start_failover_record(fault.label, isolated)
         self.swarm.on_topology_change()
-        yield from self._wait_for_end(fault)
+        yield from self._wait_for_fault_end(fault)
         underlay.partition_side[:] = saved
         self.swarm.on_topology_change()
 
@@ -144,10 +146,10 @@ class FaultInjector(SwarmComponent):
         if rack := nodes_by_rack(self.model).get(str(fault.target)):
             yield from self.link_down(fault, [node.index for node in rack])
             return
-        self._start_failover(fault.verb, range(len(self.underlay.names)))
+        self._start_failover_record(fault.verb, range(len(self.underlay.names)))
         self.underlay.fabric.switch_up = False
         self.swarm.on_topology_change()
-        yield from self._wait_for_end(fault)
+        yield from self._wait_for_fault_end(fault)
         self.underlay.fabric.switch_up = True
         self.swarm.on_topology_change()
 
@@ -155,12 +157,12 @@ class FaultInjector(SwarmComponent):
         """Kill the process of a task or of a standalone container."""
         swarm = self.swarm
         if fault.target in swarm.standalone.by_name:
-            self._start_failover(fault.label)
+            self._start_failover_record(fault.label)
             if not swarm.standalone.kill(fault.target):
                 self.log("no target", fault.label)
         elif task := resolve_task(swarm, fault.target):
-            self._start_failover(fault.label, tasks=[task])
-            swarm.agents.kill(task)
+            self._start_failover_record(fault.label, tasks=[task])
+            swarm.agents.kill_task(task)
             yield self.env.timeout(0)
         else:
             self.log("no target", fault.label)
@@ -174,35 +176,40 @@ class FaultInjector(SwarmComponent):
         if not (task and container and healthcheck) or healthcheck.disable:
             self.log("no target", fault.label)
             return
-        failover = self._start_failover(fault.label, tasks=[task])
-        swarm.agents.health.start_failing(container, check_ps)
-        yield from self._wait_for_end(fault)
-        yield from swarm.agents.health.stop_failing(container, check_ps)
+        failover = self._start_failover_record(fault.label, tasks=[task])
+        swarm.agents.health.start_failing_checks(container, check_ps)
+        yield from self._wait_for_fault_end(fault)
+        yield from swarm.agents.health.stop_failing_checks(container, check_ps)
         if container.is_serving:
             # Too few checks failed, so there is no replacement to wait for.
-            failover.ended_tasks = failover.services = ()
+            failover.ended_tasks = failover.affected_services = ()
             self.log("healthy again", task.name)
 
     def random(self, fault: FaultSpec) -> ProcessSteps:
-        """Fail the nodes of a group or the tasks of a service independently of each other.
+        """Crash random nodes of a group, or kill random tasks of a service, repeatedly.
 
         The times between failures and the repair times are exponentially distributed.
         """
         name = RANDOM_TARGET_PATTERN.sub(r"\1", fault.target)
         if name in self.store.services:
-            yield from self._stop_at_end(fault, self._kill_tasks_at_random(fault, name))
+            yield from self._run_until_fault_ends(fault, self._kill_tasks_at_random(fault, name))
             return
         for node in self.model.nodes.values():
             if name in (node.group, node.role, node.name):
-                self.env.process(self._stop_at_end(fault, self._crash_at_random(fault, node.index)))
+                self.env.process(
+                    self._run_until_fault_ends(fault, self._crash_at_random(fault, node.index))
+                )
         yield self.env.timeout(0)
 
     def steal(self, fault: FaultSpec, nodes: list[int]) -> ProcessSteps:
-        """Take a fraction of the nodes' CPU time. Close to 100%, freeze the nodes."""
+        """Simulate CPU steal: the hypervisor takes a fraction of the nodes' CPU time.
+
+        A fraction close to 100% freezes the nodes.
+        """
         cpus = self.swarm.cpus
         fraction = DEFAULT_STEAL_FRACTION if fault.share is None else fault.share
         freezes = self.constants.is_machine_frozen(fraction)
-        self._start_failover(fault.label, nodes if freezes else ())
+        self._start_failover_record(fault.label, nodes if freezes else ())
         if freezes:
             fraction = 1
         pools = (pool[node] for node in nodes for pool in (cpus.dockerd, cpus.busy_threads))
@@ -213,7 +220,7 @@ class FaultInjector(SwarmComponent):
             self.journal.record_cpu_steal(node, fraction)
             if freezes:
                 self.power.freeze(node)
-        yield from self._wait_for_end(fault)
+        yield from self._wait_for_fault_end(fault)
         for pool, cores in saved_cores.items():
             pool.set_cores(cores)
         for node in nodes:
@@ -224,21 +231,21 @@ class FaultInjector(SwarmComponent):
     def slow_disk(self, fault: FaultSpec, nodes: list[int]) -> ProcessSteps:
         """Slow down the Raft log writes of the nodes."""
         raft = self.swarm.raft
-        self._start_failover(fault.label)
+        self._start_failover_record(fault.label)
         slowdown = fault.factor or (DEFAULT_DISK_SLOWDOWN if fault.delay is None else 1.0)
         raft.disk_faults |= dict.fromkeys(nodes, (slowdown, fault.delay or 0))
-        yield from self._wait_for_end(fault)
+        yield from self._wait_for_fault_end(fault)
         for node in nodes:
             raft.disk_faults.pop(node, None)
 
     def registry_down(self, fault: FaultSpec) -> ProcessSteps:
         """Make all image pulls fail."""
-        self._start_failover(fault.verb)
+        self._start_failover_record(fault.verb)
         self.swarm.agents.is_registry_up = False
-        yield from self._wait_for_end(fault)
+        yield from self._wait_for_fault_end(fault)
         self.swarm.agents.is_registry_up = True
 
-    def _start_failover(
+    def _start_failover_record(
         self, label: str, nodes: Iterable[int] = (), tasks: Iterable[StoredTask] = ()
     ) -> FailoverRecord:
         """Log a fault and start timing the recovery from the loss of `nodes` and `tasks`."""
@@ -246,42 +253,42 @@ class FaultInjector(SwarmComponent):
         services = self.store.find_services_on(failed) | {task.service for task in killed}
         hits_leader = swarm.raft.leader in failed
         self.log("fault", label)
-        return swarm.failovers.add(
+        return swarm.failovers.add_record(
             FailoverRecord(
                 label, self.env.now, failed, killed, tuple(sorted(services)), hits_leader
             )
         )
 
-    def _wait_for_end(self, fault: FaultSpec) -> ProcessSteps:
+    def _wait_for_fault_end(self, fault: FaultSpec) -> ProcessSteps:
         """Wait until the fault that has just started ends, or forever if it has no duration."""
         failover = self.swarm.failovers.records[-1]
-        failover.is_active = True
+        failover.is_fault_active = True
         yield self.env.timeout(fault.for_) if fault.for_ is not None else self.env.event()
-        failover.is_active = False
+        failover.is_fault_active = False
 
-    def _take_down(
+    def _take_nodes_down_during_fault(
         self,
         fault: FaultSpec,
         nodes: list[int],
         stop: Callable[[int], object],
         start: Callable[[int], object],
     ) -> ProcessSteps:
-        self._start_failover(fault.label, nodes)
+        self._start_failover_record(fault.label, nodes)
         for node in nodes:
             stop(node)
-        yield from self._wait_for_end(fault)
+        yield from self._wait_for_fault_end(fault)
         for node in nodes:
             start(node)
 
-    def _set_links(self, nodes: list[int], *, up: bool, one_way: bool) -> None:
+    def _set_node_link_state(self, nodes: list[int], *, up: bool, one_way: bool) -> None:
         """Bring the links of nodes up or down; with `one_way`, only their transmit direction."""
         self.underlay.tx_up[nodes] = up
         if not one_way:
             self.underlay.rx_up[nodes] = up
         self.swarm.on_topology_change()
 
-    def _stop_at_end(self, fault: FaultSpec, steps: ProcessSteps) -> ProcessSteps:
-        """Run `steps` until the fault's duration has passed."""
+    def _run_until_fault_ends(self, fault: FaultSpec, steps: ProcessSteps) -> ProcessSteps:
+        """Run the SimPy generator `steps`, and abandon it when the fault's duration has passed."""
         for event in steps:
             if fault.for_ is not None and self.env.now >= fault.at + fault.for_:
                 return
@@ -296,7 +303,7 @@ class FaultInjector(SwarmComponent):
         while True:
             yield self._exponential_timeout(name, "mtbf", fault.mtbf or 0)
             if self.underlay.powered[node]:
-                self._start_failover(f"crash {name}", [node])
+                self._start_failover_record(f"crash {name}", [node])
                 self.power.power_off(node)
                 yield self._exponential_timeout(name, "mttr", fault.mttr or 0)
                 yield from self.power.power_on(node)
@@ -307,5 +314,5 @@ class FaultInjector(SwarmComponent):
         while True:
             yield self._exponential_timeout(service, "mtbf", mean_ps)
             if task := resolve_task(swarm, f"random({service})"):
-                self._start_failover(f"kill_task {task.name}", tasks=[task])
-                swarm.agents.kill(task)
+                self._start_failover_record(f"kill_task {task.name}", tasks=[task])
+                swarm.agents.kill_task(task)

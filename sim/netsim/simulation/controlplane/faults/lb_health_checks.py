@@ -23,12 +23,12 @@ class HealthCheckTarget:
     Attributes:
         listening_periods: When a process listens on the address.
         outage_periods: When packets do not reach the address.
-        is_initially_listed: Whether the address is in rotation at the start.
+        is_initially_in_rotation: Whether the address is in rotation at the start.
     """
 
     listening_periods: TimeIntervalsPs = field(default_factory=list)
     outage_periods: TimeIntervalsPs = field(default_factory=list)
-    is_initially_listed: bool = False
+    is_initially_in_rotation: bool = False
 
 
 def _is_within_any_period(at_ps: int, periods: TimeIntervalsPs) -> bool:
@@ -42,14 +42,16 @@ def run_health_checks(
     start_ps: int,
     end_ps: int,
 ) -> Iterator[tuple[int, bool]]:
-    """Yield the time (ps) of each change of a target's status, and whether it is then in rotation.
+    """Simulate the external load balancer's health checks of one target.
+
+    Yields the time (ps) of each status change, and whether the target is in rotation after it.
 
     One successful check adds a target, and `check.failures` consecutive failures remove it. A
     refused check fails after a round trip, and an unanswered check after its timeout.
     """
     periods = (*target.listening_periods, *target.outage_periods)
     edges_ps = [*sorted({at_ps for period in periods for at_ps in period}), end_ps]
-    at_ps, failures, is_listed = start_ps, 0, target.is_initially_listed
+    at_ps, failures, is_listed = start_ps, 0, target.is_initially_in_rotation
     while at_ps < end_ps:
         is_reachable = not _is_within_any_period(at_ps, target.outage_periods)
         passes = is_reachable and _is_within_any_period(at_ps, target.listening_periods)
@@ -79,7 +81,7 @@ def build_ingress_health_check_commands(
         return
     end_ps = scenario.duration + MAX_DRAIN_PS
     for name, outages in find_ingress_outages(model, commands).items():
-        node = HealthCheckTarget([(start_ps, NEVER_PS)], outages, is_initially_listed=True)
+        node = HealthCheckTarget([(start_ps, NEVER_PS)], outages, is_initially_in_rotation=True)
         for at_ps, is_listed in run_health_checks(
             node, check, scenario.outside.rtt, start_ps, end_ps
         ):

@@ -24,14 +24,14 @@ class OperationRunner(SwarmComponent):
         self.swarm = swarm
         self.power = power
         for operation in self.scenario.operations:
-            self.env.process(self._run(operation))
+            self.env.process(self._run_operation(operation))
 
-    def _run(self, operation: OperationSpec) -> ProcessSteps:
+    def _run_operation(self, operation: OperationSpec) -> ProcessSteps:
         yield self.env.timeout(max(0, operation.at - self.env.now))
         verb, argument = operation.verb, getattr(operation, operation.verb)
         match verb:
             case "rollback":
-                yield from self._roll_back(argument)
+                yield from self._roll_back_service(argument)
                 return
             case "scale":
                 for name, replicas in argument.items():
@@ -39,13 +39,13 @@ class OperationRunner(SwarmComponent):
                     self._set_replicas(name, replicas)
             case "update":
                 for name, changes in argument.items():
-                    self._update(name, changes)
+                    self._update_service(name, changes)
             case "connect" | "disconnect":
                 for container, network in argument.items():
-                    yield from self._set_attachment(verb, container, network)
+                    yield from self._connect_or_disconnect_network(verb, container, network)
             case "unlock":
                 if (node := self._resolve_node(verb, argument)) is not None:
-                    self.power.unlock(node)
+                    self.power.unlock_manager(node)
             case _:
                 if (node := self._resolve_node(verb, argument)) is not None:
                     yield from self._update_node(verb, argument, node)
@@ -58,13 +58,15 @@ class OperationRunner(SwarmComponent):
             self.log("no target", f"{verb} {target}")
         return node
 
-    def _track(self, record: FailoverRecord) -> FailoverRecord:
+    def _start_failover_record(self, record: FailoverRecord) -> FailoverRecord:
         self.log("operation", record.label)
-        return self.swarm.failovers.add(record)
+        return self.swarm.failovers.add_record(record)
 
     def _track_rollout(self, label: str, service: str) -> FailoverRecord:
-        return self._track(
-            FailoverRecord(label, self.env.now, services=(service,), waits_for_completion=True)
+        return self._start_failover_record(
+            FailoverRecord(
+                label, self.env.now, affected_services=(service,), waits_for_job_completion=True
+            )
         )
 
     def _update_node(self, verb: str, target: str, node: int) -> ProcessSteps:
@@ -73,9 +75,12 @@ class OperationRunner(SwarmComponent):
         if verb == "drain":
             drained = frozenset([node])
             services = tuple(sorted(self.store.find_services_on(drained)))
-            self._track(
+            self._start_failover_record(
                 FailoverRecord(
-                    f"drain {target}", self.env.now, services=services, drained_nodes=drained
+                    f"drain {target}",
+                    self.env.now,
+                    affected_services=services,
+                    drained_nodes=drained,
                 )
             )
             yield from raft.commit()
@@ -90,22 +95,26 @@ class OperationRunner(SwarmComponent):
         elif verb == "promote" and node not in raft.peers:
             yield from raft.commit()
             raft.add_member(node)
-            swarm.blockers.check_quorum()
+            swarm.blockers.update_quorum_loss_time()
             self.log("promoted", name)
         elif verb == "demote" and node in raft.peers and len(raft.peers) > 1:
             yield from raft.commit()
             raft.remove_member(node)
-            swarm.blockers.check_quorum()
+            swarm.blockers.update_quorum_loss_time()
             self.log("demoted", name)
 
     def _set_replicas(self, name: str, replicas: int) -> None:
-        """Scale a service. Recovery is judged by the new number even before it is committed."""
+        """Start scaling a service to the given number of replicas.
+
+        The stored replica count changes before the Raft commit, so that recovery is measured
+        against the new count.
+        """
         service = self.store.services[name]
         service.replicas = replicas
         orchestrator = self.swarm.jobs if service.spec.is_job else self.swarm.orchestrator
         self.env.process(orchestrator.scale(name, replicas))
 
-    def _update(self, name: str, changes: Mapping[str, Any]) -> None:
+    def _update_service(self, name: str, changes: Mapping[str, Any]) -> None:
         """Apply `docker service update`. A change of `replicas` alone replaces no tasks."""
         record, service = self._track_rollout(f"update {name}", name), self.store.services[name]
         parsed = ServiceSpec.model_validate(dict(changes))
@@ -118,17 +127,19 @@ class OperationRunner(SwarmComponent):
             record.ended_tasks = tuple(service.running_tasks)
             self.env.process(self.swarm.updater.update(name, spec))
 
-    def _roll_back(self, name: str) -> ProcessSteps:
+    def _roll_back_service(self, name: str) -> ProcessSteps:
         record, service = self._track_rollout(f"rollback {name}", name), self.store.services[name]
         if service.previous_spec is not None:
             record.ended_tasks = tuple(service.running_tasks)
         yield from self.swarm.updater.rollback(name)
 
-    def _set_attachment(self, verb: str, container: str, network: str) -> ProcessSteps:
+    def _connect_or_disconnect_network(
+        self, verb: str, container: str, network: str
+    ) -> ProcessSteps:
         node, attached = self.model.tasks[container].node, verb == "connect"
         if self.underlay.is_live(node.index) or (
             not attached and self.swarm.can_force_disconnect()
         ):
-            yield from self.swarm.set_attachment(container, network, attached=attached)
+            yield from self.swarm.set_network_attachment(container, network, attached=attached)
         else:
             self.log("no target", f"{verb} {container}", message("swarm.node_down", node=node.name))

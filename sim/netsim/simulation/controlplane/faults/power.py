@@ -38,7 +38,7 @@ class NodePower(SwarmComponent):
             del self._boot_started_ps[node]
             self.underlay.set_node_state(node, powered=True, daemon_running=True)
             self.journal.record_node_event(CommandKind.NODE_UP, node)
-            self._restore_standalone(node, live_restore=True)  # Nothing is left to kill.
+            self._restore_standalone_containers(node, live_restore=True)  # Nothing is left to kill.
             self._rejoin_swarm(node)
 
     def reboot(self, node: int, downtime_ps: int) -> ProcessSteps:
@@ -53,10 +53,12 @@ class NodePower(SwarmComponent):
                 swarm.vrrp.stop_keepalived(node)
             swarm.sessions.on_daemon_stop(node)
             swarm.raft.on_daemon_stop(node)
-            yield self.env.all_of(swarm.agents.shut_down(node) + swarm.standalone.shut_down(node))
+            yield self.env.all_of(
+                swarm.agents.shut_down_containers(node) + swarm.standalone.shut_down(node)
+            )
             if self.underlay.is_live(node):
-                leave_ps = swarm.members.leave(node)
-                swarm.membership.wake()
+                leave_ps = swarm.members.leave_cluster(node)
+                swarm.membership.resume_gossip()
                 yield self.env.timeout(leave_ps)
         self.power_off(node)
         yield self.env.timeout(downtime_ps)
@@ -77,7 +79,7 @@ class NodePower(SwarmComponent):
         self.underlay.set_node_state(node, daemon_running=True)
         group = self.model.nodes[self.underlay.names[node]].group
         live_restore = self.scenario.nodes[group].live_restore
-        self._restore_standalone(node, live_restore=live_restore)
+        self._restore_standalone_containers(node, live_restore=live_restore)
         self.swarm.agents.on_daemon_start(node, live_restore=live_restore)
         self._rejoin_swarm(node)
 
@@ -93,7 +95,7 @@ class NodePower(SwarmComponent):
             self.swarm.sessions.on_daemon_resume(node)
         self.swarm.on_connectivity_change()
 
-    def unlock(self, node: int) -> None:
+    def unlock_manager(self, node: int) -> None:
         """Run `docker swarm unlock` on a manager that is waiting for its key."""
         name = self.underlay.names[node]
         if self.underlay.rejoin_errors.get(node) == "locked" and self.underlay.is_daemon_up(node):
@@ -102,9 +104,11 @@ class NodePower(SwarmComponent):
         else:
             self.log("no target", f"unlock {name}", message("swarm.not_locked"))
 
-    def _restore_standalone(self, node: int, *, live_restore: bool) -> None:
+    def _restore_standalone_containers(self, node: int, *, live_restore: bool) -> None:
         stopped = self.swarm.standalone.on_daemon_start(node, live_restore=live_restore)
-        self.swarm.standalone.restore(self.swarm.select_restorable(node, stopped))
+        self.swarm.standalone.restart_with_daemon(
+            self.swarm.select_containers_to_restart(node, stopped)
+        )
 
     def _leave_swarm(self, node: int) -> None:
         self._certificate_expiry_ps.setdefault(node, self._draw_certificate_expiry_ps(node))
@@ -143,7 +147,7 @@ class NodePower(SwarmComponent):
             swarm.bindings.on_daemon_start(node)
             swarm.raft.on_daemon_start(node)
             swarm.members.on_daemon_start(node)
-            swarm.membership.wake()
+            swarm.membership.resume_gossip()
             swarm.traffic.on_daemon_start(node)
             swarm.sessions.on_daemon_start(node)
         swarm.on_connectivity_change()

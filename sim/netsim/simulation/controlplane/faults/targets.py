@@ -9,7 +9,10 @@ from netsim.simulation.controlplane.swarm import SwarmCluster
 
 
 def resolve_nodes(swarm: SwarmCluster, target: str) -> list[int]:
-    """Return all nodes on a hypervisor or with a label, or else the node from `resolve_node`."""
+    """Return the indices of the nodes that a fault's target names.
+
+    A hypervisor or a label selects all matching nodes. Any other target selects at most one.
+    """
     if target in swarm.scenario.hypervisors or "=" in target:
         return [node.index for node in resolve_fault_target(swarm.model, target)]
     node = resolve_node(swarm, target)
@@ -17,7 +20,10 @@ def resolve_nodes(swarm: SwarmCluster, target: str) -> list[int]:
 
 
 def resolve_node(swarm: SwarmCluster, target: str) -> int | None:
-    """Return the node that a target selects now, if any. A task selects the node it runs on."""
+    """Return the node that a fault's target, such as `leader`, currently names, or None.
+
+    A target that names a task selects the node on which the task runs.
+    """
     if target == "leader":
         return swarm.raft.leader
     if target in swarm.underlay.index:

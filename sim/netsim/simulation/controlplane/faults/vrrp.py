@@ -40,7 +40,7 @@ class VrrpConstants:
 
 @cache
 def load_vrrp_constants() -> VrrpConstants:
-    """Read the constants from the data file."""
+    """Load keepalived's fixed VRRP and ARP parameters from `data/keepalived.yaml`."""
     constants = extract_data_table_values(load_data_table("keepalived.yaml"))
     return VrrpConstants(**{name: constants[name] for name in VrrpConstants.__slots__})
 
@@ -70,30 +70,34 @@ class VrrpState(IntEnum):
 
 @dataclass(slots=True)
 class TrackScriptState:
-    """A track script on one node. `streak` counts consecutive results that contradict `is_ok`."""
+    """The state of one keepalived health check script (`track_script`) on one node.
+
+    `is_ok` flips after enough consecutive results that contradict it.
+    """
 
     config: TrackScript
     next_run_ps: int
     is_ok: bool = True
-    streak: int = 0
+    consecutive_contrary_results: int = 0
 
 
 @dataclass(slots=True)
 class VrrpInstance:
-    """keepalived on one node.
+    """The VRRP state and timers of the keepalived process on one node.
 
     Attributes:
-        timer_ps: When a master sends its next advertisement, or a backup takes over.
-        repeat_garp_ps: When a new master repeats its gratuitous ARP.
+        advert_or_takeover_at_ps: When a master sends its next advertisement, or a backup takes
+            over.
+        repeat_gratuitous_arp_at_ps: When a new master repeats its gratuitous ARP.
         preempt_at_ps: When `preempt_delay` ends, if it has begun.
     """
 
     node: int
     base_priority: int
-    scripts: list[TrackScriptState]
+    track_scripts: list[TrackScriptState]
     state: VrrpState = VrrpState.BACKUP
-    timer_ps: int = NEVER_PS
-    repeat_garp_ps: int = NEVER_PS
+    advert_or_takeover_at_ps: int = NEVER_PS
+    repeat_gratuitous_arp_at_ps: int = NEVER_PS
     preempt_at_ps: int = NEVER_PS
 
     @property
@@ -102,18 +106,24 @@ class VrrpInstance:
         if self.base_priority == VRRP_OWNER_PRIORITY:
             return VRRP_OWNER_PRIORITY
         limits = load_vrrp_constants()
-        weight = sum(s.config.weight for s in self.scripts if s.is_ok == (s.config.weight > 0))
+        weight = sum(
+            s.config.weight for s in self.track_scripts if s.is_ok == (s.config.weight > 0)
+        )
         capped = min(limits.max_effective_priority, self.base_priority + weight)
         return max(limits.min_effective_priority, capped)
 
     @property
-    def rank(self) -> tuple[int, int]:
+    def election_rank(self) -> tuple[int, int]:
         """The sort key for elections. The higher address breaks ties (RFC 5798, 6.4.3)."""
         return self.priority, self.node
 
     def deactivate(self, state: VrrpState) -> None:
         """Enter the state OFF or FAULT, and cancel all timers."""
-        self.state, self.timer_ps, self.repeat_garp_ps = state, NEVER_PS, NEVER_PS
+        self.state, self.advert_or_takeover_at_ps, self.repeat_gratuitous_arp_at_ps = (
+            state,
+            NEVER_PS,
+            NEVER_PS,
+        )
 
 
 class VrrpGroup(SwarmComponent):
@@ -141,10 +151,11 @@ class VrrpGroup(SwarmComponent):
         self.instances = []
         for name in self.model.entry_nodes():
             scripts = [
-                TrackScriptState(s, self._draw_phase_ps(s.interval)) for s in config.track_script
+                TrackScriptState(s, self._draw_first_timer_expiry_ps(s.interval))
+                for s in config.track_script
             ]
             instance = VrrpInstance(self.underlay.index[name], config.priority(name), scripts)
-            instance.timer_ps = self.env.now + compute_master_down_interval_ps(
+            instance.advert_or_takeover_at_ps = self.env.now + compute_master_down_interval_ps(
                 config, instance.base_priority
             )
             self.instances.append(instance)
@@ -152,17 +163,20 @@ class VrrpGroup(SwarmComponent):
         self._wake_event = self.env.event()
         self._idle_since_ps: int | None = None
         master = self.instances[0]
-        master.state, master.timer_ps = VrrpState.MASTER, self._draw_phase_ps(config.advert_int)
+        master.state, master.advert_or_takeover_at_ps = (
+            VrrpState.MASTER,
+            self._draw_first_timer_expiry_ps(config.advert_int),
+        )
         self.arp_target = master.node
         self.holder: int | None = None
-        self._update_holder()
+        self._update_vip_holder()
         self.env.process(self._run_timers())
 
-    def _draw_phase_ps(self, interval_ps: int) -> int:
-        """Draw a time within the next interval."""
+    def _draw_first_timer_expiry_ps(self, interval_ps: int) -> int:
+        """Draw a random time within the next `interval_ps`, as the phase of a periodic timer."""
         return self.env.now + round(self._generator.random() * interval_ps)
 
-    def wake(self) -> None:
+    def reevaluate_instances(self) -> None:
         """Re-evaluate all instances after a change of power, links, daemons or the Raft leader."""
         self._fast_forward_timers()
         self._stopped_nodes = {node for node in self._stopped_nodes if self.underlay.powered[node]}
@@ -170,13 +184,13 @@ class VrrpGroup(SwarmComponent):
             if not self.underlay.powered[instance.node] or instance.node in self._stopped_nodes:
                 if instance.state != VrrpState.OFF:
                     instance.deactivate(VrrpState.OFF)
-                    self._update_holder()
+                    self._update_vip_holder()
                 continue
             if instance.state == VrrpState.OFF:
                 instance.state = VrrpState.FAULT
-                for script in instance.scripts:
-                    script.is_ok, script.streak = True, 0
-                    script.next_run_ps = self._draw_phase_ps(script.config.interval)
+                for script in instance.track_scripts:
+                    script.is_ok, script.consecutive_contrary_results = True, 0
+                    script.next_run_ps = self._draw_first_timer_expiry_ps(script.config.interval)
             self._update_fault_state(instance)
         if not self._wake_event.triggered:
             self._wake_event.succeed()
@@ -188,19 +202,23 @@ class VrrpGroup(SwarmComponent):
             if instance.node == node:
                 self._advertise(instance, 0)
         self._stopped_nodes.add(node)
-        self.wake()
+        self.reevaluate_instances()
 
     def _list_masters(self) -> list[VrrpInstance]:
         return [instance for instance in self.instances if instance.state == VrrpState.MASTER]
 
     def _run_timers(self) -> ProcessSteps:
         while True:
-            if self._is_stable():
+            if self._is_in_steady_state():
                 self._idle_since_ps = self.env.now
                 yield self._wake_event
             else:
                 next_ps = min(
-                    min(i.timer_ps, i.repeat_garp_ps, *(script.next_run_ps for script in i.scripts))
+                    min(
+                        i.advert_or_takeover_at_ps,
+                        i.repeat_gratuitous_arp_at_ps,
+                        *(script.next_run_ps for script in i.track_scripts),
+                    )
                     for i in self.instances
                 )
                 yield self._wake_event | self.env.timeout(max(0, next_ps - self.env.now))
@@ -209,33 +227,36 @@ class VrrpGroup(SwarmComponent):
             for instance in self.instances:
                 self._fire_timers(instance)
 
-    def _is_stable(self) -> bool:
-        """Return whether advertisements and scripts would change nothing but their own timers."""
+    def _is_in_steady_state(self) -> bool:
+        """Return whether the VRRP master is stable, so advertisements need not be simulated."""
         masters = self._list_masters()
         is_healthy = self.underlay.is_ideal and self.underlay.live.all()
-        if not is_healthy or len(masters) != 1 or self.raft.active_leader is None:
+        if not is_healthy or len(masters) != 1 or self.raft.leader_with_quorum is None:
             return False
         return self.holder == masters[0].node and all(
             instance.state >= VrrpState.BACKUP
-            and instance.repeat_garp_ps >= NEVER_PS
-            and (self.config.nopreempt or instance.rank <= masters[0].rank)
-            and all(script.is_ok and not script.streak for script in instance.scripts)
+            and instance.repeat_gratuitous_arp_at_ps >= NEVER_PS
+            and (self.config.nopreempt or instance.election_rank <= masters[0].election_rank)
+            and all(
+                script.is_ok and not script.consecutive_contrary_results
+                for script in instance.track_scripts
+            )
             for instance in self.instances
         )
 
     def _fast_forward_timers(self) -> None:
-        """After a stable period, set all timers as if the period had been simulated."""
+        """Advance the VRRP timers over a stable period whose advertisements were not simulated."""
         now_ps, idle_since_ps = self.env.now, self._idle_since_ps
         if idle_since_ps is None:
             return
         self._idle_since_ps = None
         master = self._list_masters()[0]
-        master.timer_ps = _compute_next_timer_expiry_ps(
-            now_ps, master.timer_ps, self.config.advert_int
+        master.advert_or_takeover_at_ps = _compute_next_timer_expiry_ps(
+            now_ps, master.advert_or_takeover_at_ps, self.config.advert_int
         )
-        last_advert_ps = master.timer_ps - self.config.advert_int
+        last_advert_ps = master.advert_or_takeover_at_ps - self.config.advert_int
         for instance in self.instances:
-            for script in instance.scripts:
+            for script in instance.track_scripts:
                 script.next_run_ps = _compute_next_timer_expiry_ps(
                     now_ps, script.next_run_ps, script.config.interval
                 )
@@ -245,31 +266,31 @@ class VrrpGroup(SwarmComponent):
                 )
 
     def _restart_master_down_timer(self, instance: VrrpInstance, start_ps: int) -> None:
-        instance.timer_ps = start_ps + compute_master_down_interval_ps(
+        instance.advert_or_takeover_at_ps = start_ps + compute_master_down_interval_ps(
             self.config, instance.priority
         )
 
     def _fire_timers(self, instance: VrrpInstance) -> None:
         now_ps = self.env.now
-        for script in instance.scripts:
+        for script in instance.track_scripts:
             if script.next_run_ps <= now_ps:
                 script.next_run_ps += script.config.interval
-                self._run_script(instance, script)
-        if instance.repeat_garp_ps <= now_ps:
-            instance.repeat_garp_ps = NEVER_PS
+                self._run_track_script(instance, script)
+        if instance.repeat_gratuitous_arp_at_ps <= now_ps:
+            instance.repeat_gratuitous_arp_at_ps = NEVER_PS
             if instance.state == VrrpState.MASTER:
                 self._send_gratuitous_arp(instance.node)
-        if instance.timer_ps <= now_ps:
+        if instance.advert_or_takeover_at_ps <= now_ps:
             if instance.state == VrrpState.MASTER:
                 self._advertise(instance, instance.priority)
-                instance.timer_ps = now_ps + self.config.advert_int
+                instance.advert_or_takeover_at_ps = now_ps + self.config.advert_int
             elif instance.state == VrrpState.BACKUP:
                 self._become_master(instance)
 
     def _update_fault_state(self, instance: VrrpInstance) -> None:
         """Enter or leave the FAULT state according to the interface and the track scripts."""
         is_ok = self.underlay.has_carrier(instance.node) and all(
-            script.is_ok or script.config.weight for script in instance.scripts
+            script.is_ok or script.config.weight for script in instance.track_scripts
         )
         if not is_ok and instance.state != VrrpState.FAULT:
             if instance.state == VrrpState.MASTER:
@@ -280,33 +301,37 @@ class VrrpGroup(SwarmComponent):
                 self._become_master(instance)
             else:
                 self._become_backup(instance, self.env.now)
-        self._update_holder()
+        self._update_vip_holder()
 
     def _become_backup(self, instance: VrrpInstance, since_ps: int) -> None:
         instance.state = VrrpState.BACKUP
-        instance.repeat_garp_ps = instance.preempt_at_ps = NEVER_PS
+        instance.repeat_gratuitous_arp_at_ps = instance.preempt_at_ps = NEVER_PS
         self._restart_master_down_timer(instance, since_ps)
 
     def _become_master(self, instance: VrrpInstance) -> None:
         instance.state = VrrpState.MASTER
         self._advertise(instance, instance.priority)
-        instance.timer_ps = self.env.now + self.config.advert_int
+        instance.advert_or_takeover_at_ps = self.env.now + self.config.advert_int
         self._send_gratuitous_arp(instance.node)
         if self.config.garp_master_delay:
-            instance.repeat_garp_ps = self.env.now + self.config.garp_master_delay
+            instance.repeat_gratuitous_arp_at_ps = self.env.now + self.config.garp_master_delay
 
-    def _run_script(self, instance: VrrpInstance, script: TrackScriptState) -> None:
+    def _run_track_script(self, instance: VrrpInstance, script: TrackScriptState) -> None:
         if instance.state == VrrpState.OFF:
             return
         is_ok = bool(self.underlay.daemon_running[instance.node]) and (
-            script.config.script != "quorum" or self._can_reach_leader(instance.node)
+            script.config.script != "quorum" or self._can_reach_raft_leader(instance.node)
         )
-        script.streak = 0 if is_ok == script.is_ok else script.streak + 1
-        if script.streak >= (script.config.rise if is_ok else script.config.fall):
-            script.is_ok, script.streak = is_ok, 0
+        script.consecutive_contrary_results = (
+            0 if is_ok == script.is_ok else script.consecutive_contrary_results + 1
+        )
+        if script.consecutive_contrary_results >= (
+            script.config.rise if is_ok else script.config.fall
+        ):
+            script.is_ok, script.consecutive_contrary_results = is_ok, 0
             self._update_fault_state(instance)
 
-    def _can_reach_leader(self, node: int) -> bool:
+    def _can_reach_raft_leader(self, node: int) -> bool:
         """Return whether `docker node ls` succeeds on a node."""
         leader, peers = self.raft.get_known_leader(node), self.raft.peers
         if leader is None or leader not in peers or peers[leader].role != ROLE_LEADER:
@@ -326,15 +351,17 @@ class VrrpGroup(SwarmComponent):
         arrival_ps = self.env.now + self.underlay.get_delay_ps(sender, receiver.node)
         if receiver.state == VrrpState.MASTER:
             if priority == 0:
-                receiver.timer_ps = self.env.now  # Advertise at once.
-            elif (priority, sender) > receiver.rank:
+                receiver.advert_or_takeover_at_ps = self.env.now  # Advertise at once.
+            elif (priority, sender) > receiver.election_rank:
                 self._become_backup(receiver, arrival_ps)
-                self._update_holder()
+                self._update_vip_holder()
             else:  # keepalived corrects the other master and the router (garp_lower_prio_repeat).
                 self._advertise(receiver, receiver.priority)
                 self._send_gratuitous_arp(receiver.node)
         elif priority == 0:
-            receiver.timer_ps = arrival_ps + compute_skew_time_ps(self.config, receiver.priority)
+            receiver.advert_or_takeover_at_ps = arrival_ps + compute_skew_time_ps(
+                self.config, receiver.priority
+            )
         elif priority >= receiver.priority:
             receiver.preempt_at_ps = NEVER_PS
             self._restart_master_down_timer(receiver, arrival_ps)
@@ -342,7 +369,10 @@ class VrrpGroup(SwarmComponent):
             self._restart_master_down_timer(receiver, arrival_ps)
 
     def _apply_preempt_delay(self, backup: VrrpInstance) -> bool:
-        """Start `preempt_delay` if necessary, and return whether it is still running."""
+        """Return whether a backup must still wait for `preempt_delay` before taking over.
+
+        The delay starts on the first call.
+        """
         if self.config.preempt_delay and backup.preempt_at_ps == NEVER_PS:
             backup.preempt_at_ps = self.env.now + self.config.preempt_delay
         return self.env.now < backup.preempt_at_ps < NEVER_PS
@@ -360,14 +390,14 @@ class VrrpGroup(SwarmComponent):
                 underlay.link_delay_ps[DIRECTION_TX, node] + underlay.queue_delay_ps[node]
             )
             self.env.process(self._deliver_arp(node, underlay.base_delay_ps + extra_ps))
-        self._update_holder()
+        self._update_vip_holder()
 
     def _deliver_arp(self, node: int, delay_ps: int) -> ProcessSteps:
         yield self.env.timeout(delay_ps)
         self.arp_target = node
-        self._update_holder()
+        self._update_vip_holder()
 
-    def _update_holder(self) -> None:
+    def _update_vip_holder(self) -> None:
         is_master = any(master.node == self.arp_target for master in self._list_masters())
         holder = self.arp_target if is_master else None
         if holder != self.holder:
@@ -388,10 +418,12 @@ class VrrpGroup(SwarmComponent):
             + constants.arp_probes * constants.arp_retransmit_ps
         )
         while self.holder is None:
-            masters = [m.node for m in self._list_masters() if self.underlay.has_full_link(m.node)]
+            masters = [
+                m.node for m in self._list_masters() if self.underlay.has_bidirectional_link(m.node)
+            ]
             if masters:
                 self.arp_target = int(self._generator.choice(masters))
-                self._update_holder()
+                self._update_vip_holder()
             else:
                 yield self.env.timeout(constants.arp_retransmit_ps)
 

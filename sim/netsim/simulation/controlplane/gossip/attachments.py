@@ -20,7 +20,7 @@ from netsim.simulation.controlplane.reachability import Bools
 
 
 class NetworkAttachments:
-    """Maintains the `is_forgotten` and `lacks_entries` flags in the nodes' beliefs.
+    """Tracks which NetworkDB state each node has lost by declaring other nodes dead.
 
     Attributes:
         keeps_entries: By node, whether its Docker version keeps the entries of dead nodes.
@@ -35,48 +35,57 @@ class NetworkAttachments:
         self.is_lossless = bool(self.keeps_entries.all())
 
     def forget_member(self, observers: Ints, member: int) -> None:
-        """Record that the observers have declared a member dead."""
+        """Make the observer nodes forget a dead member's network attachments and entries."""
         if not self.is_lossless:
-            self.members.get_beliefs(member)["is_forgotten"][
+            self.members.get_beliefs(member)["has_forgotten_attachments"][
                 observers[~self.keeps_entries[observers]]
             ] = 1
-            self.drop_entries(observers, member)
+            self.mark_member_entries_lost(observers, member)
 
-    def drop_entries(self, observers: Ints, member: int) -> None:
+    def mark_member_entries_lost(self, observers: Ints, member: int) -> None:
         """Record that the observers have deleted or ignored entries of a member."""
-        self.members.get_beliefs(member)["lacks_entries"][
+        self.members.get_beliefs(member)["lacks_networkdb_entries"][
             observers[~self.keeps_entries[observers]]
         ] = 1
 
     def on_daemon_start(self, node: int) -> None:
         """Clear the flags of a restarted node, which rejoins and copies all entries."""
         for beliefs in (self.members.get_beliefs(node), self.members.state.beliefs[:, node]):
-            beliefs["is_forgotten"] = beliefs["lacks_entries"] = 0
+            beliefs["has_forgotten_attachments"] = beliefs["lacks_networkdb_entries"] = 0
 
-    def find_recoverable(self, receiver: int, sender: int) -> list[int]:
-        """Return the members whose entries `receiver` lacks and would accept from `sender`."""
+    def find_members_with_recoverable_entries(self, receiver: int, sender: int) -> list[int]:
+        """Return the members whose lost NetworkDB entries `receiver` can get from `sender`."""
         members, beliefs = self._get_tracked_beliefs()
-        lacks, accepts = beliefs["lacks_entries"], beliefs["is_forgotten"][:, receiver] == 0
+        lacks, accepts = (
+            beliefs["lacks_networkdb_entries"],
+            beliefs["has_forgotten_attachments"][:, receiver] == 0,
+        )
         recoverable: list[int] = members[(lacks[:, receiver] > lacks[:, sender]) & accepts].tolist()
         return recoverable
 
-    def find_forgotten_by(self, node: int) -> Ints:
+    def find_members_forgotten_by(self, node: int) -> Ints:
         """Return the members whose attachments a node has forgotten."""
         members, beliefs = self._get_tracked_beliefs()
-        forgotten: Ints = members[beliefs["is_forgotten"][:, node] != 0]
+        forgotten: Ints = members[beliefs["has_forgotten_attachments"][:, node] != 0]
         return forgotten
 
-    def find_flagged(self, nodes: Bools, flag: str) -> list[int]:
-        """Return the members within a set of nodes for which any of those nodes has `flag` set."""
+    def find_members_with_belief_flag(self, nodes: Bools, flag: str) -> list[int]:
+        """Return the members in the mask `nodes` about which another of these nodes has a flag.
+
+        `flag` names a field of `MemberBelief`, such as `lacks_networkdb_entries`.
+        """
         if self.is_lossless:
             return []
         members, beliefs = self._get_tracked_beliefs()
         flagged: list[int] = members[nodes[members] & beliefs[flag][:, nodes].any(axis=1)].tolist()
         return flagged
 
-    def has_gaps(self, nodes: Bools) -> bool:
+    def has_missing_attachments_or_entries(self, nodes: Bools) -> bool:
         """Return whether any of the nodes lacks the attachments or entries of another."""
-        return any(self.find_flagged(nodes, flag) for flag in ("is_forgotten", "lacks_entries"))
+        return any(
+            self.find_members_with_belief_flag(nodes, flag)
+            for flag in ("has_forgotten_attachments", "lacks_networkdb_entries")
+        )
 
     def _get_tracked_beliefs(self) -> tuple[Ints, Any]:
         """Return the tracked members, and the beliefs about them by member and observer."""

@@ -25,23 +25,26 @@ from netsim.simulation.dataplane.commands import NEVER_PS, CommandKind, DataPlan
 
 
 class BackendTable(NamedTuple):
-    """The state of all backends, by task ID. The `*_address` fields point to arrays by node."""
+    """Arrays by task ID that record which nodes have each task as a load balancer backend.
+
+    The `*_pointer` fields hold the memory addresses of arrays that are indexed by node.
+    """
 
     # By task and node. Stored inverted, so that the tasks that all nodes have touch no memory.
-    is_missing: Bools
+    is_missing_on_node: Bools
     # Whether some node's view differs from the latest entry that it has received.
-    is_irregular: Bools
-    is_added: Ints  # Whether the latest entry adds the backend.
-    owner: Ints  # The task's node.
-    delivery_times_address: Ints  # When each node receives the latest entry.
-    removal_times_address: Ints  # When each node drops the backend without an entry saying so.
-    backend_counts_address: Ints  # How many backends of the task's service each node has.
+    needs_redelivery: Bools
+    latest_entry_adds_backend: Ints  # Whether the latest entry adds the backend.
+    owner_node: Ints  # The task's node.
+    delivery_times_pointer: Ints  # When each node receives the latest entry.
+    removal_times_pointer: Ints  # When each node drops the backend without an entry saying so.
+    backend_counts_pointer: Ints  # How many backends of the task's service each node has.
 
 
 def create_backend_table(
     task_count: int, node_count: int, old: BackendTable | None = None
 ) -> BackendTable:
-    """Create a table of the given size, with the contents of `old` if that is given."""
+    """Create a `BackendTable` for the given numbers of tasks and nodes, copying `old` into it."""
     table = BackendTable(
         np.zeros((task_count, node_count), np.bool_),
         np.zeros(task_count, np.bool_),
@@ -56,45 +59,54 @@ def create_backend_table(
 
 @entry_point
 def add_backends_to_node_views(table, members, task_ids, nodes, start, now_ps):
-    """Apply pairs of a task and a node from `start` on, and return the index of the first skipped.
+    """Add task `task_ids[i]` as a backend on node `nodes[i]`, for each i from `start` on.
+
+    Returns the first index that the caller must handle itself, or `len(nodes)` if none is left.
 
     This fast path handles only a new backend of a service that the node already has.
     """
     for index in range(start, len(nodes)):
         task_id, node = task_ids[index], nodes[index]
-        if not 0 <= task_id < len(table.is_irregular) or not table.is_added[task_id]:
+        if (
+            not 0 <= task_id < len(table.needs_redelivery)
+            or not table.latest_entry_adds_backend[task_id]
+        ):
             return index
-        counts = view_ints_at(table.backend_counts_address[task_id], 0)
-        if not is_networkdb_peer(members, node, table.owner[task_id]) or counts[node] == 0:
+        counts = view_ints_at(table.backend_counts_pointer[task_id], 0)
+        if not is_networkdb_peer(members, node, table.owner_node[task_id]) or counts[node] == 0:
             return index
-        times_ps = view_ints_at(table.delivery_times_address[task_id], 0)
+        times_ps = view_ints_at(table.delivery_times_pointer[task_id], 0)
         times_ps[node] = min(times_ps[node], now_ps)
-        if table.is_missing[task_id, node]:
-            table.is_missing[task_id, node] = False
+        if table.is_missing_on_node[task_id, node]:
+            table.is_missing_on_node[task_id, node] = False
             counts[node] += 1
     return len(nodes)
 
 
 @entry_point
 def remove_backends_from_node_views(table, task_ids, nodes, start, now_ps):
-    """Remove tasks from `start` on from the nodes, and return the index of the first skipped.
+    """Remove the tasks `task_ids[start:]` from the load balancers of the given nodes.
+
+    Returns the first index that the caller must handle itself, or `len(task_ids)` if none is left.
 
     This fast path handles only tasks whose latest removal command has no time for the nodes yet.
     """
     for index in range(start, len(task_ids)):
         task_id = task_ids[index]
-        address = table.removal_times_address[task_id]
+        address = table.removal_times_pointer[task_id]
         times_ps = view_ints_at(address, 0)
-        counts = view_ints_at(table.backend_counts_address[task_id], 0)
+        counts = view_ints_at(table.backend_counts_pointer[task_id], 0)
         for position in range(len(nodes)):
             node = nodes[position]
-            if not table.is_missing[task_id, node] and (address == 0 or times_ps[node] != NEVER_PS):
+            if not table.is_missing_on_node[task_id, node] and (
+                address == 0 or times_ps[node] != NEVER_PS
+            ):
                 return index
         for position in range(len(nodes)):
             node = nodes[position]
-            if not table.is_missing[task_id, node]:
-                table.is_missing[task_id, node] = True
-                table.is_irregular[task_id] = True
+            if not table.is_missing_on_node[task_id, node]:
+                table.is_missing_on_node[task_id, node] = True
+                table.needs_redelivery[task_id] = True
                 times_ps[node] = now_ps
                 counts[node] -= 1
     return len(task_ids)
@@ -106,7 +118,7 @@ class BackendViews(SwarmComponent):
     Attributes:
         backend_counts: For each service, the number of its backends that each node has.
         select_ready_nodes: Given a new backend and the nodes that have received it, returns the
-            nodes that can use it at once. The others get it through `release_backend`.
+            nodes that can use it at once. The others get it through `release_withheld_backend`.
         on_backend_removed: Callbacks that receive a node and a task whose removal it has received.
     """
 
@@ -128,43 +140,52 @@ class BackendViews(SwarmComponent):
         self._local_changes: dict[tuple[CommandKind, StoredTask], Ints] = {}
 
     def add_tasks(self, tasks: Sequence[StoredTask]) -> None:
-        """Register started tasks of one service. All nodes know those already published."""
+        """Start tracking started tasks of one service as load balancer backends.
+
+        A task that is already published counts as known to all nodes.
+        """
         task_ids, service = [task.id for task in tasks], tasks[0].service
         self._tasks.update(zip(task_ids, tasks, strict=True))
-        if max(task_ids) >= len(self._table.is_irregular):
+        if max(task_ids) >= len(self._table.needs_redelivery):
             self._table = create_backend_table(2 * max(task_ids), self._node_count, self._table)
         counts = self.backend_counts.setdefault(service, np.zeros(self._node_count, np.int64))
-        counts += sum(task.is_published for task in tasks)
-        self._table.owner[task_ids] = [task.node for task in tasks if task.node is not None]
-        self._table.backend_counts_address[task_ids] = counts.ctypes.data
-        self._table.is_missing[[task.id for task in tasks if not task.is_published]] = True
+        counts += sum(task.is_published_as_backend for task in tasks)
+        self._table.owner_node[task_ids] = [task.node for task in tasks if task.node is not None]
+        self._table.backend_counts_pointer[task_ids] = counts.ctypes.data
+        self._table.is_missing_on_node[
+            [task.id for task in tasks if not task.is_published_as_backend]
+        ] = True
 
-    def write_task(self, kind: CommandKind, task: StoredTask) -> None:
-        """Record a new entry for a started task, which takes effect on its own node at once."""
+    def record_task_entry(self, kind: CommandKind, task: StoredTask) -> None:
+        """Record that a task is added, drained or removed as a load balancer backend.
+
+        The change applies to the task's own node at once. Other nodes get it through
+        `deliver_entry`.
+        """
         assert task.node is not None
         times_ps = self._add_backend_command(kind, task)
         self._latest_entries[task.id] = kind, times_ps
         if kind == CommandKind.BACKEND_WEIGHT:
             self._draining_tasks.add(task)
-        self._table.is_added[task.id] = kind == CommandKind.BACKEND_ADD
-        self._table.delivery_times_address[task.id] = times_ps.ctypes.data
-        self.deliver(task.id, [task.node])
+        self._table.latest_entry_adds_backend[task.id] = kind == CommandKind.BACKEND_ADD
+        self._table.delivery_times_pointer[task.id] = times_ps.ctypes.data
+        self.deliver_entry(task.id, [task.node])
 
-    def write_endpoint(
+    def record_endpoint_change(
         self, container: str, network: str, node: int, entry_id: int, *, attached: bool
     ) -> None:
-        """Record that a container on `node` joins or leaves a network, and start its name entry."""
+        """Record that a container joins or leaves a network, and update DNS on its own node."""
         kind = CommandKind.NETWORK_CONNECT if attached else CommandKind.NETWORK_DISCONNECT
         self.journal.commands.append(
             DataPlaneCommand(kind, container, self.env.now, network=network)
         )
-        self._start_entry(
+        self._add_undelivered_entry_command(
             CommandKind.DNS_RECORD_ADD if attached else CommandKind.DNS_RECORD_REMOVE,
             container,
             network,
             entry_id,
         )
-        self.deliver(entry_id, [node])
+        self.deliver_entry(entry_id, [node])
 
     def write_forwarding_entry(
         self, container: str, network: str, node: int, entry_id: int, event_delay_ps: int
@@ -182,31 +203,36 @@ class BackendViews(SwarmComponent):
             )
         )
         self._event_delays_ps[entry_id] = event_delay_ps
-        self._start_entry(CommandKind.FDB_ENTRY_ADD, container, network, entry_id)
+        self._add_undelivered_entry_command(CommandKind.FDB_ENTRY_ADD, container, network, entry_id)
 
-    def _start_entry(self, kind: CommandKind, container: str, network: str, entry_id: int) -> None:
+    def _add_undelivered_entry_command(
+        self, kind: CommandKind, container: str, network: str, entry_id: int
+    ) -> None:
         times_ps = np.full(self._node_count, NEVER_PS, np.int64)
         self._latest_entries[entry_id] = kind, times_ps
         self.journal.commands.append(
             DataPlaneCommand(kind, container, times_ps=times_ps, network=network)
         )
 
-    def deliver_batch(self, entry_ids: Ints, nodes: Ints) -> None:
-        """Deliver pairs of an entry and a node. The pairs of one entry must be adjacent."""
+    def deliver_entries(self, entry_ids: Ints, nodes: Ints) -> None:
+        """Deliver the NetworkDB entry `entry_ids[i]` to the node `nodes[i]`, for each i.
+
+        All deliveries of the same entry must be next to each other in the arrays.
+        """
         state, now_ps, start = self.members.state, self.env.now, 0
         while (
             start := add_backends_to_node_views(self._table, state, entry_ids, nodes, start, now_ps)
         ) < len(nodes):
             entry_id = int(entry_ids[start])
             end = start + int((entry_ids[start:] == entry_id).sum())
-            if not self._is_delivered(entry_id, nodes[start:end].tolist()):
-                self.deliver(entry_id, nodes[start:end])
+            if not self._is_entry_delivered(entry_id, nodes[start:end].tolist()):
+                self.deliver_entry(entry_id, nodes[start:end])
             start = end
 
-    def deliver(
+    def deliver_entry(
         self, entry_id: int, nodes: Sequence[int] | Ints, *, is_query_reply: bool = False
     ) -> None:
-        """Deliver the latest version of an entry to nodes.
+        """Apply the latest version of a NetworkDB entry on the nodes that have just received it.
 
         A node ignores a new backend if it considers the owner dead or unattached. A reply to a
         query takes effect without the delay of Serf events.
@@ -220,11 +246,11 @@ class BackendViews(SwarmComponent):
                 [is_networkdb_peer(state, n, task.node) for n in receivers.tolist()], np.bool_
             )
             if np.count_nonzero(accepts) < len(receivers):
-                self.attachments.drop_entries(receivers[~accepts], task.node)
+                self.attachments.mark_member_entries_lost(receivers[~accepts], task.node)
                 receivers = receivers[accepts]
             receivers = self.select_ready_nodes(task, receivers)
             if len(receivers) < len(nodes):
-                self._table.is_irregular[entry_id] = True
+                self._table.needs_redelivery[entry_id] = True
         delay_ps = 0 if is_query_reply else self._event_delays_ps.get(entry_id, 0)
         times_ps[receivers] = np.minimum(times_ps[receivers], self.env.now + delay_ps)
         if task is not None and kind != CommandKind.BACKEND_WEIGHT:
@@ -234,23 +260,29 @@ class BackendViews(SwarmComponent):
                     for callback in self.on_backend_removed:
                         callback(node, task)
 
-    def _is_delivered(self, entry_id: int, nodes: list[int]) -> bool:
+    def _is_entry_delivered(self, entry_id: int, nodes: list[int]) -> bool:
         """Return whether delivering an entry to these nodes again would change nothing."""
         (kind, times_ps), now_ps = self._latest_entries[entry_id], self.env.now
         if entry_id not in self._tasks or kind == CommandKind.BACKEND_WEIGHT:
             return all(times_ps[node] <= now_ps for node in nodes)
-        is_missing, is_added = self._table.is_missing[entry_id], kind == CommandKind.BACKEND_ADD
+        is_missing, is_added = (
+            self._table.is_missing_on_node[entry_id],
+            kind == CommandKind.BACKEND_ADD,
+        )
         return all(times_ps[node] <= now_ps and is_missing[node] != is_added for node in nodes)
 
-    def find_irregular(self, entry_ids: Ints) -> Bools:
-        """Return a mask of the entries that a node may need again although it has received them."""
+    def find_entries_needing_redelivery(self, entry_ids: Ints) -> Bools:
+        """Return a mask of the NetworkDB entries that some node received but has not applied.
+
+        A node may have ignored such an entry, or undone it after declaring its owner dead.
+        """
         # Endpoint entries have negative IDs. They map to 0, which no task has.
-        irregular: Bools = self._table.is_irregular[entry_ids.clip(0)]
+        irregular: Bools = self._table.needs_redelivery[entry_ids.clip(0)]
         return irregular
 
     def has_backend(self, node: int, task: StoredTask) -> bool:
         """Return whether a node has a task as a backend."""
-        return task.id in self._tasks and not self._table.is_missing[task.id, node]
+        return task.id in self._tasks and not self._table.is_missing_on_node[task.id, node]
 
     def remove_node_tasks(self, observers: Ints, dead_node: int) -> None:
         """Remove all backends on a node from the observers that have declared it dead."""
@@ -261,15 +293,18 @@ class BackendViews(SwarmComponent):
                 self._table, task_ids, observers, start, self.env.now
             )
         ) < len(tasks):
-            holders = observers[~self._table.is_missing[task_ids[start], observers]]
-            self._apply_locally(CommandKind.BACKEND_REMOVE, tasks[start], holders)
+            holders = observers[~self._table.is_missing_on_node[task_ids[start], observers]]
+            self._change_backend_without_gossip(CommandKind.BACKEND_REMOVE, tasks[start], holders)
             start += 1
 
     def restore_node_tasks(self, observer: int, owner: int) -> None:
-        """Give an observer back the backends on a node that it had declared dead."""
+        """Restore the backends on node `owner` in the load balancers of node `observer`.
+
+        The observer removed these backends when it declared the owner dead.
+        """
         for task in self.journal.tasks_by_node.get(owner, ()):
-            if self._table.is_missing[task.id, observer] and self._is_serving(task):
-                self._apply_locally(CommandKind.BACKEND_ADD, task, observer)
+            if self._table.is_missing_on_node[task.id, observer] and self._is_serving(task):
+                self._change_backend_without_gossip(CommandKind.BACKEND_ADD, task, observer)
 
     def on_daemon_start(self, node: int) -> None:
         """Give a restarted node all current backends, and remove its old tasks everywhere.
@@ -278,62 +313,75 @@ class BackendViews(SwarmComponent):
         networkdb/event_delegate.go, purgeReincarnation).
         """
         for task in self._tasks.values():
-            is_missing = self._table.is_missing[task.id]
-            if task.node == node and not task.is_published:
+            is_missing = self._table.is_missing_on_node[task.id]
+            if task.node == node and not task.is_published_as_backend:
                 if self._latest_entries.get(task.id, (None,))[0] != CommandKind.BACKEND_REMOVE:
                     for observer in np.flatnonzero(~is_missing).tolist():
-                        self._apply_locally(CommandKind.BACKEND_REMOVE, task, observer)
+                        self._change_backend_without_gossip(
+                            CommandKind.BACKEND_REMOVE, task, observer
+                        )
             elif self._is_serving(task) == is_missing[node]:
-                self._apply_locally(
+                self._change_backend_without_gossip(
                     CommandKind.BACKEND_ADD if is_missing[node] else CommandKind.BACKEND_REMOVE,
                     task,
                     node,
                 )
 
-    def hold_backend(self, node: int, task: StoredTask) -> None:
-        """Make a backend unusable on a node until `release_backend` is called."""
-        self._apply_locally(CommandKind.BACKEND_REMOVE, task, node)
+    def withhold_backend_from_node(self, node: int, task: StoredTask) -> None:
+        """Keep a node from using a backend until `release_withheld_backend` is called."""
+        self._change_backend_without_gossip(CommandKind.BACKEND_REMOVE, task, node)
 
-    def release_backend(self, node: int, task: StoredTask) -> None:
+    def release_withheld_backend(self, node: int, task: StoredTask) -> None:
         """Let a node use a backend that was held back, if the task is still serving."""
-        if not self._table.is_missing[task.id, node] or not self._is_serving(task):
+        if not self._table.is_missing_on_node[task.id, node] or not self._is_serving(task):
             return
         kind, times_ps = self._latest_entries.get(task.id, (None, None))
         if kind == CommandKind.BACKEND_ADD and times_ps is not None and times_ps[node] == NEVER_PS:
             times_ps[node] = self.env.now
             self._update_views(CommandKind.BACKEND_ADD, task, node)
         else:
-            self._apply_locally(CommandKind.BACKEND_ADD, task, node)
+            self._change_backend_without_gossip(CommandKind.BACKEND_ADD, task, node)
 
     def has_serving_tasks(self, node: int) -> bool:
         """Return whether a node runs any task that other nodes should have as a backend."""
         return any(self._is_serving(task) for task in self.journal.tasks_by_node.get(node, ()))
 
     def _is_serving(self, task: StoredTask) -> bool:
-        if task.node is None or not task.is_published or task in self._draining_tasks:
+        if task.node is None or not task.is_published_as_backend or task in self._draining_tasks:
             return False
         return self.underlay.is_live(task.node)
 
-    def _apply_locally(self, kind: CommandKind, task: StoredTask, nodes: int | Ints) -> None:
-        """Add or remove a backend on nodes now, reusing the last command unless they are in it."""
+    def _change_backend_without_gossip(
+        self, kind: CommandKind, task: StoredTask, nodes: int | Ints
+    ) -> None:
+        """Add or remove a backend on the given nodes immediately, without a NetworkDB entry.
+
+        The task's previous command of this kind is reused if none of the nodes has applied it.
+        """
         times_ps = self._local_changes.get((kind, task))
         if times_ps is None or (times_ps[nodes] != NEVER_PS).any():
             times_ps = self._local_changes[kind, task] = self._add_backend_command(kind, task)
             if kind == CommandKind.BACKEND_REMOVE:
-                self._table.removal_times_address[task.id] = times_ps.ctypes.data
+                self._table.removal_times_pointer[task.id] = times_ps.ctypes.data
         times_ps[nodes] = self.env.now
-        self._table.is_irregular[task.id] = True
+        self._table.needs_redelivery[task.id] = True
         self._update_views(kind, task, nodes)
 
     def _add_backend_command(self, kind: CommandKind, task: StoredTask) -> Ints:
-        """Add a command that no node has applied yet, and return its array of times."""
+        """Append a backend change to the journal, and return its array of times by node.
+
+        All times start as `NEVER_PS`. The caller fills them in as nodes apply the change.
+        """
         times_ps = np.full(self._node_count, NEVER_PS, np.int64)
         name, weight = self.journal.task_names[task], int(kind == CommandKind.BACKEND_ADD)
         self.journal.commands.append(DataPlaneCommand(kind, name, value=weight, times_ps=times_ps))
         return times_ps
 
     def _update_views(self, kind: CommandKind, task: StoredTask, nodes: int | Ints) -> None:
-        is_missing, is_added = self._table.is_missing[task.id], kind == CommandKind.BACKEND_ADD
+        is_missing, is_added = (
+            self._table.is_missing_on_node[task.id],
+            kind == CommandKind.BACKEND_ADD,
+        )
         indices = np.asarray(nodes, np.int64)
         changed = indices[is_missing[indices] == is_added]
         is_missing[changed] = not is_added

@@ -28,46 +28,51 @@ def compute_retransmit_limit(multiplier: int, member_count: int) -> int:
 
 
 class DelayedMessage(Row, line=False):
-    """A message that takes longer than one step to arrive, with its content when it was sent."""
+    """A gossip message that is still in flight at the end of the simulation step that sent it."""
 
     arrival_ps: int
     receiver: int
-    message: int
+    message_index: int
     version: int  # The member's incarnation, or the version of the NetworkDB entry.
     state: int  # Only for memberlist.
     accuser: int  # Only for memberlist.
 
 
 class QueueCounters(Row, line=False):
-    """The scalar state of `BroadcastQueues`."""
+    """The message counts and the message size that all `BroadcastQueues` of a protocol share."""
 
     message_count: int  # All message indices in use are below this.
-    delayed_count: int
+    delayed_message_count: int
     message_bytes: int
 
 
 class BroadcastQueues(NamedTuple):
-    """The queues of all nodes for one protocol."""
+    """Each node's queue of outgoing gossip messages, for either memberlist or NetworkDB."""
 
     counters: QueueCounters
     rng: GossipRng
     transmits_left: npt.NDArray[np.int8]  # By node and message.
-    histogram: Ints  # By node and n: the number of messages with n transmissions left.
+    message_count_by_transmits_left: (
+        Ints  # By node and n: the number of messages with n transmissions left.
+    )
     queue_length: Ints  # By node: the number of messages with any transmissions left.
-    packet: Ints  # The messages in the packet that was filled last.
-    tie_picks: Ints  # The result of `pick_distinct_random_indices`.
-    delayed: Any  # An array of `DelayedMessage`.
+    last_packet_messages: Ints  # The messages in the packet that was filled last.
+    picked_tie_indices: Ints  # The result of `pick_distinct_random_indices`.
+    delayed_messages: Any  # An array of `DelayedMessage`.
     sent_bits: Floats  # By node, followed by the total. `GossipTraffic` resets it.
 
 
 def create_queues(
     rng_key: int, sent_bits: Floats, max_transmits: int, packet_bytes: int, message_bytes: int
 ) -> BroadcastQueues:
-    """Create empty queues for `len(sent_bits) - 1` nodes."""
+    """Create an empty gossip broadcast queue for each node.
+
+    `sent_bits` has one element for each node, followed by the total.
+    """
     node_count, messages_per_packet = len(sent_bits) - 1, max(1, packet_bytes // message_bytes)
     return BroadcastQueues(
         QueueCounters.one(message_bytes=message_bytes),
-        GossipRng.one(key=rng_key),
+        GossipRng.one(stream_key=rng_key),
         np.zeros((node_count, 0), np.int8),
         np.zeros((node_count, max_transmits + 1), np.int64),
         np.zeros(node_count, np.int64),
@@ -88,19 +93,28 @@ def pad_with_zeros(array: Any, length: int, axis: int = 0) -> Any:
 
 
 def grow_queues(queues: BroadcastQueues, message_count: int, packet_count: int) -> BroadcastQueues:
-    """Return queues with space for the given messages and additional packets in flight."""
-    delayed_count = queues.counters.delayed_count + packet_count * len(queues.packet)
+    """Return broadcast queues with room for `message_count` messages and `packet_count` packets.
+
+    The packets are in addition to those that are already in flight.
+    """
+    delayed_count = queues.counters.delayed_message_count + packet_count * len(
+        queues.last_packet_messages
+    )
     columns = 1 << max(4, message_count.bit_length())
     return queues._replace(
         transmits_left=pad_with_zeros(queues.transmits_left, columns, axis=1),
-        delayed=pad_with_zeros(queues.delayed, 1 << delayed_count.bit_length()),
+        delayed_messages=pad_with_zeros(queues.delayed_messages, 1 << delayed_count.bit_length()),
     )
 
 
 def has_room_for_messages(queues, message_count, packet_count):
     """Return whether the queues are large enough without a call of `grow_queues`."""
-    delayed_count = queues.counters.delayed_count + packet_count * len(queues.packet)
-    return message_count <= queues.transmits_left.shape[1] and delayed_count <= len(queues.delayed)
+    delayed_count = queues.counters.delayed_message_count + packet_count * len(
+        queues.last_packet_messages
+    )
+    return message_count <= queues.transmits_left.shape[1] and delayed_count <= len(
+        queues.delayed_messages
+    )
 
 
 @entry_point
@@ -108,17 +122,17 @@ def set_transmits_left(queues, node, message, count):
     """Queue a message on a node for `count` more transmissions; 0 removes it."""
     previous = queues.transmits_left[node, message]
     queues.transmits_left[node, message] = count
-    queues.histogram[node, previous] -= 1
-    queues.histogram[node, count] += 1
+    queues.message_count_by_transmits_left[node, previous] -= 1
+    queues.message_count_by_transmits_left[node, count] += 1
     queues.queue_length[node] += int(count > 0) - int(previous > 0)
 
 
 def pick_distinct_random_indices(queues, count, population):
-    """Write `count` distinct random numbers below `population` to `tie_picks`, in ascending order.
+    """Draw `count` distinct integers below `population` into `picked_tie_indices`, sorted.
 
     This is Floyd's sampling algorithm (CACM 30:9, 1987).
     """
-    picks = queues.tie_picks
+    picks = queues.picked_tie_indices
     for size in range(count):
         highest = population - count + size
         pick = draw_integer_below(queues.rng, highest + 1)
@@ -133,26 +147,37 @@ def pick_distinct_random_indices(queues, count, population):
 
 
 def fill_packet(queues, node):
-    """Move a node's next messages into `queues.packet`, and return their number.
+    """Select the queued messages for a node's next gossip packet, and return their number.
+
+    The messages are written to `queues.last_packet_messages`.
 
     If not all fit, those with the most transmissions left go first, and ties are broken at random.
     """
-    packet_size, cutoff, ties_needed = min(queues.queue_length[node], len(queues.packet)), 0, 0
+    packet_size, cutoff, ties_needed = (
+        min(queues.queue_length[node], len(queues.last_packet_messages)),
+        0,
+        0,
+    )
     if queues.queue_length[node] > packet_size:
-        cutoff, ties_needed = queues.histogram.shape[1] - 1, packet_size
-        while queues.histogram[node, cutoff] <= ties_needed:
-            cutoff, ties_needed = cutoff - 1, ties_needed - queues.histogram[node, cutoff]
-        pick_distinct_random_indices(queues, ties_needed, queues.histogram[node, cutoff])
+        cutoff, ties_needed = queues.message_count_by_transmits_left.shape[1] - 1, packet_size
+        while queues.message_count_by_transmits_left[node, cutoff] <= ties_needed:
+            cutoff, ties_needed = (
+                cutoff - 1,
+                ties_needed - queues.message_count_by_transmits_left[node, cutoff],
+            )
+        pick_distinct_random_indices(
+            queues, ties_needed, queues.message_count_by_transmits_left[node, cutoff]
+        )
     size = ties_taken = ties_seen = message = 0
     while size < packet_size:
         transmits_left = queues.transmits_left[node, message]
         is_included = transmits_left > cutoff
         if transmits_left == cutoff and ties_taken < ties_needed:
-            is_included = queues.tie_picks[ties_taken] == ties_seen
+            is_included = queues.picked_tie_indices[ties_taken] == ties_seen
             ties_taken += int(is_included)
             ties_seen += 1
         if is_included:
-            queues.packet[size] = message
+            queues.last_packet_messages[size] = message
             size += 1
             set_transmits_left(queues, node, message, transmits_left - 1)
         message += 1
@@ -168,20 +193,24 @@ def count_sent_packet(queues, node, header_bytes, message_count):
 
 def add_delayed_message(queues, arrival_ps, receiver, message, version):
     """Store a message that arrives in a later step, and return its `DelayedMessage` record."""
-    delayed = queues.delayed[queues.counters.delayed_count]
-    queues.counters.delayed_count += 1
+    delayed = queues.delayed_messages[queues.counters.delayed_message_count]
+    queues.counters.delayed_message_count += 1
     delayed.arrival_ps, delayed.receiver = arrival_ps, receiver
-    delayed.message, delayed.version = message, version
+    delayed.message_index, delayed.version = message, version
     return delayed
 
 
 def remove_arrived_messages(queues, now_ps):
     """Compact the delayed messages, keeping those that are still in flight."""
     count = 0
-    for index in range(queues.counters.delayed_count):
-        old, new = queues.delayed[index], queues.delayed[count]
+    for index in range(queues.counters.delayed_message_count):
+        old, new = queues.delayed_messages[index], queues.delayed_messages[count]
         if old.arrival_ps > now_ps:
-            new.arrival_ps, new.receiver, new.message = old.arrival_ps, old.receiver, old.message
+            new.arrival_ps, new.receiver, new.message_index = (
+                old.arrival_ps,
+                old.receiver,
+                old.message_index,
+            )
             new.version, new.state, new.accuser = old.version, old.state, old.accuser
             count += 1
-    queues.counters.delayed_count = count
+    queues.counters.delayed_message_count = count

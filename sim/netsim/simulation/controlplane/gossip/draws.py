@@ -9,16 +9,16 @@ from netsim.simulation.dataplane.random_streams import uniform
 
 
 class GossipRng(Row, line=False):
-    """A random stream and the position in it."""
+    """A counter-based random number generator: a stream key and the number of draws so far."""
 
-    key: int
-    draw_count: int
+    stream_key: int
+    random_draw_count: int
 
 
 def draw_uniform(rng):
     """Draw a number between 0 and 1."""
-    rng.draw_count += 1
-    return uniform(rng.key, rng.draw_count)
+    rng.random_draw_count += 1
+    return uniform(rng.stream_key, rng.random_draw_count)
 
 
 def draw_integer_below(rng, stop):

@@ -39,11 +39,11 @@ class MembershipLoop(SwarmComponent):
         self._sleep_count = 0
         self._asleep_since_ps = self.env.now
 
-    def wake(self) -> None:
-        """Run the steps until all nodes agree again."""
+    def resume_gossip(self) -> None:
+        """Resume the memberlist simulation, which runs until all nodes agree on who is alive."""
         if not self.is_running:
             self.is_running = True
-            self.members.fast_forward(self.env.now - self._asleep_since_ps)
+            self.members.fast_forward_timers(self.env.now - self._asleep_since_ps)
             self.env.process(self._run())
 
     def _run(self) -> ProcessSteps:
@@ -57,13 +57,16 @@ class MembershipLoop(SwarmComponent):
                 self.networkdb.run_due_bulk_syncs()
         self.is_running, self._asleep_since_ps = False, self.env.now
         self._sleep_count += 1
-        self.members.cancel_pending_work()
-        yield from self._run_periodic_exchanges(self._sleep_count)
+        self.members.drop_messages_and_connections()
+        yield from self._run_periodic_syncs_while_idle(self._sleep_count)
 
-    def _run_periodic_exchanges(self, sleep_count: int) -> ProcessSteps:
-        """While asleep, run only push/pull and bulk syncs, until no node lacks any entries."""
+    def _run_periodic_syncs_while_idle(self, sleep_count: int) -> ProcessSteps:
+        """Run the periodic state exchanges until every node has all NetworkDB entries again.
+
+        Probes and gossip are not simulated meanwhile, because all nodes agree on who is alive.
+        """
         live, push_pull_ps = self.underlay.live, self.members.nodes["push_pull"]["next_start_ps"]
-        while self.networkdb.attachments.has_gaps(live):
+        while self.networkdb.attachments.has_missing_attachments_or_entries(live):
             due_ps = int(min(push_pull_ps[live].min(), self.networkdb.next_sync_ps[live].min()))
             yield self.env.timeout(max(1, due_ps - self.env.now))
             if self.is_running or self._sleep_count != sleep_count:
@@ -71,7 +74,7 @@ class MembershipLoop(SwarmComponent):
             self._run_step(np.flatnonzero(live & (push_pull_ps <= self.env.now)))
             self.networkdb.run_due_bulk_syncs()
             if not self.members.is_quiescent():
-                self.wake()
+                self.resume_gossip()
                 return
 
     def _run_step(self, due_nodes: Ints) -> None:

@@ -36,7 +36,10 @@ PACKETS_PER_PROBE = 2
 
 @entry_point
 def count_belief_slots_needed(state):
-    """Return the slots needed if all open probes fail and one more member becomes tracked."""
+    """Return how many members may need per-node belief storage after the next step.
+
+    The count assumes that every open probe fails and that one more member is added.
+    """
     count = state.queues.counters.message_count + 1
     for node in range(len(state.nodes)):
         count += int(state.nodes[node].probe.target != NO_NODE)
@@ -44,14 +47,14 @@ def count_belief_slots_needed(state):
 
 
 def gossip_to_peers(state, node, now_ps):
-    """Send a packet to a few random members, each as its own transmission (state.go, gossip)."""
+    """Send a node's queued membership messages to a few random members (state.go, gossip)."""
     config, links, rng = state.config, state.links, state.queues.rng
     for index in range(
         views.pick_random_members(
             state, rng, node, PICK_FROM_GOSSIP_TARGETS, config.gossip_nodes, now_ps
         )
     ):
-        peer = state.picked[index]
+        peer = state.picked_members[index]
         delay_ps = (
             get_delay_ps(links, node, peer)
             if draw_is_datagram_delivered(links, rng, node, peer)
@@ -62,18 +65,27 @@ def gossip_to_peers(state, node, now_ps):
 
 def deliver_delayed_messages(state, now_ps):
     """Deliver the messages whose delay has passed, if their receiver is live."""
-    for index in range(state.queues.counters.delayed_count):
-        sent = state.queues.delayed[index]
+    for index in range(state.queues.counters.delayed_message_count):
+        sent = state.queues.delayed_messages[index]
         if sent.arrival_ps <= now_ps and state.links.live[sent.receiver]:
             suspicion.handle_message(
-                state, sent.receiver, sent.message, sent.state, sent.version, sent.accuser, now_ps
+                state,
+                sent.receiver,
+                sent.message_index,
+                sent.state,
+                sent.version,
+                sent.accuser,
+                now_ps,
             )
     broadcasts.remove_arrived_messages(state.queues, now_ps)
 
 
 @entry_point
 def run_memberlist_step(state, due_nodes, now_ps):
-    """Run one step on all nodes, including the tick of `due_nodes`, and return result flags."""
+    """Advance memberlist by one time step, and return a combination of the `STEP_*` flags.
+
+    `due_nodes` are the nodes whose gossip timer fires in this step.
+    """
     queues, nodes, live = state.queues, state.nodes, state.links.live
     max_packets = len(due_nodes) * (state.config.gossip_nodes + PACKETS_PER_PROBE)
     if not broadcasts.has_room_for_messages(queues, count_belief_slots_needed(state), max_packets):
@@ -97,19 +109,19 @@ def run_memberlist_step(state, due_nodes, now_ps):
 
 
 def run_due_timers(state, now_ps):
-    """Expire suspicions and advance connections on all nodes, and return result flags."""
+    """Expire suspicions and advance state exchanges on all nodes, and return `STEP_*` flags."""
     flags = 0
     for node in range(len(state.nodes)):
         local = state.nodes[node]
-        if local.next_expiry_ps <= now_ps and state.links.live[node]:
+        if local.next_suspicion_expiry_ps <= now_ps and state.links.live[node]:
             suspicion.expire_suspicions(state, node, now_ps)
-        if local.reconnect.due_ps <= now_ps:
+        if local.reconnect.next_stage_at_ps <= now_ps:
             push_pull.advance_connection(state, node, local.reconnect, True, now_ps)  # noqa: FBT003
-            flags |= STEP_HAS_SYNC_REQUESTS if local.sync_peer != NO_NODE else 0
-        if local.push_pull.due_ps <= now_ps:
+            flags |= STEP_HAS_SYNC_REQUESTS if local.bulk_sync_peer != NO_NODE else 0
+        if local.push_pull.next_stage_at_ps <= now_ps:
             push_pull.advance_connection(state, node, local.push_pull, False, now_ps)  # noqa: FBT003
     for slot in range(state.queues.counters.message_count):
-        flags |= STEP_HAS_STATE_CHANGES if state.has_changes[slot] else 0
+        flags |= STEP_HAS_STATE_CHANGES if state.has_belief_changes[slot] else 0
     return flags
 
 
@@ -124,7 +136,7 @@ def is_quiescent(state):
             or push_pull.is_exchange_in_progress(state, node, local.push_pull)
         ):
             return False
-    return state.queues.counters.delayed_count == 0 and views.has_consistent_membership(
+    return state.queues.counters.delayed_message_count == 0 and views.has_consistent_membership(
         state, state.links.live
     )
 
@@ -133,11 +145,14 @@ def is_quiescent(state):
 def _build_config(
     constants: SwarmConstants, count: int
 ) -> tuple[views.MemberlistConfig, Ints, Ints, Ints]:
-    """Return the configuration and the three lookup tables of `MemberlistState`."""
+    """Return memberlist's constants and its lookup tables for a cluster of `count` nodes.
+
+    The tables hold retransmit limits, confirmation limits and suspicion timeouts by cluster size.
+    """
     fields = views.MemberlistConfig.FIELDS
     config = views.MemberlistConfig.one(
         **{name: getattr(constants, name) for name in fields if hasattr(constants, name)},
-        scaled_push_pull_ps=push_pull_interval_ps(constants.push_pull_interval_ps, count),
+        scaled_push_pull_interval_ps=push_pull_interval_ps(constants.push_pull_interval_ps, count),
         probe_round_length=probes.find_prime_at_least(count),
     )
     multiplier = constants.retransmit_multiplier
@@ -159,14 +174,14 @@ class Memberlist(SwarmComponent):
         self.ticks = GossipTicks(self.env, self.rng.create_generator("ticks"), count, constants)
         config, retransmit_limits, max_confirmations, timeouts_ps = _build_config(constants, count)
         queues = broadcasts.create_queues(
-            self.rng.derive_key("memberlist", "packets"),
+            self.rng.derive_stream_key("memberlist", "packets"),
             sent_bits,
             int(retransmit_limits[-1]),
             constants.member_packet_bytes,
             constants.member_message_bytes,
         )
         queues.counters.message_count = 1  # Slot 0 stands for all untracked members.
-        self.nodes = self._create_nodes(count, config.scaled_push_pull_ps)
+        self.nodes = self._create_nodes(count, config.scaled_push_pull_interval_ps)
         self.state = views.MemberlistState(
             config=config,
             links=self.underlay.arrays,
@@ -175,15 +190,17 @@ class Memberlist(SwarmComponent):
             slot_by_member=np.zeros(count, np.int64),
             member_by_slot=np.zeros(count + 1, np.int64),
             beliefs=views.MemberBelief.array(1, count),
-            has_changes=np.zeros(count + 1, np.bool_),
-            picked=np.zeros(max(constants.gossip_nodes, constants.indirect_checks), np.int64),
+            has_belief_changes=np.zeros(count + 1, np.bool_),
+            picked_members=np.zeros(
+                max(constants.gossip_nodes, constants.indirect_checks), np.int64
+            ),
             retransmit_limits=retransmit_limits,
             max_confirmations=max_confirmations,
             suspicion_timeouts_ps=timeouts_ps,
         )
 
     def _create_nodes(self, count: int, push_pull_ps: int) -> Any:
-        """Create the nodes' records, with random timer phases. Probes align with gossip ticks."""
+        """Create each node's memberlist state, with random start times for its periodic timers."""
         now_ps, tick_ps = self.env.now, self.constants.gossip_interval_ps
         nodes = views.MemberlistNodeState.array(count)
         phases = self.rng.create_generator("memberlist").random((3, count))
@@ -195,102 +212,106 @@ class Memberlist(SwarmComponent):
         )
         nodes["push_pull"]["next_start_ps"] = now_ps + phases[2] * push_pull_ps
         nodes["cluster_size"] = count
-        nodes["next_expiry_ps"] = nodes["reconnect"]["due_ps"] = nodes["push_pull"]["due_ps"] = (
-            NEVER_PS
-        )
-        nodes["sync_peer"] = nodes["probe"]["target"] = NO_NODE
+        nodes["next_suspicion_expiry_ps"] = nodes["reconnect"]["next_stage_at_ps"] = nodes[
+            "push_pull"
+        ]["next_stage_at_ps"] = NEVER_PS
+        nodes["bulk_sync_peer"] = nodes["probe"]["target"] = NO_NODE
         return nodes
 
     def get_beliefs(self, members: int | Ints) -> Any:
         """Return each node's `MemberBelief` record about a member, or about each of several."""
         return self.state.beliefs[self.state.slot_by_member[members]]
 
-    def find_observers_of_death(self, members: Ints) -> Bools:
+    def find_nodes_considering_dead(self, members: Ints) -> Bools:
         """Return a mask of the nodes that consider all the given members dead."""
         observers: Bools = (
             self.state.beliefs["state"][self.state.slot_by_member[members]] == MEMBER_DEAD
         ).all(axis=0)
         return observers
 
-    def is_in_agreement(self, nodes: Bools) -> bool:
+    def has_consistent_membership(self, nodes: Bools) -> bool:
         """Return whether the given nodes consider each other alive and all others dead."""
         return bool(views.has_consistent_membership(self.state, nodes))
 
     def is_quiescent(self) -> bool:
-        """Return whether further steps would change nothing on a healthy network."""
+        """Return whether no gossip is pending and all live nodes know who is alive."""
         return bool(is_quiescent(self.state))
 
-    def fast_forward(self, elapsed_ps: int) -> None:
-        """Update timers and health scores after a period in which all probes would have passed."""
+    def fast_forward_timers(self, elapsed_ps: int) -> None:
+        """Advance timers and health scores over an idle period whose probes were not simulated."""
         nodes, config = self.nodes, self.state.config
-        nodes["awareness"] -= np.minimum(nodes["awareness"], elapsed_ps // config.probe_interval_ps)
+        nodes["local_health_score"] -= np.minimum(
+            nodes["local_health_score"], elapsed_ps // config.probe_interval_ps
+        )
         nodes["probe"]["target"] = NO_NODE
         for timer, interval_ps in (
             ("probe", config.probe_interval_ps),
             ("reconnect", config.reconnect_interval_ps),
-            ("push_pull", config.scaled_push_pull_ps),
+            ("push_pull", config.scaled_push_pull_interval_ps),
         ):
             due_ps = nodes[timer]["next_start_ps"]
             due_ps -= np.minimum(0, (due_ps - self.env.now) // interval_ps) * interval_ps
 
-    def cancel_pending_work(self) -> None:
+    def drop_messages_and_connections(self) -> None:
         """Drop all queued messages and connection attempts."""
         self._clear_queues(slice(None))
-        self.nodes["reconnect"]["due_ps"] = self.nodes["push_pull"]["due_ps"] = NEVER_PS
+        self.nodes["reconnect"]["next_stage_at_ps"] = self.nodes["push_pull"][
+            "next_stage_at_ps"
+        ] = NEVER_PS
 
     def on_daemon_start(self, node: int) -> None:
-        """Give a restarted node a new incarnation, in which it considers all members alive."""
-        slot, local = self.track_member(node), self.nodes[node]
+        """Reset a restarted node's memberlist: raise its incarnation and mark all members alive."""
+        slot, local = self.assign_belief_slot(node), self.nodes[node]
         self.state.beliefs["state"][:, node] = MEMBER_ALIVE
         self.state.beliefs["incarnation"][slot, node] += 1
         self._clear_queues(node)
-        local.cluster_size, local.awareness, local.is_leaving = len(self.nodes), 0, 0
+        local.cluster_size, local.local_health_score, local.is_leaving = len(self.nodes), 0, 0
         local.probe.target = NO_NODE
-        local.reconnect.next_start_ps, local.reconnect.due_ps = self.env.now, NEVER_PS
+        local.reconnect.next_start_ps, local.reconnect.next_stage_at_ps = self.env.now, NEVER_PS
 
-    def leave(self, node: int) -> int:
-        """Make a node announce its own death, and return how long that takes (ps).
+    def leave_cluster(self, node: int) -> int:
+        """Make a node leave the gossip cluster gracefully, and return how long that takes (ps).
 
         Receivers declare the node dead without a suspicion period (memberlist.go, Leave).
         """
-        slot, local = self.track_member(node), self.nodes[node]
+        slot, local = self.assign_belief_slot(node), self.nodes[node]
         local.is_leaving, self.state.beliefs["state"][slot, node] = 1, MEMBER_DEAD
         transmits = int(self.state.retransmit_limits[local.cluster_size])
         broadcasts.set_transmits_left(self.state.queues, node, slot, transmits)
         ticks = -(-transmits // self.constants.gossip_nodes)
         return min(self.constants.leave_timeout_ps, ticks * self.constants.gossip_interval_ps)
 
-    def track_member(self, member: int) -> int:
-        """Start storing individual beliefs about a member, and return its slot."""
-        self._grow(0)
+    def assign_belief_slot(self, member: int) -> int:
+        """Allocate storage for each node's belief about a member, and return its array index."""
+        self._grow_arrays(0)
         return int(views.assign_belief_slot(self.state, member))
 
     def run_step(self, due_nodes: Ints) -> int:
-        """Run `run_memberlist_step`, growing the arrays if necessary, and return its result flags."""
+        """Advance memberlist by one time step, and return a combination of the `STEP_*` flags."""
         while (
             flags := run_memberlist_step(self.state, due_nodes, self.env.now)
         ) == STEP_NEEDS_LARGER_ARRAYS:
-            self._grow(len(due_nodes))
+            self._grow_arrays(len(due_nodes))
         return int(flags)
 
     def pop_state_changes(self) -> Iterator[tuple[int, Ints, Ints]]:
         """Yield each changed member, the nodes that declared it dead, and those that revived it."""
         state = self.state
-        for slot in state.has_changes.nonzero()[0].tolist():
-            changes = state.beliefs["changes"][slot]
+        for slot in state.has_belief_changes.nonzero()[0].tolist():
+            changes = state.beliefs["unprocessed_change_flags"][slot]
             dead = (changes & CHANGE_BECAME_DEAD).nonzero()[0]
             alive = (changes & CHANGE_BECAME_ALIVE).nonzero()[0]
-            changes[:] = state.has_changes[slot] = 0
+            changes[:] = state.has_belief_changes[slot] = 0
             yield int(state.member_by_slot[slot]), dead, alive
 
     def pop_sync_requests(self) -> list[tuple[int, int]]:
         """Return each node that has reconnected to a peer and now wants a bulk sync with it."""
-        peers = self.nodes["sync_peer"]
+        peers = self.nodes["bulk_sync_peer"]
         requests = [(node, int(peers[node])) for node in np.flatnonzero(peers != NO_NODE).tolist()]
         peers[:] = NO_NODE
         return requests
 
-    def _grow(self, due_node_count: int) -> None:
+    def _grow_arrays(self, due_node_count: int) -> None:
         packet_count = due_node_count * (self.constants.gossip_nodes + PACKETS_PER_PROBE)
         queues = broadcasts.grow_queues(
             self.state.queues, count_belief_slots_needed(self.state), packet_count
@@ -300,4 +321,6 @@ class Memberlist(SwarmComponent):
 
     def _clear_queues(self, nodes: int | slice) -> None:
         queues = self.state.queues
-        queues.transmits_left[nodes] = queues.histogram[nodes] = queues.queue_length[nodes] = 0
+        queues.transmits_left[nodes] = queues.message_count_by_transmits_left[
+            nodes
+        ] = queues.queue_length[nodes] = 0

@@ -36,34 +36,42 @@ class EntryUpdate(Row, line=False):
     """A message that carries the latest version of an entry."""
 
     entry_id: int
-    owner: int  # The node that wrote the entry; `NO_NODE` if the message index is unused.
+    owner_node: int  # The node that wrote the entry; `NO_NODE` if the message index is unused.
     version: int  # Counts the writes to all entries.
 
 
 class NetworkDbTable(NamedTuple):
-    """The state on which NetworkDB's compiled functions work."""
+    """The NetworkDB updates that are spreading by gossip, and which nodes have received them."""
 
     queues: BroadcastQueues
     updates: Any  # An `EntryUpdate` for each message.
-    received: Bools  # By node and message.
-    deliveries: Ints  # The first receptions in this step, each as message * node count + node.
+    is_received_by_node: Bools  # By node and message.
+    new_deliveries: Ints  # The first receptions in this step, each as message * node count + node.
 
 
 def receive_update(table, members, node, message, delivery_count):
-    """Store and queue a new update from a known owner, and return the new number of deliveries."""
+    """Let a node accept a gossiped NetworkDB update, and queue the update for retransmission.
+
+    Duplicates and updates from a forgotten owner are ignored. Returns `delivery_count`, plus one if
+    the update was accepted.
+    """
     if (
-        table.received[node, message]
-        or views.get_belief(members, node, table.updates[message].owner).is_forgotten
+        table.is_received_by_node[node, message]
+        or views.get_belief(
+            members, node, table.updates[message].owner_node
+        ).has_forgotten_attachments
     ):
         return delivery_count
-    table.received[node, message] = True
+    table.is_received_by_node[node, message] = True
     broadcasts.set_transmits_left(table.queues, node, message, members.retransmit_limits[-1])
-    table.deliveries[delivery_count] = message * len(members.slot_by_member) + node
+    table.new_deliveries[delivery_count] = message * len(members.slot_by_member) + node
     return delivery_count + 1
 
 
 def gossip_updates(table, members, node, delivery_count, now_ps):
-    """Send one packet to a few random members, and return the new number of deliveries.
+    """Gossip a node's queued NetworkDB updates to a few random peers.
+
+    Returns `delivery_count` plus the number of updates that the peers accepted.
 
     Unlike in memberlist, this counts as a single transmission (Moby networkdb/cluster.go, gossip).
     """
@@ -73,13 +81,13 @@ def gossip_updates(table, members, node, delivery_count, now_ps):
         members, queues.rng, node, PICK_FROM_NETWORKDB_PEERS, config.gossip_nodes, now_ps
     )
     for peer_index in range(peer_count):
-        peer = members.picked[peer_index]
+        peer = members.picked_members[peer_index]
         broadcasts.count_sent_packet(queues, node, config.datagram_bytes, size)
         delay_ps = get_delay_ps(members.links, node, peer)
         for index in range(
             size if draw_is_datagram_delivered(members.links, queues.rng, node, peer) else 0
         ):
-            message = queues.packet[index]
+            message = queues.last_packet_messages[index]
             if delay_ps <= config.gossip_step_ps:
                 delivery_count = receive_update(table, members, peer, message, delivery_count)
             else:
@@ -90,21 +98,25 @@ def gossip_updates(table, members, node, delivery_count, now_ps):
 
 @entry_point
 def run_networkdb_step(table, members, due_nodes, now_ps):
-    """Deliver delayed updates and let `due_nodes` gossip. Return the number of deliveries."""
+    """Advance NetworkDB by one time step, in which the nodes in `due_nodes` gossip.
+
+    Returns the number of updates that reached a node for the first time, or
+    `STEP_NEEDS_LARGER_ARRAYS`.
+    """
     queues, live, delivery_count = table.queues, members.links.live, 0
     if not broadcasts.has_room_for_messages(
         queues, 0, len(due_nodes) * members.config.gossip_nodes
     ):
         return STEP_NEEDS_LARGER_ARRAYS
-    for index in range(queues.counters.delayed_count):
-        sent = queues.delayed[index]
+    for index in range(queues.counters.delayed_message_count):
+        sent = queues.delayed_messages[index]
         if (
             sent.arrival_ps <= now_ps
             and live[sent.receiver]
-            and sent.version == table.updates[sent.message].version
+            and sent.version == table.updates[sent.message_index].version
         ):
             delivery_count = receive_update(
-                table, members, sent.receiver, sent.message, delivery_count
+                table, members, sent.receiver, sent.message_index, delivery_count
             )
     broadcasts.remove_arrived_messages(queues, now_ps)
     for index in range(len(due_nodes)):
@@ -118,9 +130,9 @@ def run_networkdb_step(table, members, due_nodes, now_ps):
 @entry_point
 def remove_message_from_all_nodes(table, message):
     """Remove a message from all nodes, so that its index can be reused."""
-    table.updates[message].owner, table.updates[message].version = NO_NODE, 0
-    for node in range(len(table.received)):
-        table.received[node, message] = False
+    table.updates[message].owner_node, table.updates[message].version = NO_NODE, 0
+    for node in range(len(table.is_received_by_node)):
+        table.is_received_by_node[node, message] = False
         broadcasts.set_transmits_left(table.queues, node, message, 0)
 
 
@@ -129,9 +141,11 @@ def has_undelivered_updates(table, members, nodes):
     """Return whether any of the nodes lacks an update that it would accept from another."""
     for node in range(len(nodes)):
         for message in range(table.queues.counters.message_count if nodes[node] else 0):
-            owner = table.updates[message].owner
-            is_missing = not table.received[node, message] and owner != NO_NODE and nodes[owner]
-            if is_missing and not views.get_belief(members, node, owner).is_forgotten:
+            owner = table.updates[message].owner_node
+            is_missing = (
+                not table.is_received_by_node[node, message] and owner != NO_NODE and nodes[owner]
+            )
+            if is_missing and not views.get_belief(members, node, owner).has_forgotten_attachments:
                 return True
     return False
 
@@ -145,7 +159,7 @@ def pick_sync_peer(table, members, node):
 
 
 class NetworkDB(SwarmComponent):
-    """Spreads entries to all nodes, and reports each delivery to the `BackendViews`.
+    """Simulates Docker's NetworkDB, which gossips service backends and endpoints to all nodes.
 
     Attributes:
         table: The input of the compiled functions. It is replaced whenever its arrays grow.
@@ -168,7 +182,7 @@ class NetworkDB(SwarmComponent):
         constants, count = self.constants, len(self.underlay.names)
         self._retransmit_limit = int(members.state.retransmit_limits[-1])
         queues = broadcasts.create_queues(
-            self.rng.derive_key("networkdb", "packets"),
+            self.rng.derive_stream_key("networkdb", "packets"),
             traffic.sent_bits,
             self._retransmit_limit,
             constants.table_packet_bytes,
@@ -191,11 +205,11 @@ class NetworkDB(SwarmComponent):
         """Announce a task as a backend of its service, if it is on any network."""
         if task.has_service_binding:
             self._write_task(CommandKind.BACKEND_ADD, task)
-            task.is_published = True
+            task.is_published_as_backend = True
 
     def drain_task(self, task: StoredTask) -> None:
         """Announce that a task is about to stop and must get no new connections."""
-        if task.is_published:
+        if task.is_published_as_backend:
             assert task.node is not None
             cuts_connections = self.context.engines[task.node].closes_connections_at_stop
             self._write_task(
@@ -204,39 +218,39 @@ class NetworkDB(SwarmComponent):
 
     def unpublish_task(self, task: StoredTask) -> None:
         """Delete a task's entry, if it has one."""
-        if task.is_published:
+        if task.is_published_as_backend:
             self._write_task(CommandKind.BACKEND_REMOVE, task)
-            task.is_published = False
+            task.is_published_as_backend = False
 
     def _write_task(self, kind: CommandKind, task: StoredTask) -> None:
         assert task.node is not None
-        self.views.write_task(kind, task)
+        self.views.record_task_entry(kind, task)
         self.write_entry(task.id, task.node)
 
     def write_entry(self, entry_id: int, owner: int) -> None:
         """Start spreading a new version of an entry from its owner, replacing any earlier one."""
-        self._retire_entry(entry_id)
+        self._stop_gossiping_entry(entry_id)
         counters = self.table.queues.counters
         if not self._free_messages:
             self._free_messages.append(counters.message_count)
             counters.message_count += 1
             if counters.message_count > len(self.table.updates):
-                self.grow(0)
+                self.grow_table(0)
         message = self.message_by_entry[entry_id] = self._free_messages.pop()
         self._write_count += 1
         self.table.updates[message] = entry_id, owner, self._write_count
-        self.table.received[owner, message] = True
+        self.table.is_received_by_node[owner, message] = True
         broadcasts.set_transmits_left(self.table.queues, owner, message, self._retransmit_limit)
         if not self.is_running:
             self.is_running = True
             self.env.process(self._run())
 
-    def _retire_entry(self, entry_id: int) -> None:
+    def _stop_gossiping_entry(self, entry_id: int) -> None:
         if entry_id in self.message_by_entry:
             self._free_messages.append(self.message_by_entry.pop(entry_id))
             remove_message_from_all_nodes(self.table, self._free_messages[-1])
 
-    def grow(self, due_node_count: int) -> None:
+    def grow_table(self, due_node_count: int) -> None:
         """Enlarge the table for all messages, and for a step in which this many nodes gossip."""
         table, packet_count = self.table, due_node_count * self.constants.gossip_nodes
         queues = broadcasts.grow_queues(
@@ -246,8 +260,8 @@ class NetworkDB(SwarmComponent):
         self.table = NetworkDbTable(
             queues,
             pad_with_zeros(table.updates, capacity),
-            pad_with_zeros(table.received, capacity, axis=1),
-            pad_with_zeros(table.deliveries, len(queues.delayed)),
+            pad_with_zeros(table.is_received_by_node, capacity, axis=1),
+            pad_with_zeros(table.new_deliveries, len(queues.delayed_messages)),
         )
 
     def has_undelivered_entries(self, nodes: Bools) -> bool:
@@ -256,11 +270,14 @@ class NetworkDB(SwarmComponent):
 
     def has_lost_backends(self, nodes: Bools) -> bool:
         """Return whether any of the nodes has lost the entries of tasks that run on another."""
-        owners = self.attachments.find_flagged(nodes, "lacks_entries")
+        owners = self.attachments.find_members_with_belief_flag(nodes, "lacks_networkdb_entries")
         return any(self.views.has_serving_tasks(owner) for owner in owners)
 
     def on_member_alive(self, observer: int, member: int) -> None:
-        """Restore a revived member's backends at once if the observer has only hidden them."""
+        """Restore a member's backends on an observer node that sees the member alive again.
+
+        This applies only to Docker versions that keep the entries of dead nodes.
+        """
         if self.attachments.keeps_entries[observer]:
             self.views.restore_node_tasks(observer, member)
 
@@ -275,8 +292,8 @@ class NetworkDB(SwarmComponent):
                 if not self.has_undelivered_entries(live):
                     # Further copies of entries that all nodes have would change nothing.
                     for entry_id, message in list(self.message_by_entry.items()):
-                        if live[self.table.updates["owner"][message]]:
-                            self._retire_entry(entry_id)
+                        if live[self.table.updates["owner_node"][message]]:
+                            self._stop_gossiping_entry(entry_id)
         self.is_running = False
         self._free_messages.clear()
         self.table.queues.counters.message_count = 0
@@ -285,13 +302,13 @@ class NetworkDB(SwarmComponent):
         while (
             count := run_networkdb_step(self.table, self.members.state, due_nodes, self.env.now)
         ) == STEP_NEEDS_LARGER_ARRAYS:
-            self.grow(len(due_nodes))
+            self.grow_table(len(due_nodes))
         self.traffic.on_packets_sent()
         if count:
-            deliveries = self.table.deliveries[:count]
+            deliveries = self.table.new_deliveries[:count]
             deliveries.sort()
             messages, nodes = np.divmod(deliveries, len(self.underlay.names))
-            self.views.deliver_batch(self.table.updates["entry_id"][messages], nodes)
+            self.views.deliver_entries(self.table.updates["entry_id"][messages], nodes)
 
     def run_due_bulk_syncs(self) -> None:
         """Let each node whose timer has expired exchange all entries with a random peer."""
@@ -312,37 +329,47 @@ class NetworkDB(SwarmComponent):
                     self._exchange_updates(node, peer)
 
     def _exchange_updates(self, node: int, peer: int) -> None:
-        """Give two nodes all the spreading entries that either of them has."""
-        received, entry_ids = self.table.received, self.table.updates["entry_id"]
+        """Synchronize two nodes, so that both have every pending update that either one had."""
+        received, entry_ids = self.table.is_received_by_node, self.table.updates["entry_id"]
         union, differs = received[node] | received[peer], received[node] != received[peer]
-        to_deliver = entry_ids[union & (differs | self.views.find_irregular(entry_ids))]
+        to_deliver = entry_ids[
+            union & (differs | self.views.find_entries_needing_redelivery(entry_ids))
+        ]
         if len(to_deliver):
-            self.views.deliver_batch(to_deliver.repeat(2), np.tile((node, peer), len(to_deliver)))
+            self.views.deliver_entries(to_deliver.repeat(2), np.tile((node, peer), len(to_deliver)))
         received[node] = received[peer] = union
 
     def recover_lost_entries(self, node: int, peer: int) -> None:
-        """In a bulk sync, give each side the entries that it deleted with a dead member."""
-        if self.attachments.is_lossless or self.members.get_beliefs(peer)["is_forgotten"][node]:
+        """Let two syncing nodes restore the entries that they deleted when a member seemed dead."""
+        if (
+            self.attachments.is_lossless
+            or self.members.get_beliefs(peer)["has_forgotten_attachments"][node]
+        ):
             return
         for receiver, sender in ((node, peer), (peer, node)):
-            if owners := self.attachments.find_recoverable(receiver, sender):
+            if owners := self.attachments.find_members_with_recoverable_entries(receiver, sender):
                 for owner in owners:
                     self._restore_entries(receiver, owner)
-                relay = partial(self._relay_entries, receiver, owners)
+                relay = partial(self._relay_recovered_entries, receiver, owners)
                 self.env.call_later(self.constants.gossip_interval_ps, relay)
 
-    def _relay_entries(self, source: int, owners: list[int]) -> None:
-        """Gossip recovered entries onward. The few ticks that this takes are modeled as one."""
+    def _relay_recovered_entries(self, source: int, owners: list[int]) -> None:
+        """Pass the entries that `source` has recovered on to all reachable nodes that lack them.
+
+        In reality this takes a few gossip intervals. The model does it in one.
+        """
         reachable = self.underlay.find_reachable_nodes(source)
-        reachable[self.attachments.find_forgotten_by(source)] = False
+        reachable[self.attachments.find_members_forgotten_by(source)] = False
         for owner in owners:
             beliefs = self.members.get_beliefs(owner)
-            accepts = beliefs["lacks_entries"] > beliefs["is_forgotten"]
+            accepts = beliefs["lacks_networkdb_entries"] > beliefs["has_forgotten_attachments"]
             for node in np.flatnonzero(reachable & accepts).tolist():
                 self._restore_entries(node, owner)
 
     def _restore_entries(self, node: int, owner: int) -> None:
-        self.members.get_beliefs(owner)["lacks_entries"][node] = 0
+        self.members.get_beliefs(owner)["lacks_networkdb_entries"][node] = 0
         self.views.restore_node_tasks(node, owner)
         count = self.table.queues.counters.message_count
-        self.table.received[node, :count] |= self.table.updates["owner"][:count] == owner
+        self.table.is_received_by_node[node, :count] |= (
+            self.table.updates["owner_node"][:count] == owner
+        )

@@ -50,14 +50,14 @@ def pick_probe_target(state, node):
     """
     probe, length, rng = state.nodes[node].probe, state.config.probe_round_length, state.queues.rng
     for _ in range(2 * length if state.nodes[node].cluster_size > 1 else 0):
-        if probe.round_remaining == 0:
+        if probe.positions_left_in_round == 0:
             probe.round_offset = draw_integer_below(rng, length)
-            probe.round_stride, probe.round_remaining = (
+            probe.round_stride, probe.positions_left_in_round = (
                 1 + draw_integer_below(rng, length - 1),
                 length,
             )
-        probe.round_remaining -= 1
-        member = (probe.round_offset + probe.round_remaining * probe.round_stride) % length
+        probe.positions_left_in_round -= 1
+        member = (probe.round_offset + probe.positions_left_in_round * probe.round_stride) % length
         if (
             member < len(state.nodes)
             and member != node
@@ -68,7 +68,7 @@ def pick_probe_target(state, node):
 
 
 def start_probe(state, node, now_ps):
-    """Ping the next member, skipping any intervals that the previous probe overran.
+    """Start a node's next failure detection probe by pinging one member.
 
     A probe without a timely ack stays open. Its deadline grows with the node's awareness score.
     """
@@ -83,9 +83,15 @@ def start_probe(state, node, now_ps):
     if rtt_ps <= config.probe_timeout_ps:
         mark_probe_successful(local)
     else:
-        probe.target, probe.ack_ps = target, sent_ps + rtt_ps if rtt_ps < NEVER_PS else NEVER_PS
-        probe.indirect_ps, probe.tcp_attempt_ps = sent_ps + config.probe_timeout_ps, NEVER_PS
-        probe.deadline_ps = sent_ps + interval_ps * (local.awareness + 1)
+        probe.target, probe.ack_arrival_ps = (
+            target,
+            sent_ps + rtt_ps if rtt_ps < NEVER_PS else NEVER_PS,
+        )
+        probe.indirect_pings_at_ps, probe.next_tcp_attempt_ps = (
+            sent_ps + config.probe_timeout_ps,
+            NEVER_PS,
+        )
+        probe.deadline_ps = sent_ps + interval_ps * (local.local_health_score + 1)
 
 
 def send_ping(state, node, target, now_ps):
@@ -113,31 +119,35 @@ def send_ping(state, node, target, now_ps):
 
 
 def mark_probe_successful(local):
-    """Close a node's probe as successful, which improves the node's awareness score."""
-    local.awareness, local.probe.target = max(0, local.awareness - 1), NO_NODE
+    """End a node's current probe as successful, and improve its Lifeguard health score."""
+    local.local_health_score, local.probe.target = max(0, local.local_health_score - 1), NO_NODE
 
 
 def continue_probe(state, node, now_ps):
     """Advance an open probe: try indirect pings and TCP, and suspect the target at the deadline."""
     local = state.nodes[node]
     probe, target = local.probe, local.probe.target
-    if probe.indirect_ps <= now_ps:
-        probe.indirect_ps, probe.tcp_attempt_ps = NEVER_PS, now_ps
+    if probe.indirect_pings_at_ps <= now_ps:
+        probe.indirect_pings_at_ps, probe.next_tcp_attempt_ps = NEVER_PS, now_ps
         probe.tcp_backoff_ps, probe.tcp_succeeded = state.config.redial_ps, 0
         send_indirect_pings(state, node, now_ps)
-    if probe.ack_ps <= min(now_ps, probe.deadline_ps):
+    if probe.ack_arrival_ps <= min(now_ps, probe.deadline_ps):
         mark_probe_successful(local)
         return
-    if probe.tcp_attempt_ps <= now_ps < probe.deadline_ps:
+    if probe.next_tcp_attempt_ps <= now_ps < probe.deadline_ps:
         probe.tcp_succeeded = try_tcp_ping(state, node, now_ps)
-        probe.tcp_attempt_ps = NEVER_PS if probe.tcp_succeeded else now_ps + probe.tcp_backoff_ps
+        probe.next_tcp_attempt_ps = (
+            NEVER_PS if probe.tcp_succeeded else now_ps + probe.tcp_backoff_ps
+        )
         probe.tcp_backoff_ps *= 2
     if probe.deadline_ps > now_ps:
         return
     if probe.tcp_succeeded:
         mark_probe_successful(local)
     else:
-        local.awareness = min(state.config.awareness_max - 1, local.awareness + probe.missing_nacks)
+        local.local_health_score = min(
+            state.config.awareness_max - 1, local.local_health_score + probe.missing_nacks
+        )
         probe.target = NO_NODE
         incarnation = get_belief(state, node, target).incarnation
         suspect_member(state, node, target, incarnation, node, probe.deadline_ps)
@@ -165,15 +175,15 @@ def send_indirect_pings(state, node, now_ps):
     if count > 0:
         count_sent_packet(state.queues, node, config.ping_bytes, 0)
     for index in range(count):
-        relay = state.picked[index]
+        relay = state.picked_members[index]
         count_sent_packet(state.queues, relay, config.ping_bytes, 0)
         relay_responds = draw_is_round_trip_delivered(state, node, relay)
         reply_ps = now_ps + get_round_trip_ps(links, node, relay)
         if not relay_responds or reply_ps + config.probe_timeout_ps > probe.deadline_ps:
             probe.missing_nacks += 1
         if relay_responds and draw_is_round_trip_delivered(state, relay, probe.target):
-            probe.ack_ps = min(
-                probe.ack_ps, reply_ps + get_round_trip_ps(links, relay, probe.target)
+            probe.ack_arrival_ps = min(
+                probe.ack_arrival_ps, reply_ps + get_round_trip_ps(links, relay, probe.target)
             )
 
 

@@ -33,7 +33,7 @@ STAGE_DIALING, STAGE_STREAMING_STATE, STAGE_ANNOUNCING_JOIN = range(3)
 def start_due_connections(state, node, now_ps):
     """Start a node's reconnect attempt and its periodic exchange if their timers have expired."""
     local, config = state.nodes[node], state.config
-    if local.reconnect.next_start_ps <= now_ps and local.reconnect.due_ps == NEVER_PS:
+    if local.reconnect.next_start_ps <= now_ps and local.reconnect.next_stage_at_ps == NEVER_PS:
         local.reconnect.next_start_ps = now_ps + config.reconnect_interval_ps
         dial_peer(
             local.reconnect,
@@ -42,7 +42,7 @@ def start_due_connections(state, node, now_ps):
             now_ps + config.arp_unreachable_ps,
         )
     if local.push_pull.next_start_ps <= now_ps:
-        local.push_pull.next_start_ps = now_ps + config.scaled_push_pull_ps
+        local.push_pull.next_start_ps = now_ps + config.scaled_push_pull_interval_ps
         peer = pick_random_member(state, state.queues.rng, node, PICK_FROM_ALIVE_MEMBERS, 0, now_ps)
         dial_peer(local.push_pull, peer, now_ps, now_ps + config.stream_timeout_ps)
 
@@ -51,20 +51,23 @@ def dial_peer(connection, peer, now_ps, deadline_ps):
     """Start connecting to a peer, unless the peer is `NO_NODE`."""
     if peer != NO_NODE:
         connection.peer, connection.stage, connection.backoff_ps = peer, STAGE_DIALING, 0
-        connection.due_ps, connection.deadline_ps = now_ps, deadline_ps
+        connection.next_stage_at_ps, connection.deadline_ps = now_ps, deadline_ps
 
 
 def advance_connection(state, node, connection, is_reconnect, now_ps):
-    """Move a connection to its next stage. The exchange ends two round trips after the SYN."""
+    """Advance a TCP state exchange by one stage: dialing, streaming state or announcing a join.
+
+    The state is exchanged two round trips after the SYN.
+    """
     config, peer = state.config, connection.peer
-    connection.due_ps = NEVER_PS
+    connection.next_stage_at_ps = NEVER_PS
     if not can_connect(state.links, node, peer):
         if connection.stage == STAGE_DIALING:
             schedule_redial(state, node, connection, now_ps)
         return
     duration_ps = 2 * get_round_trip_ps(state.links, node, peer)
     if connection.stage == STAGE_ANNOUNCING_JOIN:
-        state.nodes[node].sync_peer = peer
+        state.nodes[node].bulk_sync_peer = peer
     elif connection.stage == STAGE_STREAMING_STATE or duration_ps <= config.gossip_step_ps:
         merge_remote_state(state, node, peer, now_ps)
         merge_remote_state(state, peer, node, now_ps)
@@ -72,27 +75,27 @@ def advance_connection(state, node, connection, is_reconnect, now_ps):
             transmits = state.retransmit_limits[state.nodes[node].cluster_size]
             ticks = transmits / config.gossip_nodes + draw_uniform(state.queues.rng)
             connection.stage = STAGE_ANNOUNCING_JOIN
-            connection.due_ps = now_ps + int(ticks * config.gossip_interval_ps)
+            connection.next_stage_at_ps = now_ps + int(ticks * config.gossip_interval_ps)
     elif duration_ps <= config.stream_timeout_ps:
-        connection.stage, connection.due_ps = STAGE_STREAMING_STATE, now_ps + duration_ps
+        connection.stage, connection.next_stage_at_ps = STAGE_STREAMING_STATE, now_ps + duration_ps
 
 
 def schedule_redial(state, node, connection, now_ps):
-    """Schedule the next attempt, unless it would be after the connection's deadline.
+    """Schedule another attempt to connect to a peer, unless the deadline would have passed.
 
     SYNs back off exponentially. Once the peer's ARP entry has expired, ARP retries every second.
     """
-    suspected_ps = get_belief(state, node, connection.peer).suspected_ps
+    suspected_ps = get_belief(state, node, connection.peer).suspected_since_ps
     is_fixed_delay = (
         now_ps >= suspected_ps + state.config.arp_expiry_ps or connection.backoff_ps == 0
     )
     delay_ps = state.config.redial_ps if is_fixed_delay else 2 * connection.backoff_ps
     if state.links.live[node] and now_ps + delay_ps <= connection.deadline_ps:
-        connection.due_ps, connection.backoff_ps = now_ps + delay_ps, delay_ps
+        connection.next_stage_at_ps, connection.backoff_ps = now_ps + delay_ps, delay_ps
 
 
 def merge_remote_state(state, node, peer, now_ps):
-    """Merge a peer's beliefs into a node's (state.go, mergeState).
+    """Merge a peer's view of the cluster membership into a node's (state.go, mergeState).
 
     A member that the peer considers dead becomes only a suspect. The node also learns the network
     attachments of all members that it does not consider dead.
@@ -111,12 +114,12 @@ def merge_remote_state(state, node, peer, now_ps):
             and theirs.incarnation >= mine.incarnation
         ):
             suspect_member(state, node, member, mine.incarnation, node, now_ps)
-        if not theirs.is_forgotten and mine.state != MEMBER_DEAD:
-            mine.is_forgotten = 0
+        if not theirs.has_forgotten_attachments and mine.state != MEMBER_DEAD:
+            mine.has_forgotten_attachments = 0
 
 
 def is_exchange_in_progress(state, node, connection):
     """Return whether a connection is open or about to succeed."""
-    if connection.due_ps == NEVER_PS:
+    if connection.next_stage_at_ps == NEVER_PS:
         return False
     return connection.stage != STAGE_DIALING or can_connect(state.links, node, connection.peer)

@@ -31,7 +31,7 @@ from netsim.simulation.controlplane.gossip.views import (
     get_belief,
 )
 
-#: `MemberBelief.accusers` packs the last three accusers, with the latest in the lowest bits. Three
+#: `MemberBelief.packed_accuser_ids` packs the last three accusers, with the latest in the lowest bits. Three
 #: are enough to reach the shortest suspicion timeout.
 BITS_PER_ACCUSER_ID = 20
 LAST_ACCUSER_MASK, LAST_TWO_ACCUSERS_MASK = (
@@ -57,7 +57,11 @@ def compute_timeout_ps(min_ps: int, max_ps: int, confirmations: int, max_confirm
 
 
 def build_timeout_tables(constants: SwarmConstants, member_count: int) -> tuple[Ints, Ints]:
-    """Return `max_confirmations` and `suspicion_timeouts_ps` of a `MemberlistState`."""
+    """Precompute memberlist's suspicion parameters for every cluster size.
+
+    Returns the confirmations that give the shortest timeout, by cluster size, and the timeouts
+    (ps), by cluster size and number of confirmations.
+    """
     multipliers = constants.suspicion_multiplier, constants.suspicion_max_multiplier
     expected = constants.suspicion_multiplier - 2
     max_confirmations = [expected * (size - 2 >= expected) for size in range(member_count + 1)]
@@ -78,8 +82,11 @@ def broadcast_belief(state, node, member):
 
 def is_among_accusers(belief, accuser):
     """Return whether `accuser` has already started or confirmed a suspicion."""
-    for index in range(min(3, belief.confirmations + 1)):  # noqa: SIM110
-        if belief.accusers >> (BITS_PER_ACCUSER_ID * index) & LAST_ACCUSER_MASK == accuser:
+    for index in range(min(3, belief.suspicion_confirmations + 1)):  # noqa: SIM110
+        if (
+            belief.packed_accuser_ids >> (BITS_PER_ACCUSER_ID * index) & LAST_ACCUSER_MASK
+            == accuser
+        ):
             return True
     return False
 
@@ -91,17 +98,19 @@ def suspect_member(state, node, member, incarnation, accuser, since_ps):
         return
     if belief.state == MEMBER_ALIVE:
         belief.state, belief.incarnation = MEMBER_SUSPECT, incarnation
-        belief.suspected_ps, belief.confirmations = since_ps, 0
-    elif belief.confirmations < state.max_confirmations[
+        belief.suspected_since_ps, belief.suspicion_confirmations = since_ps, 0
+    elif belief.suspicion_confirmations < state.max_confirmations[
         local.cluster_size
     ] and not is_among_accusers(belief, accuser):
-        belief.confirmations += 1
+        belief.suspicion_confirmations += 1
     else:
         return
-    belief.accusers = (belief.accusers & LAST_TWO_ACCUSERS_MASK) << BITS_PER_ACCUSER_ID | accuser
-    timeout_ps = state.suspicion_timeouts_ps[local.cluster_size, belief.confirmations]
-    belief.dead_at_ps = belief.suspected_ps + timeout_ps
-    local.next_expiry_ps = min(local.next_expiry_ps, belief.dead_at_ps)
+    belief.packed_accuser_ids = (
+        belief.packed_accuser_ids & LAST_TWO_ACCUSERS_MASK
+    ) << BITS_PER_ACCUSER_ID | accuser
+    timeout_ps = state.suspicion_timeouts_ps[local.cluster_size, belief.suspicion_confirmations]
+    belief.dead_at_ps = belief.suspected_since_ps + timeout_ps
+    local.next_suspicion_expiry_ps = min(local.next_suspicion_expiry_ps, belief.dead_at_ps)
     broadcast_belief(state, node, member)
 
 
@@ -111,8 +120,8 @@ def mark_dead(state, node, member, incarnation, now_ps):
     if belief.state == MEMBER_DEAD or incarnation < belief.incarnation:
         return
     belief.state, belief.incarnation = MEMBER_DEAD, incarnation
-    belief.dead_at_ps, belief.changes = now_ps, CHANGE_BECAME_DEAD
-    state.has_changes[state.slot_by_member[member]] = True
+    belief.dead_at_ps, belief.unprocessed_change_flags = now_ps, CHANGE_BECAME_DEAD
+    state.has_belief_changes[state.slot_by_member[member]] = True
     state.nodes[node].cluster_size -= 1
     broadcast_belief(state, node, member)
 
@@ -123,8 +132,8 @@ def mark_alive(state, node, member, incarnation):
     if incarnation <= belief.incarnation or state.nodes[member].is_leaving:
         return
     if belief.state == MEMBER_DEAD:
-        belief.changes |= CHANGE_BECAME_ALIVE
-        state.has_changes[state.slot_by_member[member]] = True
+        belief.unprocessed_change_flags |= CHANGE_BECAME_ALIVE
+        state.has_belief_changes[state.slot_by_member[member]] = True
         state.nodes[node].cluster_size += 1
     belief.state, belief.incarnation = MEMBER_ALIVE, incarnation
     broadcast_belief(state, node, member)
@@ -135,7 +144,7 @@ def refute_own_failure(state, node, incarnation):
     belief, local = get_belief(state, node, node), state.nodes[node]
     if incarnation >= belief.incarnation and not local.is_leaving:
         belief.incarnation = incarnation + 1
-        local.awareness = min(state.config.awareness_max - 1, local.awareness + 1)
+        local.local_health_score = min(state.config.awareness_max - 1, local.local_health_score + 1)
         broadcast_belief(state, node, node)
 
 
@@ -154,9 +163,12 @@ def handle_message(state, node, slot, member_state, incarnation, accuser, now_ps
 
 
 def send_belief(state, sender, receiver, slot, delay_ps, now_ps):
-    """Deliver the sender's belief about the member in `slot`, in this step or a later one."""
+    """Send one node's view of a member (alive, suspect or dead) to another node.
+
+    `slot` identifies the member. The message is stored for later if its delay exceeds one step.
+    """
     belief = state.beliefs[slot, sender]
-    accuser = belief.accusers & LAST_ACCUSER_MASK
+    accuser = belief.packed_accuser_ids & LAST_ACCUSER_MASK
     if delay_ps <= state.config.gossip_step_ps:
         handle_message(state, receiver, slot, belief.state, belief.incarnation, accuser, now_ps)
     else:
@@ -172,16 +184,18 @@ def send_packet(state, sender, receiver, header_bytes, delay_ps, now_ps):
     if size > 0:
         count_sent_packet(state.queues, sender, header_bytes, size)
     for index in range(size if delay_ps < NEVER_PS else 0):
-        send_belief(state, sender, receiver, state.queues.packet[index], delay_ps, now_ps)
+        send_belief(
+            state, sender, receiver, state.queues.last_packet_messages[index], delay_ps, now_ps
+        )
 
 
 def expire_suspicions(state, node, now_ps):
     """Declare dead the members whose suspicion timeout has passed on a node."""
     local = state.nodes[node]
-    local.next_expiry_ps = NEVER_PS
+    local.next_suspicion_expiry_ps = NEVER_PS
     for slot in range(1, state.queues.counters.message_count):
         belief = state.beliefs[slot, node]
         if belief.state == MEMBER_SUSPECT and belief.dead_at_ps <= now_ps:
             mark_dead(state, node, state.member_by_slot[slot], belief.incarnation, now_ps)
         elif belief.state == MEMBER_SUSPECT:
-            local.next_expiry_ps = min(local.next_expiry_ps, belief.dead_at_ps)
+            local.next_suspicion_expiry_ps = min(local.next_suspicion_expiry_ps, belief.dead_at_ps)

@@ -21,7 +21,10 @@ from netsim.simulation.controlplane.environment import PicosecondEnvironment
 
 
 class GossipTicks:
-    """Assigns each node a random step of the gossip interval, which is stored in `node_steps`."""
+    """Schedules each node's gossip timer at a random offset within the gossip interval.
+
+    The interval is divided into steps, and `node_steps` has the step of each node.
+    """
 
     def __init__(
         self,
@@ -45,7 +48,7 @@ class GossipTicks:
         ]
 
     def get_current_step(self) -> tuple[Ints, bool]:
-        """Return the nodes that gossip in this step, and whether it is first in the interval."""
+        """Return the nodes whose gossip timer fires now, and whether a new interval begins."""
         return self._steps[self.env.now % self.interval_ps // self.step_ps]
 
     def wait_for_next_step(self) -> simpy.Event:

@@ -30,7 +30,7 @@ def build_idle_gossip_commands(
     group_bps = np.rint(transmitters.compute_group_rates(node_bps, node_bps)).astype(np.int64)
     for group, rate_bps in enumerate(group_bps.tolist()):
         if rate_bps:
-            yield from transmitters.build_background_commands(group, rate_bps, at_ps)
+            yield from transmitters.build_background_traffic_commands(group, rate_bps, at_ps)
 
 
 class GossipTraffic(SwarmComponent):
@@ -59,12 +59,12 @@ class GossipTraffic(SwarmComponent):
         self._lowest_threshold_bps = float(self._thresholds_bps.min())
         self._reported_bps = np.zeros(len(rates_bps))
         self._has_backlog = self._is_reported_idle = self._is_running = False
-        self._report_rates(self._idle_bps)
+        self._record_changed_rates(self._idle_bps)
 
     def on_packets_sent(self) -> None:
-        """Start accounting if compiled code has added to `sent_bits`."""
+        """Start converting sent gossip packets to background traffic, if any have been sent."""
         if not self._is_running and self.sent_bits[-1]:
-            self._wake()
+            self._start_traffic_accounting()
 
     def join_networks(self, node: int, networks: Iterable[str]) -> list[str]:
         """Add a node to networks, and return those that it was not on before.
@@ -83,7 +83,7 @@ class GossipTraffic(SwarmComponent):
                 self._backlog_bits[:, node] += sync_bits * len(peers)
                 self._backlog_bits[:, peers] += sync_bits
                 self._has_backlog = True
-                self._wake()
+                self._start_traffic_accounting()
             members.add(node)
             joined.append(network)
         return joined
@@ -99,7 +99,7 @@ class GossipTraffic(SwarmComponent):
             members.discard(node)
         self.join_networks(node, [self.model.ingress_network])
 
-    def _wake(self) -> None:
+    def _start_traffic_accounting(self) -> None:
         if not self._is_running:
             self._is_running = True
             self.env.process(self._run())
@@ -119,18 +119,20 @@ class GossipTraffic(SwarmComponent):
                 backlog_bits[backlog_bits < 1] = 0
                 self._has_backlog = bool(np.count_nonzero(backlog_bits))
                 extra_bps = self._transmitters.compute_group_rates(*(bits * PS_PER_S / interval_ps))
-                self._report_rates(self._idle_bps + extra_bps)
+                self._record_changed_rates(self._idle_bps + extra_bps)
             self.sent_bits[:] = 0
             yield self.env.timeout(interval_ps)
         if not self._is_reported_idle:
-            self._report_rates(self._idle_bps)
+            self._record_changed_rates(self._idle_bps)
         self._is_running = False
 
-    def _report_rates(self, rates_bps: Floats) -> None:
+    def _record_changed_rates(self, rates_bps: Floats) -> None:
         """Record the rates that have changed significantly or returned to their idle value."""
         is_idle_again = (rates_bps == self._idle_bps) & (self._reported_bps != self._idle_bps)
         has_changed = np.abs(rates_bps - self._reported_bps) >= self._thresholds_bps
         for group in np.flatnonzero(has_changed | is_idle_again).tolist():
             self._reported_bps[group] = rates_bps[group]
-            self.journal.record_background_rate("gossip", group, round(float(rates_bps[group])))
+            self.journal.record_background_traffic_rate(
+                "gossip", group, round(float(rates_bps[group]))
+            )
         self._is_reported_idle = not np.count_nonzero(self._reported_bps != self._idle_bps)

@@ -20,7 +20,7 @@ from netsim.simulation.controlplane.reachability import Bools, UnderlayArrays
 
 #: Values of `MemberBelief.state`.
 MEMBER_ALIVE, MEMBER_SUSPECT, MEMBER_DEAD = 0, 1, 2
-#: Flags of `MemberBelief.changes`.
+#: Flags of `MemberBelief.unprocessed_change_flags`.
 CHANGE_BECAME_DEAD, CHANGE_BECAME_ALIVE = 1, 2
 NEVER_PS, NO_NODE = 1 << 62, -1
 #: The sets from which a node picks peers. memberlist gossips to members that are not dead or died
@@ -31,17 +31,19 @@ MAX_RANDOM_PICKS_BEFORE_SCAN = 8
 
 
 class MemberBelief(Row, line=False):
-    """One node's belief about one member."""
+    """One node's view of one cluster member: alive, suspect or dead, and since when."""
 
     state: int
     incarnation: int
-    suspected_ps: int  # When the suspicion began.
+    suspected_since_ps: int  # When the suspicion began.
     dead_at_ps: int  # When the suspicion times out, or when the member was declared dead.
-    confirmations: int
-    accusers: int  # Packed; see `suspicion.BITS_PER_ACCUSER_ID`.
-    changes: int  # Flags that Python code has not processed yet.
-    is_forgotten: int  # Whether the node has forgotten the member's network attachments.
-    lacks_entries: int  # Whether the node has lost the member's NetworkDB entries.
+    suspicion_confirmations: int
+    packed_accuser_ids: int  # Packed; see `suspicion.BITS_PER_ACCUSER_ID`.
+    unprocessed_change_flags: int  # Flags that Python code has not processed yet.
+    has_forgotten_attachments: (
+        int  # Whether the node has forgotten the member's network attachments.
+    )
+    lacks_networkdb_entries: int  # Whether the node has lost the member's NetworkDB entries.
 
 
 class ProbeState(Row, line=False):
@@ -50,11 +52,11 @@ class ProbeState(Row, line=False):
     next_start_ps: int
     round_offset: int
     round_stride: int
-    round_remaining: int
+    positions_left_in_round: int
     target: int  # `NO_NODE` if no probe is open; the following fields are then unused.
-    ack_ps: int  # When a direct or indirect ack arrives.
-    indirect_ps: int  # When the indirect pings are sent.
-    tcp_attempt_ps: int
+    ack_arrival_ps: int  # When a direct or indirect ack arrives.
+    indirect_pings_at_ps: int  # When the indirect pings are sent.
+    next_tcp_attempt_ps: int
     tcp_backoff_ps: int
     tcp_succeeded: int
     missing_nacks: int
@@ -65,7 +67,7 @@ class StateExchangeConnection(Row, line=False):
     """A node's periodic TCP connection for exchanging state with a peer."""
 
     next_start_ps: int
-    due_ps: int  # When the current connection advances; `NEVER_PS` if there is none.
+    next_stage_at_ps: int  # When the current connection advances; `NEVER_PS` if there is none.
     peer: int
     stage: int
     deadline_ps: int  # When dialing is given up.
@@ -73,20 +75,25 @@ class StateExchangeConnection(Row, line=False):
 
 
 class MemberlistNodeState(Row, line=False):
-    """The state of one node's memberlist, apart from its beliefs."""
+    """One node's own memberlist state: its health score, timers, probe and connections."""
 
     cluster_size: int  # The number of members that the node does not consider dead.
-    awareness: int  # Lifeguard's local health score; 0 is healthy.
+    local_health_score: int  # Lifeguard's local health score; 0 is healthy.
     is_leaving: int  # A node that is leaving does not refute its death.
-    next_expiry_ps: int  # A lower bound for the node's next suspicion timeout.
-    sync_peer: int  # The peer with which it wants a bulk sync after reconnecting, or `NO_NODE`.
+    next_suspicion_expiry_ps: int  # A lower bound for the node's next suspicion timeout.
+    bulk_sync_peer: (
+        int  # The peer with which it wants a bulk sync after reconnecting, or `NO_NODE`.
+    )
     probe: ProbeState
     reconnect: StateExchangeConnection
     push_pull: StateExchangeConnection
 
 
 class MemberlistConfig(Row, line=False):
-    """The constants that compiled code needs. All but the last two come from `data/swarm.yaml`."""
+    """The timing and size parameters of memberlist, in a form that compiled code can read.
+
+    All but the last two come from `data/swarm.yaml`.
+    """
 
     gossip_interval_ps: int
     gossip_step_ps: int
@@ -103,12 +110,12 @@ class MemberlistConfig(Row, line=False):
     stream_timeout_ps: int
     ping_bytes: int
     datagram_bytes: int
-    scaled_push_pull_ps: int  # The push/pull interval for a cluster of this size.
+    scaled_push_pull_interval_ps: int  # The push/pull interval for a cluster of this size.
     probe_round_length: int  # The smallest prime that is at least the number of members.
 
 
 class MemberlistState(NamedTuple):
-    """The state on which memberlist's compiled functions work."""
+    """The memberlist state of all nodes, as arrays that are passed to compiled functions."""
 
     config: MemberlistConfig
     links: UnderlayArrays
@@ -117,8 +124,8 @@ class MemberlistState(NamedTuple):
     slot_by_member: Ints
     member_by_slot: Ints
     beliefs: Any  # A `MemberBelief` for each slot and observer.
-    has_changes: Bools  # By slot: whether any belief has `changes`.
-    picked: Ints  # The result of `pick_random_members`.
+    has_belief_changes: Bools  # By slot: whether any belief has `unprocessed_change_flags`.
+    picked_members: Ints  # The result of `pick_random_members`.
     retransmit_limits: Ints  # By cluster size.
     max_confirmations: Ints  # By cluster size: the confirmations that give the shortest timeout.
     suspicion_timeouts_ps: Ints  # By cluster size and number of confirmations.
@@ -131,7 +138,7 @@ def get_belief(state, node, member):
 
 @entry_point
 def assign_belief_slot(state, member):
-    """Give a member its own slot if it has none, and return the slot."""
+    """Return the index at which beliefs about a member are stored, allocating one if needed."""
     if state.slot_by_member[member] == 0:
         slot = state.queues.counters.message_count
         state.slot_by_member[member], state.member_by_slot[slot] = slot, member
@@ -143,13 +150,16 @@ def assign_belief_slot(state, member):
 def is_networkdb_peer(state, node, member):
     """Return whether a node exchanges NetworkDB entries with a member."""
     belief = get_belief(state, node, member)
-    return belief.state != MEMBER_DEAD and belief.is_forgotten == 0
+    return belief.state != MEMBER_DEAD and belief.has_forgotten_attachments == 0
 
 
 def can_pick_member(state, node, member, member_set, picked_count, now_ps):
-    """Return whether a member is in a node's `member_set` and has not been picked yet."""
+    """Return whether a node may pick a member as a peer for gossip or an indirect ping.
+
+    The member must be in `member_set`, a `PICK_FROM_*` constant, and must not be picked already.
+    """
     for index in range(picked_count):
-        if state.picked[index] == member:
+        if state.picked_members[index] == member:
             return False
     if member == node:
         return False
@@ -164,7 +174,7 @@ def can_pick_member(state, node, member, member_set, picked_count, now_ps):
 
 
 def pick_random_member(state, rng, node, member_set, picked_count, now_ps):
-    """Return a random member for which `can_pick_member` holds, or `NO_NODE`."""
+    """Return a random peer of a node from `member_set`, or `NO_NODE` if none is eligible."""
     member_count = len(state.nodes)
     for _ in range(MAX_RANDOM_PICKS_BEFORE_SCAN):
         member = draw_integer_below(rng, member_count)
@@ -180,13 +190,15 @@ def pick_random_member(state, rng, node, member_set, picked_count, now_ps):
 
 
 def pick_random_members(state, rng, node, member_set, max_count, now_ps):
-    """Write distinct random members to `state.picked`, and return their number.
+    """Write distinct random members to `state.picked_members`, and return their number.
 
     Sources: kRandomNodes in memberlist's util.go, and mRandomNodes in Moby's networkdb/cluster.go.
     """
     for count in range(max_count):
-        state.picked[count] = pick_random_member(state, rng, node, member_set, count, now_ps)
-        if state.picked[count] == NO_NODE:
+        state.picked_members[count] = pick_random_member(
+            state, rng, node, member_set, count, now_ps
+        )
+        if state.picked_members[count] == NO_NODE:
             return count
     return max_count
 

@@ -27,7 +27,10 @@ from netsim.simulation.controlplane.swarm import SwarmCluster
 
 
 class KvCluster(SwarmCluster):
-    """The control plane of one run without swarm mode. The store's nodes form the Raft group."""
+    """The control plane of Docker hosts that use an external key-value store, not swarm mode.
+
+    The nodes of the key-value store form the Raft group.
+    """
 
     def __init__(self, model: Model, seed: int, replication: int) -> None:
         assert model.scenario.cluster_store is not None
@@ -56,19 +59,20 @@ class KvCluster(SwarmCluster):
 
     def has_converged(self) -> bool:
         """Return whether all reachable hosts agree on members, names and addresses."""
-        nodes = self.underlay.find_reachable_nodes(self.raft.active_leader)
+        nodes = self.underlay.find_reachable_nodes(self.raft.leader_with_quorum)
         hosts = nodes.copy()
         hosts[list(self.context.kv_nodes)] = False
         return (
-            self.members.is_in_agreement(nodes)
+            self.members.has_consistent_membership(nodes)
             and not self.networkdb.has_undelivered_entries(hosts)
             and not any(nodes[node] for node in self._undelivered_names.elements())
             and not any(
-                self.addresses.find_stale_nodes(*e) for e in self.addresses.list_endpoints()
+                self.addresses.find_nodes_with_stale_entry(*e)
+                for e in self.addresses.list_endpoints()
             )
         )
 
-    def select_restorable(
+    def select_containers_to_restart(
         self, node: int, containers: list[StandaloneContainer]
     ) -> list[StandaloneContainer]:
         """Return the containers that start with dockerd, and clear the node's stale addresses.
@@ -77,7 +81,7 @@ class KvCluster(SwarmCluster):
         left their sandboxes behind.
         """
         for container, network in self.addresses.clear_stale_entries(node):
-            self.views.deliver(
+            self.views.deliver_entry(
                 self._get_serf_entry_id(container, network), [node], is_query_reply=True
             )
         on_overlays = self._list_overlay_containers(node)
@@ -92,7 +96,7 @@ class KvCluster(SwarmCluster):
                 self.log("stays exited", candidate.name, reason)
                 cause = Cause(code="stays_exited", where=candidate.name, message=reason)
                 consequence = message("cause.stays_exited", container=candidate.name)
-                self._blame_latest_fault(node, add_consequence(cause, consequence))
+                self._attach_cause_to_latest_fault(node, add_consequence(cause, consequence))
         return [c for c in containers if reason is None or c not in on_overlays]
 
     def _list_overlay_containers(self, node: int) -> list[StandaloneContainer]:
@@ -100,7 +104,7 @@ class KvCluster(SwarmCluster):
             c for c in self.standalone.list_on_node(node) if c.networks & self.standalone.overlays
         ]
 
-    def _blame_latest_fault(self, node: int, cause: Cause) -> None:
+    def _attach_cause_to_latest_fault(self, node: int, cause: Cause) -> None:
         for record in [r for r in self.failovers.records if node in r.failed_nodes][-1:]:
             record.cause = cause
 
@@ -109,7 +113,7 @@ class KvCluster(SwarmCluster):
         super().on_node_down(node)
         if names := [container.name for container in self._list_overlay_containers(node)]:
             reason = message("cause.endpoints_stay", containers=names)
-            self._blame_latest_fault(
+            self._attach_cause_to_latest_fault(
                 node, Cause(code="endpoints_stay", where=names[0], message=reason)
             )
 
@@ -125,7 +129,7 @@ class KvCluster(SwarmCluster):
                 record.cause = None
 
     def on_connectivity_change(self) -> None:
-        """Also end the watches of hosts that can no longer reach the store."""
+        """Handle a connectivity change, and end the watches of hosts cut off from the store."""
         super().on_connectivity_change()
         self.watches.end_broken_watches()
 
@@ -137,46 +141,54 @@ class KvCluster(SwarmCluster):
         hosts = set(range(len(self.underlay.names))) - self.context.kv_nodes
         return any(self.sessions.is_connected(node) for node in hosts)
 
-    def set_attachment(self, container: str, network: str, *, attached: bool) -> ProcessSteps:
+    def set_network_attachment(
+        self, container: str, network: str, *, attached: bool
+    ) -> ProcessSteps:
         """Connect or disconnect a container. The operation fails if the store cannot commit it."""
         node, env, kv = self.model.tasks[container].node.index, self.env, self.kv_constants
         verb = "connect" if attached else "disconnect"
-        record = self.failovers.add(FailoverRecord(f"{verb} {container}", env.now, is_pending=True))
+        record = self.failovers.add_record(
+            FailoverRecord(f"{verb} {container}", env.now, is_waiting_for_kv_store=True)
+        )
         if not self.underlay.is_live(node):  # Another host forces the disconnect.
             node = next(filter(self.sessions.is_connected, range(len(self.underlay.names))))
         if attached and node in self._broken_sandbox_nodes:
             reason = message("cause.broken_sandbox")
-            self._refuse(record, Cause(code="stays_exited", where=container, message=reason))
+            self._refuse_operation(
+                record, Cause(code="stays_exited", where=container, message=reason)
+            )
             return
-        deadline_ps = env.now + self._get_timeout_ps(node, is_connect=attached)
+        deadline_ps = env.now + self._get_store_timeout_ps(node, is_connect=attached)
         while not self.sessions.is_connected(node):
             yield env.timeout(max(1, min(kv.request_timeout_ps, deadline_ps - env.now)))
             if env.now >= deadline_ps and not self.sessions.is_connected(node):
                 reason = message("cause.kv_store_unreachable", node=self.underlay.names[node])
                 unreachable = Cause(code="unreachable", where=self.store_spec.kind, message=reason)
-                self._refuse(record, self.blockers.explain_lost_quorum() or unreachable)
+                self._refuse_operation(record, self.blockers.explain_lost_quorum() or unreachable)
                 return
         yield from self.raft.commit()
-        leader = self.raft.active_leader
+        leader = self.raft.leader_with_quorum
         yield env.timeout(2 * self.underlay.get_delay_ps(node, node if leader is None else leader))
         yield env.timeout(kv.endpoint_creation_ps if attached else 0)
-        self.standalone.set_attachment(container, network, attached=attached)
+        self.standalone.set_network_attachment(container, network, attached=attached)
         self.announce_endpoint(container, network, attached=attached)
         # Other hosts can resolve the name before the container has joined.
         yield env.timeout(kv.sandbox_join_ps if attached else 0)
         self.log(f"{verb}ed", container, message("swarm.network", network=network))
-        if attached and (stale_nodes := self.addresses.find_stale_nodes(container, network)):
+        if attached and (
+            stale_nodes := self.addresses.find_nodes_with_stale_entry(container, network)
+        ):
             names = [self.underlay.names[stale] for stale in sorted(stale_nodes)]
             reason = message("cause.stale_address", container=container, nodes=names)
             record.cause = Cause(code="old_address", where=container, message=reason)
-        record.is_pending = False
+        record.is_waiting_for_kv_store = False
 
-    def _refuse(self, record: FailoverRecord, cause: Cause) -> None:
+    def _refuse_operation(self, record: FailoverRecord, cause: Cause) -> None:
         self.log("refused", record.label, cause.message)
-        record.is_refused = True
+        record.is_operation_refused = True
         record.cause = add_consequence(cause, message("cause.refused", operation=record.label))
 
-    def _get_timeout_ps(self, node: int, *, is_connect: bool) -> int:
+    def _get_store_timeout_ps(self, node: int, *, is_connect: bool) -> int:
         """Return how long a host waits for a store that has no quorum, is stopped or is cut off."""
         underlay, kv = self.underlay, self.kv_constants
         reachable = [
@@ -195,12 +207,12 @@ class KvCluster(SwarmCluster):
         """Publish a container's name through the store, and its address through Serf."""
         node = self.model.tasks[container].node.index
         name_id = self._get_endpoint_id(container, network)
-        self.views.write_endpoint(container, network, node, name_id, attached=attached)
+        self.views.record_endpoint_change(container, network, node, name_id, attached=attached)
         if self.model.networks[network].driver.scope != "swarm":
             return
         (self.addresses.allocate if attached else self.addresses.release)(container, network)
         address_id = self._get_serf_entry_id(container, network)
-        stale_nodes = self.addresses.find_stale_nodes(container, network)
+        stale_nodes = self.addresses.find_nodes_with_stale_entry(container, network)
         if attached:
             delay_ps = self.kv_constants.quiescent_ps
             self.views.write_forwarding_entry(container, network, node, address_id, delay_ps)
@@ -210,11 +222,13 @@ class KvCluster(SwarmCluster):
             if other != node and self.underlay.is_live(other):
                 can_query = attached and other not in stale_nodes
                 self.env.process(
-                    self._deliver_name(other, name_id, address_id if can_query else None)
+                    self._deliver_container_name(other, name_id, address_id if can_query else None)
                 )
 
-    def _deliver_name(self, node: int, name_id: int, address_id: int | None) -> ProcessSteps:
-        """Deliver a name through a host's watch, and then let the host query Serf for the address.
+    def _deliver_container_name(
+        self, node: int, name_id: int, address_id: int | None
+    ) -> ProcessSteps:
+        """Let a host learn a container's name from the store, and then its address from Serf.
 
         The query spreads by gossip, and the reply comes directly.
         """
@@ -222,9 +236,9 @@ class KvCluster(SwarmCluster):
         yield from self.watches.wait_until_watching(node)
         while not self.sessions.is_connected(node):
             yield self.env.timeout(self.constants.raft_tick_ps)
-        leader = self.raft.active_leader
+        leader = self.raft.leader_with_quorum
         yield self.env.timeout(self.underlay.get_delay_ps(node if leader is None else leader, node))
-        self.views.deliver(name_id, [node])
+        self.views.deliver_entry(name_id, [node])
         self._undelivered_names[node] -= 1
         if address_id is None:
             return
@@ -234,4 +248,4 @@ class KvCluster(SwarmCluster):
         yield self.env.timeout(
             phase_ps + (rounds - 1) * interval_ps + 2 * self.underlay.base_delay_ps
         )
-        self.views.deliver(address_id, [node], is_query_reply=True)
+        self.views.deliver_entry(address_id, [node], is_query_reply=True)

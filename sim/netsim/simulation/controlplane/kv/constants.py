@@ -10,7 +10,7 @@ from netsim.core.data_files import extract_data_table_values, load_data_table
 
 @dataclass(frozen=True, slots=True)
 class KvStoreConstants:
-    """The constants of one kind of store.
+    """The timing parameters of one key-value store: Consul, etcd or ZooKeeper.
 
     Attributes:
         raft_tick_ps: The unit of the election timeouts.

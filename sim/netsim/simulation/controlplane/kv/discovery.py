@@ -18,7 +18,7 @@ PINGS_PER_SESSION_TIMEOUT = 3
 
 
 class KvDiscovery(SwarmComponent):
-    """Tracks the registration key of each host. It takes the place of the swarm's dispatcher."""
+    """Tracks which hosts are alive through the expiring keys that they refresh in the store."""
 
     def __init__(
         self,
@@ -66,12 +66,12 @@ class KvDiscovery(SwarmComponent):
 
     def get_path_to_leader(self, node: int) -> tuple[int, ...]:
         """Return the host and the store's leader; empty if the store cannot commit."""
-        leader = self.raft.active_leader
+        leader = self.raft.leader_with_quorum
         return () if leader is None else (node, leader)
 
     def is_connected(self, node: int) -> bool:
         """Return whether a host's writes reach a store that can commit them."""
-        leader = self.raft.active_leader
+        leader = self.raft.leader_with_quorum
         return leader is not None and self.underlay.can_connect(node, leader)
 
     def _refresh_key(self, node: int, epoch: int, first_delay_ps: int) -> ProcessSteps:
@@ -91,7 +91,7 @@ class KvDiscovery(SwarmComponent):
                 yield self.env.timeout(self._expires_at_ps[node] - self.env.now)
             scan_ps = self.rng.uniform(self.underlay.names[node], "expiry", 0, self.expiry_scan_ps)
             yield self.env.timeout(round(scan_ps))
-            if self.raft.active_leader is None:
+            if self.raft.leader_with_quorum is None:
                 yield self.env.timeout(self.constants.raft_tick_ps)
             elif self.env.now >= self._expires_at_ps[node]:
                 self._on_node_down(node)

@@ -18,7 +18,7 @@ from netsim.simulation.controlplane.managers.dispatcher import SessionTracker
 
 
 class OverlayAddresses(SwarmComponent):
-    """Assigns overlay addresses, as offsets from the first one, and tracks stale peer entries.
+    """Allocates the overlay IP addresses of containers, and tracks outdated routes to them.
 
     If an address is released while its host is dead, the other hosts keep their entry for it. They
     prefer that older entry, and so cannot reach the address's next owner until dockerd restarts.
@@ -32,7 +32,7 @@ class OverlayAddresses(SwarmComponent):
             for network in task.spec.networks:
                 self.allocate(task.name, network)
 
-    def _find_offset(self, container: str, network: str) -> int | None:
+    def _find_address_offset(self, container: str, network: str) -> int | None:
         return next((k for k, owner in self._owners[network].items() if owner == container), None)
 
     def allocate(self, container: str, network: str) -> None:
@@ -47,7 +47,7 @@ class OverlayAddresses(SwarmComponent):
 
     def release(self, container: str, network: str) -> None:
         """Free a container's address, if it has one."""
-        offset = self._find_offset(container, network)
+        offset = self._find_address_offset(container, network)
         if offset is None:
             return
         del self._owners[network][offset]
@@ -55,9 +55,12 @@ class OverlayAddresses(SwarmComponent):
             hosts = set(np.flatnonzero(self.underlay.live).tolist()) - self.context.kv_nodes
             self._stale_nodes.setdefault((network, offset), set()).update(hosts)
 
-    def find_stale_nodes(self, container: str, network: str) -> set[int]:
+    def find_nodes_with_stale_entry(self, container: str, network: str) -> set[int]:
         """Return the nodes that send traffic for a container's address to a dead host."""
-        offset, host = self._find_offset(container, network), self.model.tasks[container].node.index
+        offset, host = (
+            self._find_address_offset(container, network),
+            self.model.tasks[container].node.index,
+        )
         return set() if offset is None else self._stale_nodes.get((network, offset), set()) - {host}
 
     def list_endpoints(self) -> list[tuple[str, str]]:
@@ -68,14 +71,16 @@ class OverlayAddresses(SwarmComponent):
 
     def clear_stale_entries(self, node: int) -> list[tuple[str, str]]:
         """Drop a restarted node's stale entries, and return the endpoints that it can now reach."""
-        endpoints = [e for e in self.list_endpoints() if node in self.find_stale_nodes(*e)]
+        endpoints = [
+            e for e in self.list_endpoints() if node in self.find_nodes_with_stale_entry(*e)
+        ]
         for nodes in self._stale_nodes.values():
             nodes.discard(node)
         return endpoints
 
 
 class StoreWatches(SwarmComponent):
-    """The watches through which hosts learn of names in the store.
+    """Tracks each host's subscription (watch) to container names in the key-value store.
 
     A watch ends when the host reaches no member of the store, and is retried every `retry_ps`.
     """

@@ -60,7 +60,7 @@ class AddressAllocator(SwarmComponent):
                 (model.ingress_network, node.index) for node in model.nodes.values()
             )
 
-    def adopt(self, tasks: Sequence[StoredTask], names: Iterable[str]) -> None:
+    def adopt_initial_tasks(self, tasks: Sequence[StoredTask], names: Iterable[str]) -> None:
         """Register the addresses that the model gave to the initial tasks of one service."""
         networks = self._get_networks(tasks[0])
         swarm_scoped = [network.name for network in networks if network.driver.scope == "swarm"]
@@ -82,7 +82,10 @@ class AddressAllocator(SwarmComponent):
         self._scheduled_tasks.update(tasks)
 
     def allocate(self, task: StoredTask) -> bool:
-        """Give a task an address on all its swarm networks, or else queue it and return False."""
+        """Give a task an IP address on each of its swarm networks, and return True.
+
+        If a network has no free address, the task is queued and the result is False.
+        """
         addresses: dict[str, int] = {}
         for network in self._get_networks(task):
             if network.driver.scope == "swarm":
@@ -95,16 +98,16 @@ class AddressAllocator(SwarmComponent):
         self.swarm_addresses[task] = addresses
         return True
 
-    def attach_node(self, task: StoredTask) -> None:
+    def attach_node_to_task_networks(self, task: StoredTask) -> None:
         """Make sure that a scheduled task's node has a load balancer on the task's networks."""
         self._scheduled_tasks.add(task)
-        for key in self._list_balancers(task):
+        for key in self._list_load_balancer_keys(task):
             self._balancer_users[key] += 1
-            self._update_balancer(key)
+            self._update_load_balancer_address(key)
 
-    def is_attachment_pending(self, task: StoredTask) -> bool:
+    def is_load_balancer_awaiting_address(self, task: StoredTask) -> bool:
         """Return whether a load balancer that the task needs is still waiting for an address."""
-        return any(key in self._waiting_balancers for key in self._list_balancers(task))
+        return any(key in self._waiting_balancers for key in self._list_load_balancer_keys(task))
 
     def release(self, task: StoredTask) -> list[StoredTask]:
         """Free a task's swarm addresses, and return the waiting tasks that this unblocks."""
@@ -115,13 +118,13 @@ class AddressAllocator(SwarmComponent):
         self._return_to_pools(self.swarm_addresses.pop(task))
         if task in self._scheduled_tasks:
             self._scheduled_tasks.remove(task)
-            for key in self._list_balancers(task):
+            for key in self._list_load_balancer_keys(task):
                 self._balancer_users[key] -= 1
-                self._update_balancer(key)
+                self._update_load_balancer_address(key)
         waiting, self.waiting_tasks = self.waiting_tasks, []
         unblocked = [other for other in waiting if self.allocate(other)]
         for key in list(self._waiting_balancers):
-            self._update_balancer(key)
+            self._update_load_balancer_address(key)
         return unblocked
 
     def find_exhausted_network(self, task: StoredTask) -> tuple[str, int] | None:
@@ -137,7 +140,7 @@ class AddressAllocator(SwarmComponent):
                 return network.name, pool.last - pool.first + 1
         return None
 
-    def allocate_local(self, task: StoredTask) -> bool:
+    def allocate_node_local_addresses(self, task: StoredTask) -> bool:
         """Give a starting container an address on each local network; False if one is full."""
         addresses = self.local_addresses[task] = {}
         for network in self._get_networks(task):
@@ -145,12 +148,12 @@ class AddressAllocator(SwarmComponent):
                 key = self._get_pool_key(network, task)
                 address = self._get_pool(*key).allocate()
                 if address is None:
-                    self.release_local(task)
+                    self.release_node_local_addresses(task)
                     return False
                 addresses[key] = address
         return True
 
-    def release_local(self, task: StoredTask) -> None:
+    def release_node_local_addresses(self, task: StoredTask) -> None:
         """Free the local addresses of a container whose sandbox has been removed."""
         for key, address in self.local_addresses.pop(task, {}).items():
             self._get_pool(*key).release(address)
@@ -167,7 +170,7 @@ class AddressAllocator(SwarmComponent):
             self._get_pool(network).release(address)
 
     def _get_pool(self, network_name: str, node_name: str = "") -> AddressPool:
-        """Return this run's own copy of an address pool."""
+        """Return the IP address pool of a network, copying it from the model on first use."""
         key = network_name, node_name
         if key not in self._pools:
             network = self.model.networks[network_name]
@@ -185,8 +188,11 @@ class AddressAllocator(SwarmComponent):
             task.node
         ] if network.driver.has_subnet_per_node else ""
 
-    def _update_balancer(self, key: LoadBalancerKey) -> None:
-        """Allocate a load balancer's address for its first task, and free it after its last."""
+    def _update_load_balancer_address(self, key: LoadBalancerKey) -> None:
+        """Allocate or free the IP address of a node's load balancer on one network.
+
+        The load balancer needs an address as long as any task on the node uses the network.
+        """
         if not self._balancer_users[key]:
             self._waiting_balancers.pop(key, None)
             if key in self.balancer_addresses:
@@ -199,7 +205,7 @@ class AddressAllocator(SwarmComponent):
                 self.balancer_addresses[key] = address
                 self._waiting_balancers.pop(key, None)
 
-    def _list_balancers(self, task: StoredTask) -> list[LoadBalancerKey]:
+    def _list_load_balancer_keys(self, task: StoredTask) -> list[LoadBalancerKey]:
         assert task.node is not None
         return [
             (net.name, task.node)
@@ -208,7 +214,7 @@ class AddressAllocator(SwarmComponent):
         ]
 
     def _get_networks(self, task: StoredTask) -> list[DeployedNetwork]:
-        key = task.service, task.version
+        key = task.service, task.spec_version
         if key not in self._networks_by_version:
             names, _ = find_new_task_networks(self.model, task.service, task.spec)
             self._networks_by_version[key] = [self.model.networks[name] for name in names]

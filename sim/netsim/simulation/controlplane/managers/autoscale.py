@@ -28,12 +28,12 @@ _MEMORY_SAMPLE_PLACEHOLDER_NAME = ""
 
 
 class ScalingDecision(NamedTuple):
-    """The autoscaler's decision to set a service's replicas. `detail` goes into the timeline."""
+    """The autoscaler's decision to set a service's replicas. `timeline_detail` goes into the timeline."""
 
     at_ps: int
     service: str
     replicas: int
-    detail: Message | None = None
+    timeline_detail: Message | None = None
 
 
 #: A control plane event that the load causes.
@@ -86,10 +86,13 @@ class LoadTriggeredEventFinder:
             self.last_handled_sample = max(self.last_handled_sample, (reaction.at_ps, name))
         self._previous_counters: dict[str, tuple[int, int]] = {}
 
-    def run_until_reaction(
+    def run_until_next_event(
         self, plane: DataPlane, advance: Callable[[DataPlane, int], None]
     ) -> LoadTriggeredEvent | None:
-        """Run the data plane with `advance`; return the first new reaction, or None at the end."""
+        """Run the data plane until the load triggers a new scaling decision or OOM kill.
+
+        `advance` moves the data plane forward. Returns the event, or None if the run ends first.
+        """
         duration_ps = self.model.scenario.duration
         samples = [
             (at_ps, _MEMORY_SAMPLE_PLACEHOLDER_NAME)
@@ -102,17 +105,19 @@ class LoadTriggeredEventFinder:
             if plane.stopped:
                 return None
             reaction = (
-                self._evaluate_rule(plane, at_ps, name)
+                self._evaluate_autoscaling_rule(plane, at_ps, name)
                 if name
-                else self.memory.sample(plane, at_ps)
+                else self.memory.sample_new_oom_kills(plane, at_ps)
             )
             if reaction is not None:
                 return reaction
         advance(plane, duration_ps)
         return None
 
-    def _evaluate_rule(self, plane: DataPlane, at_ps: int, name: str) -> ScalingDecision | None:
-        """Apply a service's rule to the interval since the previous sample."""
+    def _evaluate_autoscaling_rule(
+        self, plane: DataPlane, at_ps: int, name: str
+    ) -> ScalingDecision | None:
+        """Return the scaling decision for a service's load since the previous sample, if any."""
         rule, replicas = self.rules[name], self.replicas[name]
         counters = [plane.get_worker_counters(task.name) for task in self.model.services[name]]
         arrivals, busy_ps = sum(n for n, _ in counters), sum(ps for _, ps in counters)

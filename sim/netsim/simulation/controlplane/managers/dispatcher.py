@@ -23,22 +23,22 @@ class AgentSession:
     Attributes:
         node: The index of the agent's node.
         manager: The manager that relays the session to the leader; None without a session.
-        backoff_ps: The upper limit of the random wait before the next connection attempt.
-        deadline_ps: When the node is marked Down unless a heartbeat arrives.
-        epoch: Incremented to make the processes of an earlier connection exit.
+        reconnect_backoff_ps: The upper limit of the random wait before the next connection attempt.
+        heartbeat_deadline_ps: When the node is marked Down unless a heartbeat arrives.
+        connection_generation: Incremented to make the processes of an earlier connection exit.
         is_deadline_watched: Whether a process is waiting for the deadline.
         registration_times_ps: The recent registrations, for rate limiting.
-        manager_weights: The agent's preference for each manager.
+        manager_preference_weights: The agent's preference for each manager.
     """
 
     node: int
     manager: int | None = None
-    backoff_ps: int = 0
-    deadline_ps: int = 0
-    epoch: int = 0
+    reconnect_backoff_ps: int = 0
+    heartbeat_deadline_ps: int = 0
+    connection_generation: int = 0
     is_deadline_watched: bool = False
     registration_times_ps: list[int] = field(default_factory=list)
-    manager_weights: dict[int, float] = field(default_factory=dict)
+    manager_preference_weights: dict[int, float] = field(default_factory=dict)
 
 
 class SessionTracker(Protocol):
@@ -80,14 +80,14 @@ class Dispatcher(SwarmComponent):
         self._on_node_ready = on_node_ready
         self.period_ps = self.scenario.swarm.dispatcher_heartbeat
         self.sessions = [AgentSession(node) for node in range(len(self.underlay.names))]
-        self._leader = raft.active_leader
+        self._leader = raft.leader_with_quorum
         raft.on_leader_change.append(self._on_leader_change)
         for session, name in zip(self.sessions, self.underlay.names, strict=True):
             session.manager = self._choose_manager(session)
             first_ps = round(self.rng.uniform(name, "heartbeat phase", 0, self.period_ps))
             # The grace period began with the previous heartbeat, one period before the first.
             grace_ps = (self.constants.grace_multiplier - 1) * self.period_ps
-            self._set_deadline(session, first_ps + grace_ps)
+            self._set_heartbeat_deadline(session, first_ps + grace_ps)
             self.env.process(self._send_heartbeats(session, max(1, first_ps)))
 
     def on_daemon_start(self, node: int) -> None:
@@ -97,7 +97,7 @@ class Dispatcher(SwarmComponent):
     def on_daemon_stop(self, node: int) -> None:
         """End a node's session. The dispatcher notices only when the heartbeats are missing."""
         self.sessions[node].manager = None
-        self.sessions[node].epoch += 1
+        self.sessions[node].connection_generation += 1
 
     def on_daemon_resume(self, node: int) -> None:
         """Resume a frozen node's session, or reconnect if the dispatcher has dropped it.
@@ -108,12 +108,12 @@ class Dispatcher(SwarmComponent):
         session = self.sessions[node]
         if self.raft.leader == node:
             for other in self.sessions:
-                if other.deadline_ps <= self.env.now:
+                if other.heartbeat_deadline_ps <= self.env.now:
                     self._on_node_down(other.node)
         if session.manager is None or self.store.nodes[node].state != "ready":
             self._reconnect(session, self.constants.session_backoff_initial_ps)
         else:
-            session.epoch += 1
+            session.connection_generation += 1
             self.env.process(self._send_heartbeats(session, 1))
 
     def get_path_to_leader(self, node: int) -> tuple[int, ...]:
@@ -133,11 +133,14 @@ class Dispatcher(SwarmComponent):
         )
 
     def _choose_manager(self, session: AgentSession) -> int:
-        """Pick a manager at random by weight (remotes/remotes.go). A manager picks itself."""
+        """Choose the manager that an agent connects to (remotes/remotes.go).
+
+        A manager node chooses itself. A worker chooses at random, weighted by past experience.
+        """
         if session.node in self.raft.peers:
             return session.node
         managers = list(self.raft.peers)
-        weights = [session.manager_weights.get(manager, 0.0) for manager in managers]
+        weights = [session.manager_preference_weights.get(manager, 0.0) for manager in managers]
         lowest = min(weights)
         weights = [weight - lowest + 1.0 for weight in weights]
         draw = self.rng.uniform(self.underlay.names[session.node], "manager", 0, sum(weights))
@@ -147,34 +150,37 @@ class Dispatcher(SwarmComponent):
                 return manager
         return managers[-1]
 
-    def _rate_manager(self, session: AgentSession, observation: int) -> None:
-        """Move the weight of the session's manager halfway toward `observation`."""
-        if session.manager is not None:
-            weight = session.manager_weights.get(session.manager, 0.0)
-            session.manager_weights[session.manager] = 0.5 * weight + 0.5 * observation
+    def _update_manager_preference(self, session: AgentSession, observation: int) -> None:
+        """Adjust an agent's preference for its manager after a successful or failed exchange.
 
-    def _draw_period_ps(self, node: int) -> int:
+        The preference weight moves halfway toward `observation`.
+        """
+        if session.manager is not None:
+            weight = session.manager_preference_weights.get(session.manager, 0.0)
+            session.manager_preference_weights[session.manager] = 0.5 * weight + 0.5 * observation
+
+    def _draw_heartbeat_period_ps(self, node: int) -> int:
         jitter_ps = self.constants.heartbeat_epsilon_ps
         low_ps, high_ps = self.period_ps - jitter_ps, self.period_ps + jitter_ps
         return max(
             1, round(self.rng.uniform(self.underlay.names[node], "heartbeat", low_ps, high_ps))
         )
 
-    def _is_current(self, session: AgentSession, epoch: int) -> bool:
-        """Return whether a process that began in `epoch` should keep running."""
-        return session.epoch == epoch and self.underlay.is_live(session.node)
+    def _is_session_current(self, session: AgentSession, epoch: int) -> bool:
+        """Return whether the node is live and its session has not been reset since `epoch`."""
+        return session.connection_generation == epoch and self.underlay.is_live(session.node)
 
     def _send_heartbeats(self, session: AgentSession, wait_ps: int) -> ProcessSteps:
         """Send heartbeats until one times out, and then reconnect."""
-        epoch, unreachable_since_ps = session.epoch, None
+        epoch, unreachable_since_ps = session.connection_generation, None
         while True:
             yield self.env.timeout(wait_ps)
-            if not self._is_current(session, epoch):
+            if not self._is_session_current(session, epoch):
                 return
             if self.is_connected(session.node):
                 unreachable_since_ps = None
                 period_ps = yield from self._send_heartbeat(session)
-                if not self._is_current(session, epoch):
+                if not self._is_session_current(session, epoch):
                     return
                 if period_ps is None:
                     break
@@ -184,13 +190,13 @@ class Dispatcher(SwarmComponent):
                 unreachable_since_ps, wait_ps = self.env.now, self.constants.redial_ps
             elif self.env.now - unreachable_since_ps >= self.constants.rpc_timeout_ps:
                 break
-        self._rate_manager(session, -MANAGER_PREFERENCE_WEIGHT)
-        self._reconnect(session, session.backoff_ps)
+        self._update_manager_preference(session, -MANAGER_PREFERENCE_WEIGHT)
+        self._reconnect(session, session.reconnect_backoff_ps)
 
     def _send_heartbeat(self, session: AgentSession) -> Generator[simpy.Event, object, int | None]:
         """Send one heartbeat; return the time to the next (ps), or None if the RPC times out."""
         if self.underlay.is_ideal:
-            return self._renew_deadline(session)
+            return self._renew_heartbeat_deadline(session)
         path, timeout_ps = self.get_path_to_leader(session.node), self.constants.rpc_timeout_ps
         request_ps = self.context.tcp.draw_extra_delay_ps("beat", *path)
         if request_ps:
@@ -198,34 +204,36 @@ class Dispatcher(SwarmComponent):
             is_dropped = self.store.nodes[session.node].state == "down"
             if request_ps > timeout_ps or is_dropped or not self.is_connected(session.node):
                 return None
-        period_ps = self._renew_deadline(session)
+        period_ps = self._renew_heartbeat_deadline(session)
         response_ps = self.context.tcp.draw_extra_delay_ps("beat", *reversed(path))
         if response_ps:
             yield self.env.timeout(min(response_ps, timeout_ps - request_ps + 1))
         return None if request_ps + response_ps > timeout_ps else period_ps
 
-    def _renew_deadline(self, session: AgentSession) -> int:
+    def _renew_heartbeat_deadline(self, session: AgentSession) -> int:
         """Restart a node's grace period, and return the time to its next heartbeat (ps)."""
-        period_ps = self._draw_period_ps(session.node)
-        self._set_deadline(session, self.constants.grace_multiplier * period_ps)
+        period_ps = self._draw_heartbeat_period_ps(session.node)
+        self._set_heartbeat_deadline(session, self.constants.grace_multiplier * period_ps)
         return period_ps
 
     def _reconnect(self, session: AgentSession, backoff_ps: int) -> None:
-        session.manager, session.backoff_ps = None, backoff_ps
-        session.epoch += 1
-        self.env.process(self._connect(session, session.epoch))
+        session.manager, session.reconnect_backoff_ps = None, backoff_ps
+        session.connection_generation += 1
+        self.env.process(self._connect(session, session.connection_generation))
 
     def _connect(self, session: AgentSession, epoch: int) -> ProcessSteps:
         """Try to establish a session, with exponential backoff, until one attempt succeeds."""
         node, constants = session.node, self.constants
-        while self._is_current(session, epoch):
-            pause_ps = self.rng.uniform(self.underlay.names[node], "backoff", 0, session.backoff_ps)
+        while self._is_session_current(session, epoch):
+            pause_ps = self.rng.uniform(
+                self.underlay.names[node], "backoff", 0, session.reconnect_backoff_ps
+            )
             yield self.env.timeout(max(1, round(pause_ps)))
-            session.backoff_ps = min(
-                constants.session_backoff_initial_ps + 2 * session.backoff_ps,
+            session.reconnect_backoff_ps = min(
+                constants.session_backoff_initial_ps + 2 * session.reconnect_backoff_ps,
                 constants.session_backoff_max_ps,
             )
-            if not self._is_current(session, epoch):
+            if not self._is_session_current(session, epoch):
                 return
             manager = session.manager = self._choose_manager(session)
             # SYNs go out at 0, 1 and 3 s, and the attempt times out after 5 s.
@@ -236,7 +244,7 @@ class Dispatcher(SwarmComponent):
                     break  # The manager replies at once: "The swarm does not have a leader".
                 yield self.env.timeout(min(retry_ps, deadline_ps - self.env.now))
                 retry_ps *= 2
-                if session.epoch != epoch:
+                if session.connection_generation != epoch:
                     return
                 if self.env.now == deadline_ps:
                     session.manager = None
@@ -247,47 +255,51 @@ class Dispatcher(SwarmComponent):
             is_too_slow = handshake_ps > deadline_ps - self.env.now
             if is_too_slow and self.is_connected(node):
                 yield self.env.timeout(max(1, deadline_ps - self.env.now))
-                if session.epoch != epoch:
+                if session.connection_generation != epoch:
                     return
-            if is_too_slow or not self.is_connected(node) or self._is_rate_limited(session):
-                self._rate_manager(session, -MANAGER_PREFERENCE_WEIGHT)
+            if (
+                is_too_slow
+                or not self.is_connected(node)
+                or self._is_registration_rate_limited(session)
+            ):
+                self._update_manager_preference(session, -MANAGER_PREFERENCE_WEIGHT)
                 session.manager = None
                 continue
-            self._rate_manager(session, MANAGER_PREFERENCE_WEIGHT)
+            self._update_manager_preference(session, MANAGER_PREFERENCE_WEIGHT)
             yield self.env.timeout(handshake_ps)
             yield from self.raft.commit()
-            if session.epoch != epoch or not self.is_connected(node):
+            if session.connection_generation != epoch or not self.is_connected(node):
                 session.manager = None
                 continue
-            session.backoff_ps = 0
+            session.reconnect_backoff_ps = 0
             session.registration_times_ps.append(self.env.now)
-            period_ps = self._renew_deadline(session)
+            period_ps = self._renew_heartbeat_deadline(session)
             self._on_node_ready(node)
             self.env.process(self._send_heartbeats(session, period_ps))
             return
 
-    def _is_rate_limited(self, session: AgentSession) -> bool:
+    def _is_registration_rate_limited(self, session: AgentSession) -> bool:
         """Return whether the node has registered too often recently."""
         since_ps = self.env.now - self.constants.registration_window_ps
         session.registration_times_ps = [t for t in session.registration_times_ps if t > since_ps]
         return len(session.registration_times_ps) >= self.constants.registrations_per_window
 
-    def _set_deadline(self, session: AgentSession, grace_ps: int) -> None:
-        session.deadline_ps = self.env.now + grace_ps
+    def _set_heartbeat_deadline(self, session: AgentSession, grace_ps: int) -> None:
+        session.heartbeat_deadline_ps = self.env.now + grace_ps
         if not session.is_deadline_watched:
             session.is_deadline_watched = True
-            self.env.process(self._watch_deadline(session))
+            self.env.process(self._watch_heartbeat_deadline(session))
 
-    def _watch_deadline(self, session: AgentSession) -> ProcessSteps:
-        while self.env.now < session.deadline_ps:
-            yield self.env.timeout(session.deadline_ps - self.env.now)
+    def _watch_heartbeat_deadline(self, session: AgentSession) -> ProcessSteps:
+        while self.env.now < session.heartbeat_deadline_ps:
+            yield self.env.timeout(session.heartbeat_deadline_ps - self.env.now)
         session.is_deadline_watched = False
         if self.raft.leader is None:
             return  # The next leader sets new deadlines for all nodes.
         batch_ps = self.rng.uniform("dispatcher", "batch", 0, self.constants.status_batch_ps)
         yield self.env.timeout(max(1, round(batch_ps)))
         yield from self.raft.commit()
-        if self.env.now >= session.deadline_ps and not session.is_deadline_watched:
+        if self.env.now >= session.heartbeat_deadline_ps and not session.is_deadline_watched:
             self._on_node_down(session.node)
 
     def _on_leader_change(self, leader: int | None) -> None:
@@ -297,8 +309,10 @@ class Dispatcher(SwarmComponent):
         self._leader = leader
         for session, node in zip(self.sessions, self.store.nodes, strict=True):
             if leader is not None:
-                period_ps = self._draw_period_ps(session.node)
-                self._set_deadline(session, self.constants.grace_multiplier_unknown * period_ps)
+                period_ps = self._draw_heartbeat_period_ps(session.node)
+                self._set_heartbeat_deadline(
+                    session, self.constants.grace_multiplier_unknown * period_ps
+                )
                 if node.state == "ready":
                     node.state = "unknown"
             if session.manager is not None and self.underlay.is_live(session.node):

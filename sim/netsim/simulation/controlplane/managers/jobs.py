@@ -41,15 +41,19 @@ class JobOrchestrator(SwarmComponent):
         job = service.job
         if task not in job.active_tasks:
             return
-        job.failed += task.state in (TaskState.FAILED, TaskState.REJECTED)
+        job.failed_task_count += task.state in (TaskState.FAILED, TaskState.REJECTED)
         if task.state <= TaskState.RUNNING or task.desired_state > TaskState.RUNNING:
             return
         if task.state == TaskState.COMPLETE:
             job.active_tasks.discard(task)
-            job.completed += 1
+            job.completed_task_count += 1
             if self.store.is_job_complete(service):
                 job.completed_at_ps = self.env.now
-                self.log("job completed", service.name, message("swarm.tasks", tasks=job.completed))
+                self.log(
+                    "job completed",
+                    service.name,
+                    message("swarm.tasks", tasks=job.completed_task_count),
+                )
         self.env.process(self._reconcile_after_exit(service, job, task))
 
     def _reconcile_after_exit(
@@ -60,68 +64,68 @@ class JobOrchestrator(SwarmComponent):
             return
         # SwarmKit creates new tasks before it restarts failed ones. The slot of a task that is not
         # restarted therefore stays empty until the next reconciliation.
-        self._reconcile(service)
+        self._reconcile_job(service)
         if task.state == TaskState.COMPLETE:
             return
         job.active_tasks.discard(task)
         should_restart = self.orchestrator.should_restart(service, task)
-        self.tasks.shut_down(task)
+        self.tasks.shut_down_task(task)
         if should_restart:
             service.restart_times_ps.setdefault(task.slot, []).append(self.env.now)
             delay_ps = (
                 0 if self.store.is_on_drained_node(task) else service.spec.restart_policy.delay
             )
-            job.active_tasks.add(self.tasks.create(service, task.slot, delay_ps))
+            job.active_tasks.add(self.tasks.create_task(service, task.slot, delay_ps))
         else:
             self.orchestrator.report_not_restarted(task)
             if not service.spec.is_global:
                 heapq.heappush(job.free_slots, task.slot)
 
-    def start_iteration(self, service: StoredService, spec: ServiceSpec) -> None:
+    def rerun_job(self, service: StoredService, spec: ServiceSpec) -> None:
         """Run a job again with the given spec, stopping the tasks of its previous iteration."""
         old_tasks = [task for task in service.tasks if task.is_runnable]
         service.previous_spec, service.spec = service.spec, spec
-        service.version += 1
+        service.spec_version += 1
         service.restart_times_ps.clear()
         service.job = JobIteration()
         for task in old_tasks:
-            self.tasks.shut_down(task)
-        self._reconcile(service)
+            self.tasks.shut_down_task(task)
+        self._reconcile_job(service)
 
     def scale(self, name: str, replicas: int) -> ProcessSteps:
         """Change a job's number of completions. Surplus tasks that are running are not stopped."""
         yield from self.raft.commit()
         service = self.store.services[name]
         service.replicas = replicas
-        self._reconcile(service)
-        self.failovers.check_replicas()
+        self._reconcile_job(service)
+        self.failovers.update_replacement_milestones()
 
-    def _reconcile(self, service: StoredService) -> None:
+    def _reconcile_job(self, service: StoredService) -> None:
         """Create as many tasks as the job still needs and may run at the same time."""
         job = service.job
         if not self.store.is_job_complete(service):
             job.completed_at_ps = None
         if service.spec.is_global:
-            self._reconcile_global(service)
+            self._reconcile_global_job(service)
             return
         for _ in range(service.job_concurrency - len(job.active_tasks)):
             if job.free_slots:
                 slot = heapq.heappop(job.free_slots)
             else:
-                slot = job.slots_used = job.slots_used + 1
-            job.active_tasks.add(self.tasks.create(service, slot))
+                slot = job.highest_used_slot = job.highest_used_slot + 1
+            job.active_tasks.add(self.tasks.create_task(service, slot))
 
-    def _reconcile_global(self, service: StoredService) -> None:
+    def _reconcile_global_job(self, service: StoredService) -> None:
         """Abandon tasks on down or drained nodes, and add one to each node that has had none."""
         active = service.job.active_tasks
         for task in sorted(active, key=lambda task: task.id):
             if self.store.nodes[task.slot].is_down_or_drained and task.state <= TaskState.RUNNING:
                 active.discard(task)
-                self.tasks.shut_down(task)
+                self.tasks.shut_down_task(task)
         covered = {
             task.slot
             for task in service.tasks
-            if task.version == service.version and task.desired_state <= TaskState.RUNNING
+            if task.spec_version == service.spec_version and task.desired_state <= TaskState.RUNNING
         }
         for node in sorted(self.store.find_eligible_nodes(service) - covered):
-            active.add(self.tasks.create(service, node))
+            active.add(self.tasks.create_task(service, node))

@@ -35,13 +35,16 @@ class Orchestrator(SwarmComponent):
             return
         service = self.store.services[task.service]
         has_exited = task.state > TaskState.RUNNING
-        self.tasks.shut_down(task)
+        self.tasks.shut_down_task(task)
         if service.has_other_task_in_slot(task):
             return
         if service.spec.is_global:
             if self.store.nodes[task.slot].is_down_or_drained:
                 return
-        elif task.slot > service.replicas and len(service.group_by_slot()) >= service.replicas:
+        elif (
+            task.slot > service.replicas
+            and len(service.group_runnable_tasks_by_slot()) >= service.replicas
+        ):
             self.journal.record_slot_removal(service.name, task.slot)
             return
         if has_exited:
@@ -50,12 +53,12 @@ class Orchestrator(SwarmComponent):
                 return
             service.restart_times_ps.setdefault(task.slot, []).append(self.env.now)
         if self.store.is_on_drained_node(task):
-            self.tasks.create(service, task.slot, predecessor=task)
+            self.tasks.create_task(service, task.slot, predecessor=task)
         else:
-            self.tasks.create(service, task.slot, service.spec.restart_policy.delay)
+            self.tasks.create_task(service, task.slot, service.spec.restart_policy.delay)
 
     def should_restart(self, service: StoredService, task: StoredTask) -> bool:
-        """Apply the restart policy's condition, maximum attempts and window to an exited task."""
+        """Return whether the service's restart policy allows restarting a task that has exited."""
         policy = service.spec.restart_policy
         if _is_restart_excluded_by_condition(policy.condition, task):
             return False
@@ -90,8 +93,8 @@ class Orchestrator(SwarmComponent):
                 and not any(task.is_runnable and task.node == node for task in service.tasks)
                 and node in self.store.find_eligible_nodes(service)
             ):
-                self.tasks.create(service, node)
-        self.tasks.scheduler.trigger()
+                self.tasks.create_task(service, node)
+        self.tasks.scheduler.request_scheduling_pass()
 
     def scale(self, name: str, replicas: int) -> ProcessSteps:
         """Set the number of replicas of a service.
@@ -103,10 +106,10 @@ class Orchestrator(SwarmComponent):
         service = self.store.services[name]
         service.replicas = replicas
         yield from self.raft.commit()
-        slots = service.group_by_slot()
+        slots = service.group_runnable_tasks_by_slot()
         free_slots = (slot for slot in range(1, replicas + len(slots) + 1) if slot not in slots)
         for _ in range(replicas - len(slots)):
-            self.tasks.create(service, next(free_slots))
+            self.tasks.create_task(service, next(free_slots))
         per_node = Counter(task.node for tasks in slots.values() for task in tasks)
         for _ in range(len(slots) - replicas):
             slot = max(
@@ -119,7 +122,7 @@ class Orchestrator(SwarmComponent):
             )
             for task in slots.pop(slot):
                 per_node[task.node] -= 1
-                self.tasks.shut_down(task)
+                self.tasks.shut_down_task(task)
             self.journal.record_slot_removal(name, slot)
 
 

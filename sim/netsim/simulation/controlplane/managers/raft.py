@@ -81,7 +81,7 @@ class RaftPeer:
         self.last_log = (self.term, self.last_log[1] + 1)
 
     @property
-    def is_in_lease(self) -> bool:
+    def is_within_leader_lease(self) -> bool:
         """Whether the peer has heard from a leader recently enough to ignore vote requests."""
         lease_ticks = self.group.constants.lease_ticks
         return self.leader is not None and (not lease_ticks or self.elapsed_ticks < lease_ticks)
@@ -133,7 +133,7 @@ class RaftGroup(SwarmComponent):
     def add_member(self, node: int) -> None:
         """Add a node as a follower whose log is up to date."""
         peer = RaftPeer(self, node)
-        if (leader := self.active_leader) is not None:
+        if (leader := self.leader_with_quorum) is not None:
             peer.leader = leader
             peer.term, peer.last_log = self.peers[leader].term, self.peers[leader].last_log
         self.peers[node] = peer
@@ -144,7 +144,7 @@ class RaftGroup(SwarmComponent):
         self._revoke_leadership(self.peers.pop(node))
 
     @property
-    def quorum(self) -> int:
+    def quorum_size(self) -> int:
         """The number of members that must agree on an election or a commit."""
         return len(self.peers) // 2 + 1
 
@@ -158,14 +158,14 @@ class RaftGroup(SwarmComponent):
         return None if newest is None else newest.node
 
     @property
-    def active_leader(self) -> int | None:
-        """The leader if it can commit because it reaches a quorum, otherwise None."""
+    def leader_with_quorum(self) -> int | None:
+        """The Raft leader if it reaches a quorum and can therefore commit; otherwise None."""
         leader = self.leader
         if leader is None:
             return None
-        return leader if len(self._list_replicas(leader)) >= self.quorum else None
+        return leader if len(self._list_replicating_members(leader)) >= self.quorum_size else None
 
-    def _list_replicas(self, leader: int) -> list[int]:
+    def _list_replicating_members(self, leader: int) -> list[int]:
         """Return the members, including the leader, that can store a new entry now."""
         return [
             node
@@ -221,7 +221,7 @@ class RaftGroup(SwarmComponent):
         self.transport.stopped_nodes.discard(node)
         if peer := self.peers.get(node):
             self.transport.reset_connections(node)
-            self.snapshots.catch_up(node, self.leader)
+            self.snapshots.send_snapshot_if_behind(node, self.leader)
             peer.leader = None
             peer.reset_election_timeout()
 
@@ -233,7 +233,7 @@ class RaftGroup(SwarmComponent):
         """
         is_appended = False
         while True:
-            leader = self.active_leader
+            leader = self.leader_with_quorum
             if leader is None:
                 if not is_appended and self.leader is not None:
                     self.peers[self.leader].append_entry()
@@ -243,12 +243,12 @@ class RaftGroup(SwarmComponent):
             ack_times_ps = sorted(
                 self.context.tcp.draw_round_trip_ps("append", leader, node)
                 + self._draw_fsync_ps(node)
-                for node in self._list_replicas(leader)
+                for node in self._list_replicating_members(leader)
                 if node != leader
             )
-            quorum_ps = ack_times_ps[self.quorum - 2] if self.quorum > 1 else 0
+            quorum_ps = ack_times_ps[self.quorum_size - 2] if self.quorum_size > 1 else 0
             yield self.env.timeout(max(1, self._draw_fsync_ps(leader), quorum_ps))
-            if self.active_leader == leader:
+            if self.leader_with_quorum == leader:
                 self._replicate_entry(self.peers[leader])
                 return
 
@@ -265,7 +265,7 @@ class RaftGroup(SwarmComponent):
         return round(fsync_ps * slowdown) + delay_ps
 
     def _send(self, src: int, dst: int, handle: Callable[[RaftPeer], None]) -> None:
-        """Send a message that `handle` processes at the receiver, if that is still a member."""
+        """Send a Raft message, which `handle` processes if the receiver is still a member."""
         self.transport.send(
             src, dst, lambda: handle(self.peers[dst]) if dst in self.peers else None
         )
@@ -280,7 +280,7 @@ class RaftGroup(SwarmComponent):
                 self._send(sender.node, node, handle_at_receiver)
 
     def _has_quorum(self, nodes: set[int]) -> bool:
-        return len(nodes & self.peers.keys()) >= self.quorum
+        return len(nodes & self.peers.keys()) >= self.quorum_size
 
     def _run_ticker(self, peer: RaftPeer) -> ProcessSteps:
         phase_ps = self.rng.uniform(peer.name, "raft phase", 0, self.constants.raft_tick_ps)
@@ -294,7 +294,7 @@ class RaftGroup(SwarmComponent):
         peer.elapsed_ticks += 1
         if peer.role != ROLE_LEADER:
             if peer.tick_election_timer():
-                self._campaign(peer)
+                self._start_election(peer)
             return
         if peer.elapsed_ticks >= self.constants.election_ticks:  # CheckQuorum
             peer.elapsed_ticks = 0
@@ -322,10 +322,10 @@ class RaftGroup(SwarmComponent):
         if term > peer.term:
             peer.change_role(ROLE_FOLLOWER, term, None)
 
-    def _campaign(self, peer: RaftPeer) -> None:
+    def _start_election(self, peer: RaftPeer) -> None:
         peer.change_role(ROLE_CANDIDATE, peer.term + 1, None)
         peer.voted_for, peer.votes_granted, peer.votes_rejected = peer.node, {peer.node}, set()
-        if self.quorum == 1:
+        if self.quorum_size == 1:
             peer.change_role(ROLE_LEADER, peer.term, peer.node)
         else:
             self._broadcast(peer, self._handle_vote_request)
@@ -334,7 +334,7 @@ class RaftGroup(SwarmComponent):
         self, candidate: int, term: int, log: LogPosition, peer: RaftPeer
     ) -> None:
         if (
-            (peer.is_in_lease and peer.role != ROLE_CANDIDATE)
+            (peer.is_within_leader_lease and peer.role != ROLE_CANDIDATE)
             or term < peer.term
             or (peer.role == ROLE_LEADER and term == peer.term)
         ):

@@ -45,7 +45,7 @@ class TaskScheduler(SwarmComponent):
         self._debounce_start_ps: int | None = None
         self._trigger_count = 0
 
-    def adopt(self, tasks: Sequence[StoredTask]) -> None:
+    def adopt_initial_tasks(self, tasks: Sequence[StoredTask]) -> None:
         """Account for the initial tasks of one service."""
         self._counted_tasks.update(tasks)
         self._reserving_tasks.update(tasks)
@@ -53,7 +53,7 @@ class TaskScheduler(SwarmComponent):
         for node, count in Counter(task.node for task in tasks if task.node is not None).items():
             self.ranking.add_tasks(self.ranking.nodes[node], tasks[0].spec, replicas, count)
 
-    def update_accounting(self, task: StoredTask) -> None:
+    def update_node_reservations(self, task: StoredTask) -> None:
         """Update a node's task count and reservations after a task's state has changed.
 
         A task that is shutting down no longer counts as a replica, but it keeps its reserved
@@ -71,13 +71,16 @@ class TaskScheduler(SwarmComponent):
             self.ranking.reserve_resources(node, task.spec, 1 if reserves else -1)
 
     def submit(self, task: StoredTask) -> None:
-        """Queue a task. A global service's task has a node, but must still pass the filters."""
+        """Queue a task for scheduling.
+
+        The task of a global service already has a node, but must still pass the placement filters.
+        """
         task.state = TaskState.PENDING
         self.pending_tasks.append(task)
-        self.trigger()
+        self.request_scheduling_pass()
 
-    def trigger(self) -> None:
-        """Schedule the pending tasks after the debounce delay, which each call restarts."""
+    def request_scheduling_pass(self) -> None:
+        """Schedule the pending tasks after a short debounce delay. Each call restarts the delay."""
         if not self.pending_tasks:
             return
         self._trigger_count += 1
@@ -104,7 +107,7 @@ class TaskScheduler(SwarmComponent):
                 # This releases tasks that wait for this one (scheduler.go, noSuitableNode).
                 task.state = TaskState.SHUTDOWN
                 continue
-            key = (task.service, task.version)
+            key = (task.service, task.spec_version)
             if key not in allowed:
                 allowed[key] = self.ranking.eligible_nodes(task.spec)
             # Without placement preferences, a task changes only its own node's rank, so the other
@@ -127,7 +130,7 @@ class TaskScheduler(SwarmComponent):
         fitting = self.ranking.nodes_with_capacity(available, task.spec, replicas)
         if not fitting:
             return []
-        faulty = self._find_faulty_nodes(self.store.services[task.service], task.version)
+        faulty = self._find_faulty_nodes(self.store.services[task.service], task.spec_version)
         return self.ranking.best_nodes(
             fitting, allowed, task.spec, replicas, faulty, self._break_tie
         )
@@ -135,15 +138,15 @@ class TaskScheduler(SwarmComponent):
     def _assign(self, task: StoredTask, node: int) -> None:
         task.node, task.state = node, TaskState.ASSIGNED
         self.store.nodes[node].tasks.add(task)
-        self.update_accounting(task)
-        self.allocator.attach_node(task)
+        self.update_node_reservations(task)
+        self.allocator.attach_node_to_task_networks(task)
         self._on_scheduled(task)
 
     def _break_tie(self, tied: Sequence[int]) -> int:
         return self.rng.choice("scheduler", "alike", tied)
 
     def _find_faulty_nodes(self, service: StoredService, version: int) -> dict[str, int]:
-        """Return the recent failure count of each node on which a version keeps failing."""
+        """Return the nodes on which tasks of a service version keep failing, with their counts."""
         since_ps, faulty = self.env.now - self.constants.failure_window_ps, {}
         for (node, failed_version), times_ps in service.failure_times_ps.items():
             count = sum(at_ps > since_ps for at_ps in times_ps)

@@ -48,7 +48,7 @@ class RaftSnapshots(SwarmComponent):
         """Remember how far a manager's log went when it stopped."""
         self._log_index_at_stop.setdefault(node, self.log_index)
 
-    def catch_up(self, node: int, leader: int | None) -> None:
+    def send_snapshot_if_behind(self, node: int, leader: int | None) -> None:
         """Send a snapshot to a restarted manager if the log no longer has the entries it missed."""
         last_index = self._log_index_at_stop.pop(node, self.log_index)
         if last_index >= self.snapshot_index - self.constants.slow_follower_entries:
@@ -70,7 +70,7 @@ class RaftSnapshots(SwarmComponent):
         for service in self.store.services.values():
             attempts = service.spec.restart_policy.max_attempts
             limit = max(1, attempts + 1 if attempts else self.scenario.swarm.task_history_limit)
-            total += sum(min(created, limit) for created in service.tasks_created.values())
+            total += sum(min(created, limit) for created in service.task_count_by_slot.values())
         return total
 
     def _compute_size_bytes(self) -> int:

@@ -32,39 +32,40 @@ class TaskState(IntEnum):
 
 @dataclass(eq=False, slots=True)
 class StoredTask:
-    """A task as the managers know it.
+    """A task's record in the managers' store, with its desired and last reported state.
 
     Attributes:
         id: A number that counts all tasks of the run from 1.
         name: The name that replacements share, such as `web.3` or `agent.worker-1`.
         service: The name of the task's service.
         slot: The replica number, or the node index for a global service.
-        version: The version of the service's spec that the task was created from.
+        spec_version: The version of the service's spec that the task was created from.
         spec: That version of the spec.
         node: The index of the assigned node.
         state: The latest state that was reported and committed.
         desired_state: The state that the managers want the task to reach.
         started_at_ps: When the container became ready to serve.
         ended_at_ps: When the managers learned that the task had ended.
-        is_delayed: Whether the task is waiting for its restart delay or its predecessor's exit.
+        is_start_delayed: Whether the task is waiting for its restart delay or its predecessor's
+            exit.
         needs_replacement: Whether the task must itself be replaced after that wait.
-        is_published: Whether the task's node advertises it as a backend in NetworkDB.
+        is_published_as_backend: Whether the task's node advertises it as a backend in NetworkDB.
     """
 
     id: int
     name: str
     service: str
     slot: int
-    version: int
+    spec_version: int
     spec: ServiceSpec
     node: int | None = None
     state: TaskState = TaskState.NEW
     desired_state: TaskState = TaskState.RUNNING
     started_at_ps: int | None = None
     ended_at_ps: int | None = None
-    is_delayed: bool = False
+    is_start_delayed: bool = False
     needs_replacement: bool = False
-    is_published: bool = False
+    is_published_as_backend: bool = False
 
     @property
     def is_runnable(self) -> bool:
@@ -79,53 +80,53 @@ class StoredTask:
 
 @dataclass(eq=False, slots=True)
 class JobIteration:
-    """One execution of a job.
+    """The progress of one execution of a Swarm job, whose tasks run to completion.
 
     Attributes:
-        completed: The number of tasks that succeeded.
-        failed: The number of tasks that failed or were rejected.
+        completed_task_count: The number of tasks that succeeded.
+        failed_task_count: The number of tasks that failed or were rejected.
         completed_at_ps: When the last required task succeeded.
         active_tasks: The tasks that should run and have not succeeded yet.
-        slots_used: The highest slot that has had a task.
+        highest_used_slot: The highest slot that has had a task.
         free_slots: A heap of the used slots whose task failed and was not restarted.
     """
 
-    completed: int = 0
-    failed: int = 0
+    completed_task_count: int = 0
+    failed_task_count: int = 0
     completed_at_ps: int | None = None
     active_tasks: set[StoredTask] = field(default_factory=set)
-    slots_used: int = 0
+    highest_used_slot: int = 0
     free_slots: list[int] = field(default_factory=list)
 
 
 @dataclass(eq=False, slots=True)
 class StoredService:
-    """A service as the managers know it.
+    """A service's record in the managers' store, with its spec, tasks and restart history.
 
     Attributes:
         replicas: The desired number of tasks, or of completions for a job.
-        version: The number of updates and rollbacks so far.
+        spec_version: The number of updates and rollbacks so far.
         previous_spec: The spec that a rollback would restore.
         tasks: The service's tasks. Old tasks that have ended are pruned from time to time.
         running_tasks: The tasks that are reported as running and should keep running.
         restart_times_ps: When tasks were restarted after exiting, by slot.
         failure_times_ps: When tasks failed, by node and version.
-        tasks_created: The number of tasks that each slot has had.
-        slot_candidates: The tasks of each slot that may still be runnable.
+        task_count_by_slot: The number of tasks that each slot has had.
+        possibly_runnable_tasks_by_slot: The tasks of each slot that may still be runnable.
         job: The current iteration, if the service is a job.
     """
 
     name: str
     spec: ServiceSpec
     replicas: int
-    version: int = 0
+    spec_version: int = 0
     previous_spec: ServiceSpec | None = None
     tasks: list[StoredTask] = field(default_factory=list)
     running_tasks: set[StoredTask] = field(default_factory=set)
     restart_times_ps: dict[int, list[int]] = field(default_factory=dict)
     failure_times_ps: dict[tuple[int, int], list[int]] = field(default_factory=dict)
-    tasks_created: Counter[int] = field(default_factory=Counter)
-    slot_candidates: dict[int, list[StoredTask]] = field(default_factory=dict)
+    task_count_by_slot: Counter[int] = field(default_factory=Counter)
+    possibly_runnable_tasks_by_slot: dict[int, list[StoredTask]] = field(default_factory=dict)
     job: JobIteration = field(default_factory=JobIteration)
 
     @property
@@ -133,16 +134,20 @@ class StoredService:
         """The number of tasks that a job should be running now."""
         if self.spec.is_global:
             return len(self.job.active_tasks)
-        remaining = self.replicas - self.job.completed
+        remaining = self.replicas - self.job.completed_task_count
         return min(remaining, self.spec.max_concurrent or remaining)
 
     def has_other_task_in_slot(self, task: StoredTask) -> bool:
         """Return whether another runnable task occupies the slot of `task`."""
-        runnable = [other for other in self.slot_candidates[task.slot] if other.is_runnable]
-        self.slot_candidates[task.slot] = runnable  # A task never becomes runnable again.
+        runnable = [
+            other for other in self.possibly_runnable_tasks_by_slot[task.slot] if other.is_runnable
+        ]
+        self.possibly_runnable_tasks_by_slot[task.slot] = (
+            runnable  # A task never becomes runnable again.
+        )
         return any(other is not task for other in runnable)
 
-    def group_by_slot(self) -> dict[int, list[StoredTask]]:
+    def group_runnable_tasks_by_slot(self) -> dict[int, list[StoredTask]]:
         """Return the runnable tasks by slot."""
         by_slot: dict[int, list[StoredTask]] = {}
         for task in self.tasks:
@@ -153,14 +158,14 @@ class StoredService:
 
 @dataclass(eq=False, slots=True)
 class StoredNode:
-    """A node as the managers know it."""
+    """A node's record in the managers' store: its state, availability and assigned tasks."""
 
     state: str = "ready"  # ready, down or unknown
     availability: str = "active"  # active, pause or drain
     tasks: set[StoredTask] = field(default_factory=set)
 
     def list_tasks(self) -> list[StoredTask]:
-        """Return the node's tasks, oldest first. The order of the set is not reproducible."""
+        """Return the tasks assigned to the node, oldest first."""
         return sorted(self.tasks, key=lambda task: task.id)
 
     @property
@@ -196,11 +201,11 @@ class SwarmStore:
         suffix = self.ranking.nodes[slot].name if service.spec.is_global else slot
         name = f"{service.name}.{suffix}"
         task = StoredTask(
-            self.last_task_id, name, service.name, slot, service.version, service.spec
+            self.last_task_id, name, service.name, slot, service.spec_version, service.spec
         )
         service.tasks.append(task)
-        service.tasks_created[slot] += 1
-        service.slot_candidates.setdefault(slot, []).append(task)
+        service.task_count_by_slot[slot] += 1
+        service.possibly_runnable_tasks_by_slot.setdefault(slot, []).append(task)
         return task
 
     def find_eligible_nodes(self, service: StoredService) -> set[int]:
@@ -220,7 +225,7 @@ class SwarmStore:
         """Return whether all required tasks of a job have succeeded."""
         is_global = service.spec.is_global
         required = len(self.find_eligible_nodes(service)) if is_global else service.replicas
-        return not service.job.active_tasks and service.job.completed >= required
+        return not service.job.active_tasks and service.job.completed_task_count >= required
 
     def is_on_drained_node(self, task: StoredTask) -> bool:
         """Return whether a task is assigned to a node whose availability is "drain"."""

@@ -44,7 +44,7 @@ class TaskLifecycle(SwarmComponent):
         self._on_assignment = on_assignment
         self._on_task_end = on_task_end
 
-    def create(
+    def create_task(
         self,
         service: StoredService,
         slot: int,
@@ -65,12 +65,12 @@ class TaskLifecycle(SwarmComponent):
         task = self.store.add_task(service, slot)
         task.node = slot if service.spec.is_global else None
         if delay_ps or predecessor is not None:
-            task.desired_state, task.is_delayed = TaskState.READY, True
+            task.desired_state, task.is_start_delayed = TaskState.READY, True
             self.env.process(self._start_after_delay(task, delay_ps, predecessor))
         if self.allocator.allocate(task):
             self.scheduler.submit(task)
         else:
-            self.blockers.report_address_wait(task)
+            self.blockers.report_waiting_for_address(task)
         return task
 
     def _start_after_delay(
@@ -89,22 +89,22 @@ class TaskLifecycle(SwarmComponent):
             task.desired_state = TaskState.RUNNING
             if task.node is not None and task.state >= TaskState.ASSIGNED:
                 self.send_assignment(task)
-        task.is_delayed = False
+        task.is_start_delayed = False
         if task.needs_replacement:
             self._on_task_end(task)
 
-    def shut_down(self, task: StoredTask) -> None:
+    def shut_down_task(self, task: StoredTask) -> None:
         """Set a task's desired state to SHUTDOWN and notify its agent."""
         if task.desired_state >= TaskState.SHUTDOWN:
             return
         task.desired_state = TaskState.SHUTDOWN
-        self._unlist(task)
-        self.scheduler.update_accounting(task)
+        self._remove_from_running_tasks(task)
+        self.scheduler.update_node_reservations(task)
         if task.state < TaskState.ASSIGNED:
             self._release_addresses(task)
         elif task.node is not None and task.state <= TaskState.RUNNING:
             self.send_assignment(task)
-        self.failovers.check_replicas()
+        self.failovers.update_replacement_milestones()
 
     def send_assignment(self, task: StoredTask) -> None:
         """Send a new or changed task to its agent, after the dispatcher's batching delay."""
@@ -145,32 +145,32 @@ class TaskLifecycle(SwarmComponent):
             self._handle_exit(task)
         elif state == task.desired_state == TaskState.RUNNING:
             self.store.services[task.service].running_tasks.add(task)
-            self.journal.set_listed(task, is_running=True)
+            self.journal.record_api_task_listing(task, is_running=True)
             self._log_state(task)
-        self.failovers.check_replicas()
+        self.failovers.update_replacement_milestones()
 
     def _handle_exit(self, task: StoredTask) -> None:
         service = self.store.services[task.service]
-        self._unlist(task)
+        self._remove_from_running_tasks(task)
         task.ended_at_ps = self.env.now
         self._release_addresses(task)
         if task.node is not None:
             self.store.nodes[task.node].tasks.discard(task)
             has_failed = task.state in (TaskState.FAILED, TaskState.REJECTED)
             if has_failed and task.desired_state <= TaskState.RUNNING:
-                key = task.node, task.version
+                key = task.node, task.spec_version
                 service.failure_times_ps.setdefault(key, []).append(self.env.now)
-        self.scheduler.update_accounting(task)
+        self.scheduler.update_node_reservations(task)
         self._log_state(task)
         self.failovers.on_task_exit(task)
         self._on_task_end(task)
-        self.scheduler.trigger()
+        self.scheduler.request_scheduling_pass()
         if len(service.tasks) > 2 * service.replicas + EXTRA_TASKS_BEFORE_PRUNING:
             service.tasks = [t for t in service.tasks if t.desired_state <= TaskState.RUNNING]
 
-    def _unlist(self, task: StoredTask) -> None:
+    def _remove_from_running_tasks(self, task: StoredTask) -> None:
         self.store.services[task.service].running_tasks.discard(task)
-        self.journal.set_listed(task, is_running=False)
+        self.journal.record_api_task_listing(task, is_running=False)
 
     def _release_addresses(self, task: StoredTask) -> None:
         for unblocked in self.allocator.release(task):

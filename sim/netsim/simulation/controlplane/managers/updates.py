@@ -35,11 +35,11 @@ class ServiceUpdater(SwarmComponent):
         self.failovers = failovers
 
     def update(self, name: str, spec: ServiceSpec) -> ProcessSteps:
-        """Roll out a new spec for a service. A job runs again instead."""
+        """Start a rolling update of a service to a new spec. A job is run again with that spec."""
         yield from self.raft.commit()
         service = self.store.services[name]
         if service.spec.is_job:
-            self.jobs.start_iteration(service, spec)
+            self.jobs.rerun_job(service, spec)
         else:
             service.previous_spec, service.spec = service.spec, spec
             yield from self._roll_out(service, is_rollback=False)
@@ -51,20 +51,20 @@ class ServiceUpdater(SwarmComponent):
         if service.previous_spec is None:
             self.log("no previous form", name)
         elif service.spec.is_job:
-            self.jobs.start_iteration(service, service.previous_spec)
+            self.jobs.rerun_job(service, service.previous_spec)
         else:
             service.spec, service.previous_spec = service.previous_spec, None
             yield from self._roll_out(service, is_rollback=True)
 
     def _roll_out(self, service: StoredService, *, is_rollback: bool) -> ProcessSteps:
         """Replace the tasks that do not have the current spec, and apply the failure action."""
-        version = service.version = service.version + 1
+        version = service.spec_version = service.spec_version + 1
         config = service.spec.rollback_config if is_rollback else service.spec.update_config
         monitor_ps = config.monitor if config.delay < config.monitor else config.delay + PS_PER_S
         # A rollback skips the slots that the update never reached (task.go, IsTaskDirty).
         dirty_slots = [
             tasks
-            for tasks in service.group_by_slot().values()
+            for tasks in service.group_runnable_tasks_by_slot().values()
             if any(task.spec is not service.spec for task in tasks)
         ]
         total, has_failed = len(dirty_slots), False
@@ -75,7 +75,7 @@ class ServiceUpdater(SwarmComponent):
             if total and config.failure_action != "continue":
                 failures = sum(_has_failed_within(task, monitor_ps) for task in new_tasks)
                 has_failed |= failures / total > config.max_failure_ratio
-            return has_failed or service.version != version
+            return has_failed or service.spec_version != version
 
         def update_slots() -> ProcessSteps:
             while dirty_slots and not should_stop():
@@ -90,7 +90,7 @@ class ServiceUpdater(SwarmComponent):
                 if config.order == "start-first" and new.state == TaskState.RUNNING:
                     yield from self.raft.commit()
                     for task in old_tasks:
-                        self.tasks.shut_down(task)
+                        self.tasks.shut_down_task(task)
                 yield self.env.timeout(max(1, config.delay))
 
         if parallelism := min(config.parallelism or total, total):
@@ -98,7 +98,7 @@ class ServiceUpdater(SwarmComponent):
         end_ps = self.env.now + monitor_ps
         while self.env.now < end_ps and not should_stop():
             yield self.env.timeout(min(MONITOR_POLL_INTERVAL_PS, end_ps - self.env.now))
-        if service.version != version:
+        if service.spec_version != version:
             return
         operation = "rollback" if is_rollback else "update"
         if not has_failed:
@@ -115,13 +115,16 @@ class ServiceUpdater(SwarmComponent):
     ) -> StoredTask:
         """Create a slot's new task. With stop-first, it starts after the old task has stopped."""
         if order == "start-first":
-            return self.tasks.create(service, old_tasks[0].slot)
+            return self.tasks.create_task(service, old_tasks[0].slot)
         for task in old_tasks:
-            self.tasks.shut_down(task)
-        return self.tasks.create(service, old_tasks[0].slot, predecessor=old_tasks[0])
+            self.tasks.shut_down_task(task)
+        return self.tasks.create_task(service, old_tasks[0].slot, predecessor=old_tasks[0])
 
     def _record_rollback(self, service: StoredService) -> None:
-        """Note why an update failed, and stop waiting for the exit of tasks it never reached."""
+        """Record in the failover record why a service update failed and was rolled back.
+
+        Tasks that the update never replaced are no longer expected to exit.
+        """
         failure = self.blockers.last_failures.get(service.name)
         for record in reversed(self.failovers.records):
             if record.label == f"update {service.name}":
