@@ -25,7 +25,7 @@ def task_creation_times_ps(scenario: str, replication: int) -> dict[int, list[in
         times_by_slot[slot].append(cluster.env.now)
         return create(service, slot, *args, **kwargs)
 
-    with patch.object(cluster.tasks, "create", record_and_create):
+    with patch.object(cluster.tasks, "create_task", record_and_create):
         cluster.env.run(until=24 * PS_PER_S)
     return times_by_slot
 

@@ -289,6 +289,6 @@ def _count_events_per_request(model: Model, calls: _EndpointPairTraffic) -> floa
 
 
 def _count_hops(stages: list[dict[str, Any]]) -> int:
-    """Count the hops of a traced path. Consecutive stages at one resource are one hop."""
+    """Count the resources on a traced packet path. Consecutive stages at one count once."""
     names = [stage["resource"] for stage in stages if stage["resource"] not in (None, "-")]
     return sum(1 for k, name in enumerate(names) if k == 0 or names[k - 1] != name)

@@ -96,7 +96,7 @@ class BusyThreadCpu(MachineCpu):
         The time is infinite if no thread ever finishes, because a change then has no effect.
         """
         has_finite_job = any(job.remaining_work < math.inf for job in self.jobs.values())
-        return super().get_allocation_lifetime_ps() if has_finite_job else math.inf
+        return super().get_time_to_rate_change_ps() if has_finite_job else math.inf
 
     def compute_cumulative_cpu_demand_ps(
         self, times_ps: list[int], *, granted_only: bool = False

@@ -118,7 +118,7 @@ class MachineCpu(FairShareResource):
     def _allocate_rates_and_set_timer(self) -> None:
         if not self.jobs:
             self.demand_history.append((self.env.now, 0.0, 1.0))
-        super()._reschedule()
+        super()._allocate_rates_and_set_timer()
 
 
 class DockerdCpu(MachineCpu):
@@ -195,7 +195,7 @@ class DockerdCpu(MachineCpu):
         )
 
     def _allocate_rates_and_set_timer(self) -> None:
-        super()._reschedule()
+        super()._allocate_rates_and_set_timer()
         if not self.jobs:
             self._on_slowdown({})
 
@@ -204,4 +204,4 @@ class DockerdCpu(MachineCpu):
         sample_ps = (
             math.inf if self.background is None else self.background.get_sample_interval_ps()
         )
-        return min(super().get_allocation_lifetime_ps(), sample_ps)
+        return min(super().get_time_to_rate_change_ps(), sample_ps)

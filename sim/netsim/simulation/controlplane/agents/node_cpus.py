@@ -64,7 +64,7 @@ class NodeCpus(SwarmComponent):
                     self._on_daemon_slow()
 
     def apply_measured_cpu_usage(self, usage: CpuUsageTrace) -> None:
-        """Limit all work to the CPU that the load left unused in an earlier data plane pass."""
+        """Limit dockerd and CPU-bound tasks to the measured CPU that requests leave idle."""
         for machine, (dockerd, threads) in enumerate(self.machines):
             dockerd.spare = threads.spare = SpareCpu(usage, machine, threads.total_cores)
 

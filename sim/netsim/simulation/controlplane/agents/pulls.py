@@ -91,7 +91,7 @@ class ImagePulls(FairShareResource):
         )
 
     def _allocate_rates_and_set_timer(self) -> None:
-        super()._reschedule()
+        super()._allocate_rates_and_set_timer()
         rates_bps: dict[int, float] = defaultdict(float)
         for job in self.jobs.values():
             rates_bps[job.node] += job.rate

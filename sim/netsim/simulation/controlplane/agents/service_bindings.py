@@ -45,7 +45,7 @@ class ServiceBindings(SwarmComponent):
         return any(self.underlay.is_live(node) for node, _ in self._held_tasks)
 
     def on_daemon_start(self, node: int) -> None:
-        """Forget the backends that a restarted dockerd was holding back."""
+        """Discard the backends that awaited VIP rules on a node whose dockerd restarted."""
         self._held_tasks = {key: tasks for key, tasks in self._held_tasks.items() if key[0] != node}
 
     def join_networks(self, task: StoredTask, node: int) -> ProcessSteps:

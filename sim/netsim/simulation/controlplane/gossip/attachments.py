@@ -81,14 +81,14 @@ class NetworkAttachments:
         return flagged
 
     def has_missing_attachments_or_entries(self, nodes: Bools) -> bool:
-        """Return whether any of the nodes lacks the attachments or entries of another."""
+        """Return whether a given node lacks another's network attachments or NetworkDB entries."""
         return any(
             self.find_members_with_belief_flag(nodes, flag)
             for flag in ("has_forgotten_attachments", "lacks_networkdb_entries")
         )
 
     def _get_tracked_beliefs(self) -> tuple[Ints, Any]:
-        """Return the tracked members, and the beliefs about them by member and observer."""
+        """Return the members that were ever suspected or restarted, and all beliefs about them."""
         state = self.members.state
         slots = slice(1, state.queues.counters.message_count)
         return state.member_by_slot[slots], state.beliefs[slots]

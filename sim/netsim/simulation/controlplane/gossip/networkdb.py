@@ -251,7 +251,7 @@ class NetworkDB(SwarmComponent):
             remove_message_from_all_nodes(self.table, self._free_messages[-1])
 
     def grow_table(self, due_node_count: int) -> None:
-        """Enlarge the table for all messages, and for a step in which this many nodes gossip."""
+        """Enlarge the arrays for all messages and a step in which `due_node_count` nodes send."""
         table, packet_count = self.table, due_node_count * self.constants.gossip_nodes
         queues = broadcasts.grow_queues(
             table.queues, table.queues.counters.message_count, packet_count
@@ -265,7 +265,7 @@ class NetworkDB(SwarmComponent):
         )
 
     def has_undelivered_entries(self, nodes: Bools) -> bool:
-        """Return whether an entry of one of the given nodes has yet to reach another."""
+        """Return whether an update by one of the given nodes has not yet reached all of them."""
         return bool(has_undelivered_updates(self.table, self.members.state, nodes))
 
     def has_lost_backends(self, nodes: Bools) -> bool:

@@ -47,7 +47,7 @@ class MemberBelief(Row, line=False):
 
 
 class ProbeState(Row, line=False):
-    """A node's position in its probe round, and its open probe."""
+    """A node's failure detector state: whom to ping next, and the unanswered ping, if any."""
 
     next_start_ps: int
     round_offset: int

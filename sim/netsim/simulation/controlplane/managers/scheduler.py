@@ -46,7 +46,7 @@ class TaskScheduler(SwarmComponent):
         self._trigger_count = 0
 
     def adopt_initial_tasks(self, tasks: Sequence[StoredTask]) -> None:
-        """Account for the initial tasks of one service."""
+        """Count the replicas and reserved resources of a service's initial tasks."""
         self._counted_tasks.update(tasks)
         self._reserving_tasks.update(tasks)
         replicas = self.replicas_by_node[tasks[0].service]
