@@ -89,7 +89,8 @@ class _PossibleKernelState:
     Attributes:
         service: The IPVS service.
         open_connections: The backend of each open connection.
-        closes_not_yet_seen_by_ipvs: The backends of closed connections whose FIN has not reached IPVS yet.
+        closes_not_yet_seen_by_ipvs: The backends of closed connections whose FIN has not reached
+            IPVS yet.
     """
 
     service: SchedulerHarness

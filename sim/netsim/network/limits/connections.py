@@ -330,7 +330,8 @@ def check_ipvs_idle_timeout(model: Model) -> Iterator[Limit]:
                 idle_s = min(idle_s, connection.idle / PS_PER_S)
             yield make_limit(
                 "ipvs-idle",
-                f"{load.from_} -> {resolve_target_to_endpoint(model.scenario, load.to, load.from_)}",
+                f"{load.from_} -> "
+                f"{resolve_target_to_endpoint(model.scenario, load.to, load.from_)}",
                 round(idle_s, 1),
                 timeout_s,
                 ("load", name),

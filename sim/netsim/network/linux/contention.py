@@ -20,7 +20,8 @@ def add_contention_ps(
 
     Args:
         cost_ps: The CPU time without contention.
-        per_core_slowdown_per_mille: The increase for each other core in receive work, in parts per thousand.
+        per_core_slowdown_per_mille: The increase for each other core in receive work, in parts per
+            thousand.
         other_cores: The number of other cores of the node that are in receive work.
         chain_ps: The increase for an average of one conntrack entry per bucket.
         entries: The number of conntrack entries on the node.

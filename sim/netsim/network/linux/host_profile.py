@@ -69,11 +69,11 @@ class StageCost:
         per_byte_fs: Cost per payload byte, in femtoseconds.
         source: Where the values come from.
         confidence: "high", "medium" or "low".
-        per_core_slowdown_per_mille: Slowdown in parts per thousand for each other CPU that is processing
-            received packets (see `contention`).
+        per_core_slowdown_per_mille: Slowdown in parts per thousand for each other CPU that is
+            processing received packets (see `contention`).
         conntrack_collision_cost_ps: Extra cost per entry in a bucket of the node's conntrack table.
-        cross_core_slowdown_per_mille: Slowdown in parts per thousand if a flow's packets are received on one CPU
-            and read on another.
+        cross_core_slowdown_per_mille: Slowdown in parts per thousand if a flow's packets are
+            received on one CPU and read on another.
         cold_start_ps: Extra cost if the CPU was doing something else before, for the interrupt and
             for cache misses.
         split_write_ps: Extra cost for the sender if TCP splits the end of a write (see

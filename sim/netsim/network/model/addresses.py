@@ -196,8 +196,9 @@ class AddressAssigner:
             problems.report(
                 ("networks", name) if is_declared else ("swarm", "default_addr_pool_mask_length"),
                 "SUBNET_FULL",
-                f'network "{name}"{node and f" on {node}"} needs {deployed_network.requested_address_counts[node]} IP '
-                f"addresses, but its subnet {deployed_network.subnet} has {usable_address_count(deployed_network.subnet)}",
+                f'network "{name}"{node and f" on {node}"} needs '
+                f"{deployed_network.requested_address_counts[node]} IP addresses, but its subnet "
+                f"{deployed_network.subnet} has {usable_address_count(deployed_network.subnet)}",
                 "give the network a larger subnet"
                 if is_declared
                 else "set swarm.default_addr_pool_mask_length: 20",

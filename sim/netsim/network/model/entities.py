@@ -192,8 +192,8 @@ class DeployedNetwork:
         gateway: The gateway address. Empty if the subnet is.
         vips: The virtual IP of each service.
         load_balancer_ips: The address of each node's load-balancer sandbox.
-        requested_address_counts: The number of addresses requested, including any that did not fit. The
-            key is the node name if each node has its own subnet, and "" otherwise.
+        requested_address_counts: The number of addresses requested, including any that did not fit.
+            The key is the node name if each node has its own subnet, and "" otherwise.
         pools: The address allocators, with the same keys as `requested_address_counts`.
         driver: The network's driver.
     """

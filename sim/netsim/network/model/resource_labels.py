@@ -13,7 +13,8 @@ from netsim.network.model.fabric import (
 )
 
 _SWITCH_LINK_PATTERN = re.compile(
-    rf"switch/(?P<domain>.+)\.(?P<direction>{DIRECTION_UPLINK}|{DIRECTION_DOWNLINK}|{DIRECTION_WAN})\d*"
+    rf"switch/(?P<domain>.+)\."
+    rf"(?P<direction>{DIRECTION_UPLINK}|{DIRECTION_DOWNLINK}|{DIRECTION_WAN})\d*"
 )
 
 

@@ -86,8 +86,9 @@ class DnsLookupCost(NamedTuple):
         answer_ps: CPU time of dockerd.
         wake_ps: Delay for waking up the threads involved.
         upstream_ps: Delay for the external resolver.
-        query_race_probability_ppb: Probability, in parts per billion, that the A and AAAA queries race to create the
-            same conntrack entry. One is dropped (nf_conntrack_confirm), and the client retries.
+        query_race_probability_ppb: Probability, in parts per billion, that the A and AAAA queries
+            race to create the same conntrack entry. One is dropped (nf_conntrack_confirm), and the
+            client retries.
     """
 
     query_ps: int

@@ -14,9 +14,8 @@ RATE_FIXED_POINT_BITS = 34
 BANDWIDTH_FILTER_ROUNDS = 10  # bbr_bw_rtts
 ACK_AGGREGATION_WINDOW_ROUNDS = 5  # bbr_extra_acked_win_rtts
 MAX_ACK_AGGREGATION_NS = 100_000_000  # bbr_extra_acked_max_us
-SKB_PACING_TIME_NS = (
-    976_562  # 1/1024 s: an skb holds about a millisecond of data (sk_pacing_shift).
-)
+#: 1/1024 s: an skb holds about a millisecond of data (sk_pacing_shift).
+SKB_PACING_TIME_NS = 976_562
 PACKETS_PER_FULL_SKB = 45  # The packets in an skb of 64 KiB.
 # A packet every 4 ns, and 1.07 s. Their product fits in 64 bits.
 MAX_DELIVERY_RATE, MAX_ACK_EPOCH_NS = 1 << 32, 1 << 30

@@ -1,8 +1,8 @@
 """Calls the functions of a connection's congestion control algorithm, selected by number.
 
 An algorithm is a module with `on_ack` and `on_loss`, and optionally `reset_state`, `on_rtt_sample`
-and `on_idle_restart`. To add one, list it in `ALGORITHM_MODULES` and in the functions below. BBR manages
-its whole window (`cong_control` in Linux), so `steps` calls it directly.
+and `on_idle_restart`. To add one, list it in `ALGORITHM_MODULES` and in the functions below. BBR
+manages its whole window (`cong_control` in Linux), so `steps` calls it directly.
 """
 
 from __future__ import annotations

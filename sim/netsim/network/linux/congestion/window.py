@@ -41,9 +41,8 @@ class BbrState(Row, line=False):
     delivered_packets: int  # The total number of packets delivered.
     delivered_at_ps: int  # When the last of them was delivered.
     first_sent_ps: int  # When the most recently acknowledged skb was sent.
-    app_limited_until_packet: (
-        int  # Samples are application-limited up to this `delivered_packets`. 0: none are.
-    )
+    #: Samples are application-limited up to this `delivered_packets`. 0: none are.
+    app_limited_until_packet: int
     pacing_rate: int
     round_count: int
     next_round_start_packet: int  # The value of `delivered_packets` at which the next round starts.
@@ -53,9 +52,8 @@ class BbrState(Row, line=False):
     third_max_rate_sample: RateSample
     ack_epoch_start_ps: int  # The start of the current ACK aggregation measurement.
     ack_epoch_packet_count: int  # Packets acknowledged since then.
-    max_excess_acked_packets: (
-        int  # The most packets acknowledged in excess of the rate, in this period.
-    )
+    #: The most packets acknowledged in excess of the rate, in this period.
+    max_excess_acked_packets: int
     previous_max_excess_acked_packets: int  # The same for the previous period of five rounds.
     rounds_in_excess_ack_period: int  # The rounds in the current period.
     mode: int  # One of the MODE_* constants in `bbr`.
@@ -80,9 +78,8 @@ class CongestionState(Row):
     algorithm: int  # The position of the algorithm in `dispatch.ALGORITHM_MODULES`.
     cwnd: int
     ssthresh: int
-    acks_toward_cwnd_increment: (
-        int  # Packets acknowledged toward the next increment (snd_cwnd_cnt).
-    )
+    #: Packets acknowledged toward the next increment (snd_cwnd_cnt).
+    acks_toward_cwnd_increment: int
     recovery_point_ps: int  # Losses of skbs sent up to this time belong to the current recovery.
     ca_state: int  # One of the CA_STATE_* constants.
     unrepaired_packets: int  # Unrepaired lost packets of the current recovery.

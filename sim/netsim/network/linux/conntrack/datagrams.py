@@ -38,8 +38,9 @@ def match_datagram(tables: ConntrackState, flow_id: int, now_ps: int) -> int:
     """Look up the entries of a datagram and refresh their timeouts.
 
     Returns:
-        `RESULT_ACCEPTED` if the datagram follows its entries, `RESULT_DESTINATION_REMOVED` if it is dropped, or
-        `RESULT_NO_CONNTRACK_ENTRY` if the caller must schedule it and call `track_datagram`.
+        `RESULT_ACCEPTED` if the datagram follows its entries, `RESULT_DESTINATION_REMOVED` if it is
+        dropped, or `RESULT_NO_CONNTRACK_ENTRY` if the caller must schedule it and call
+        `track_datagram`.
     """
     expire_entries(tables, now_ps)
     flow = tracked_flow_at(tables, flow_id)

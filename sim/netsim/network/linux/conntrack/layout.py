@@ -16,9 +16,8 @@ class ConntrackState(Row, line=False):
 
     next_due_ps: int  # The earliest time at which a timeout or scan is due.
     now_ps: int  # The time of the operation in progress.
-    next_gc_scan_ps: (
-        int  # The next garbage collector scan that a full table waits for, or NEVER_PS.
-    )
+    #: The next garbage collector scan that a full table waits for, or NEVER_PS.
+    next_gc_scan_ps: int
     next_random_drop_ps: int  # The next pass of IPVS's drop_entry, or NEVER_PS.
     first_free_record_id: int  # The first free record. The others are linked by `next`.
     free_count: int  # The number of free records.
@@ -28,12 +27,10 @@ class ConntrackState(Row, line=False):
     packet_id: int  # The ID of the record that describes a packet to a scheduler.
     port_cursors_offset: int  # The offset of the clients' ephemeral port cursors.
     port_cursor_index_mask: int  # The number of cursors minus one.
-    failed_port_searches_offset: (
-        int  # The offset of each client's cached result of a failed port search.
-    )
-    freed_port_generation: (
-        int  # Incremented when a port becomes free, which invalidates those results.
-    )
+    #: The offset of each client's cached result of a failed port search.
+    failed_port_searches_offset: int
+    #: Incremented when a port becomes free, which invalidates those results.
+    freed_port_generation: int
     last_node_id: int  # The most recently added node, or 0.
     random_drop_counters_offset: int  # The offset of the nine counters of drop_entry.
     client_time_wait_ps: int  # The duration of TIME_WAIT at a client.
@@ -92,9 +89,8 @@ class TrackedFlow(HashedRecord, line=False):
     template_id: int  # Its persistence template.
     source: int  # The client's address, 32 bits in host order.
     client_packet_count: int  # The packets from the client that IPVS has counted.
-    replaced_dest_id: (
-        int  # The destination that still counts the entry that this flow replaced, or 0.
-    )
+    #: The destination that still counts the entry that this flow replaced, or 0.
+    replaced_dest_id: int
 
 
 class PersistenceTemplate(HashedRecord, line=False):
@@ -146,9 +142,8 @@ class IpvsBalancer(Row, line=False):
     expire_nodest_conn: int
     expire_quiescent_template: int
     drop_entry: int  # 1 if the sysctl is 3, so that entries are always dropped at random.
-    keeps_orphaned_entries: (
-        int  # 1 if entries of a removed destination stay until a packet hits them.
-    )
+    #: 1 if entries of a removed destination stay until a packet hits them.
+    keeps_orphaned_entries: int
     timeout_ps: int  # How long a client keeps its destination. 0 without persistence.
     persistence_netmask: int  # The bits of the client address that persistence uses.
     node_id: int
@@ -179,19 +174,16 @@ STATE_SYN_RECV = 0  # A SYN with an IPVS entry.
 STATE_ESTABLISHED = 1  # An established connection with an IPVS entry.
 STATE_TIME_WAIT = 2
 STATE_SYN_SENT = 3  # A SYN that only conntrack tracks.
-STATE_SYN_CONNTRACK_ONLY = (
-    4  # A SYN whose IPVS entry has expired while its conntrack entries remain.
-)
+#: A SYN whose IPVS entry has expired while its conntrack entries remain.
+STATE_SYN_CONNTRACK_ONLY = 4
 STATE_CLOSE = 5
 STATE_UDP_ACTIVE = 6  # A UDP flow.
-STATE_UDP_IPVS_ONLY = (
-    7  # A UDP flow whose conntrack entries have expired while its IPVS entry remains.
-)
+#: A UDP flow whose conntrack entries have expired while its IPVS entry remains.
+STATE_UDP_IPVS_ONLY = 7
 TIMED_STATE_COUNT = 8
 # The states without a timer list.
-STATE_ESTABLISHED_NO_TIMEOUT = (
-    8  # Established without IPVS. Conntrack's timeout of five days is not modeled.
-)
+#: Established without IPVS. Conntrack's timeout of five days is not modeled.
+STATE_ESTABLISHED_NO_TIMEOUT = 8
 STATE_UNTRACKED = 9  # All entries are gone.
 STATE_NEW = 10  # No entry exists yet.
 STATE_PERSISTENCE_TEMPLATE = 11  # The record is a persistence template.

@@ -307,7 +307,8 @@ def choose_destination(tables: ConntrackState, flow_id: int, now_ps: int) -> int
     """Let IPVS choose the backend for a SYN. A retransmission keeps a backend that still exists.
 
     Returns:
-        The number of the destination, `RESULT_NO_DESTINATION`, or `RESULT_SYN_DELAYED` if the SYN is dropped.
+        The number of the destination, `RESULT_NO_DESTINATION`, or `RESULT_SYN_DELAYED` if the SYN
+        is dropped.
     """
     expire_entries(tables, now_ps)
     flow = tracked_flow_at(tables, flow_id)
@@ -371,7 +372,8 @@ def track_connection(
         tables: The conntrack state.
         flow_id: The flow.
         namespaces: The offset of the IDs of the namespaces that the SYN passes.
-        nat_space: 0 without NAT, `NAT_SPACE_PER_DESTINATION`, or another identifier of the tuple space.
+        nat_space: 0 without NAT, `NAT_SPACE_PER_DESTINATION`, or another identifier of the tuple
+            space.
         now_ps: The current time.
 
     Returns:

@@ -29,9 +29,8 @@ class VirtualService(Row, line=False):
     sched_data_size: int  # The number of those integers.
     schedule: int  # The address of the scheduler's `schedule` function, or 0 for rr.
     changed: int  # The address of its `changed` function, or 0 if it has none.
-    has_lazy_destinations: (
-        int  # 1 if destination records are allocated on first use (`lazy_destinations`).
-    )
+    #: 1 if destination records are allocated on first use (`lazy_destinations`).
+    has_lazy_destinations: int
     unallocated_count: int  # The number of destinations without a record at the head of the list.
     last_removed_id: int  # The most recently removed destination. `next_removed` links the others.
 
@@ -59,9 +58,8 @@ class Destination(ListNode, line=False):
     offset: int  # mh: the next cell in its preference list.
     skip: int  # mh: the step between the cells in that list.
     turns: int  # mh: the number of cells that it takes in each round.
-    unallocated_count: (
-        int  # The number of destinations without a record that follow it in the list.
-    )
+    #: The number of destinations without a record that follow it in the list.
+    unallocated_count: int
     next_removed: int  # The next entry in the service's list of removed destinations.
 
 

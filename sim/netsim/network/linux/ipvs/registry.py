@@ -10,7 +10,8 @@ a destination, or -1. `service` and `packet` are records of `netsim.network.linu
 `dest_at(tables, dest_id)` returns a destination.
 
 A scheduler with state sets `CELLS` to the number of integers it needs, reads them with
-`view_ints_at(tables, service.sched_data)`, and can define `changed(tables, service, dest_id, event)`.
+`view_ints_at(tables, service.sched_data)`, and can define `changed(tables, service, dest_id,
+event)`.
 """
 
 from __future__ import annotations

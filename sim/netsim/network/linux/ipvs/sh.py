@@ -1,7 +1,7 @@
 """Source hashing (net/netfilter/ipvs/ip_vs_sh.c), with 256 buckets assigned by weight.
 
-With the flag `SCHEDULER_FLAG_HASH_PORT`, the source port is hashed too. With `SCHEDULER_FLAG_FALLBACK`, other buckets are tried if
-a destination is unavailable.
+With the flag `SCHEDULER_FLAG_HASH_PORT`, the source port is hashed too. With
+`SCHEDULER_FLAG_FALLBACK`, other buckets are tried if a destination is unavailable.
 """
 
 from __future__ import annotations
