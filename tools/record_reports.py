@@ -1,4 +1,4 @@
-"""Generate the example reports in `reports/`, each with a screenshot and its command.
+"""Regenerate the example reports, and the README's screenshot and sample output.
 
 Usage, from the root of the repository: `python -m tools.record_reports`
 
@@ -7,11 +7,14 @@ The screenshots need Chromium or Google Chrome.
 
 from __future__ import annotations
 
+import re
 import shutil
 import subprocess
 import sys
 import tempfile
 from pathlib import Path
+
+from plotly.offline import get_plotlyjs, get_plotlyjs_version
 
 from netsim.results.io import REPORT_FILE
 
@@ -19,28 +22,45 @@ from netsim.results.io import REPORT_FILE
 EXAMPLES = {
     "quickstart": "How much load can a three-tier web shop handle, and what is the bottleneck?",
     "node-crash": "How many requests fail when a worker crashes, and how long does recovery take?",
-    "leaf-spine": "What does a bulk transfer between two racks do to the latency of requests?",
+    "leaf-spine": "How does a bulk transfer between two racks affect request latency?",
 }
+README_EXAMPLE = "quickstart"
+README_FILE = Path("README.md")
+README_SCREENSHOT = Path("docs/images/first-screen.png")
+#: Matches the content of the README's first `text` block, which is the sample output.
+SAMPLE_OUTPUT = re.compile(r"(?<=^```text\n).*?(?=^```$)", re.DOTALL | re.MULTILINE)
 REPORTS_DIRECTORY = Path("reports")
 SCREENSHOT_FILE = "screenshot.png"
 BROWSER_NAMES = ("chromium", "chromium-browser", "google-chrome")
 
 INDEX_HEADER = """# Example reports
 
-Each report is a single HTML file that works offline. Download it and open it in a browser.
+To explore a report, download its `report.html` and open it in a browser. These copies load Plotly
+from its CDN to keep the repository small. The reports that you generate embed it and work offline.
+
 To regenerate this directory, run `python -m tools.record_reports` from the repository root.
 """
 INDEX_ENTRY = """
 ## {name}
 
-{question}
+{question} [Report]({name}/{report}) · [Scenario](../scenarios/{name}.yaml)
 
-```console
-$ netsim run scenarios/{name}.yaml --out out/{name}
+```bash
+netsim run scenarios/{name}.yaml --out out/{name}
 ```
 
-[![The report of {name}]({name}/{screenshot})]({name}/{report})
+[![The top of the {name} report]({name}/{screenshot})]({name}/{report})
 """
+
+
+def run_example(name: str, directory: Path) -> str:
+    """Run a shipped scenario with `--out out/NAME` in a directory, and return what it prints."""
+    scenario = Path(__file__).resolve().parents[1] / "scenarios" / f"{name}.yaml"
+    (directory / "scenarios").mkdir()
+    shutil.copy(scenario, directory / "scenarios")
+    arguments = ["run", f"scenarios/{name}.yaml", "--out", f"out/{name}"]
+    command = [sys.executable, "-m", "netsim", *arguments]
+    return subprocess.check_output(command, cwd=directory, encoding="utf-8")
 
 
 def take_screenshot(browser: str, page: Path, image: Path) -> None:
@@ -52,6 +72,23 @@ def take_screenshot(browser: str, page: Path, image: Path) -> None:
     subprocess.run(command, check=True, capture_output=True)
 
 
+def link_plotly_from_cdn(html: str) -> str:
+    """Replace a report's embedded copy of Plotly (over 4 MB) with a link to the same version."""
+    url = f"https://cdn.plot.ly/plotly-{get_plotlyjs_version()}.min.js"
+    embedded = get_plotlyjs().replace("</script", "<\\/script")
+    before, after = html.split(f"<script>{embedded}</script>")
+    # The page's content security policy would block the link.
+    before = before.replace("script-src ", f"script-src {url} ", 1)
+    return f'{before}<script src="{url}" charset="utf-8"></script>{after}'
+
+
+def update_readme(output: str, screenshot: Path) -> None:
+    """Replace the README's sample output and screenshot."""
+    readme = README_FILE.read_text(encoding="utf-8")
+    README_FILE.write_text(SAMPLE_OUTPUT.sub(lambda _: output, readme, count=1), encoding="utf-8")
+    shutil.copyfile(screenshot, README_SCREENSHOT)
+
+
 def record_reports() -> None:
     """Run each example, and write its report, its screenshot and the index page."""
     browser = next(filter(None, map(shutil.which, BROWSER_NAMES)), None)
@@ -61,11 +98,14 @@ def record_reports() -> None:
     for name, question in EXAMPLES.items():
         directory = REPORTS_DIRECTORY / name
         directory.mkdir(parents=True, exist_ok=True)
-        with tempfile.TemporaryDirectory() as out:
-            arguments = ["run", f"scenarios/{name}.yaml", "--out", out]
-            subprocess.run([sys.executable, "-m", "netsim", *arguments], check=True)
-            shutil.copyfile(Path(out, REPORT_FILE), directory / REPORT_FILE)
-        take_screenshot(browser, directory / REPORT_FILE, directory / SCREENSHOT_FILE)
+        with tempfile.TemporaryDirectory() as scratch:
+            output = run_example(name, Path(scratch))
+            report = Path(scratch, "out", name, REPORT_FILE)
+            take_screenshot(browser, report, directory / SCREENSHOT_FILE)
+            html = link_plotly_from_cdn(report.read_text(encoding="utf-8"))
+        (directory / REPORT_FILE).write_text(html, encoding="utf-8")
+        if name == README_EXAMPLE:
+            update_readme(output, directory / SCREENSHOT_FILE)
         index += INDEX_ENTRY.format(
             name=name, question=question, screenshot=SCREENSHOT_FILE, report=REPORT_FILE
         )

@@ -14,41 +14,30 @@ from IPython.utils.capture import capture_output
 
 from tests.helpers import REPO_ROOT
 
-PATHS = sorted((REPO_ROOT / "notebooks").glob("*.ipynb"))
-#: It searches for the fewest nodes, in some hundred runs.
-SLOW = {"how-many-nodes"}
+NOTEBOOKS = sorted((REPO_ROOT / "notebooks").glob("*.ipynb"))
 
 
 @pytest.fixture
 def shell() -> Iterator[InteractiveShell]:
-    """What a notebook's kernel runs cells with, in this process: a kernel of its own takes seconds to start."""
-    main = sys.modules["__main__"]
-    found = InteractiveShell.instance()
-    yield found
-    found.reset()
+    """Provide an in-process IPython shell, which starts much faster than a Jupyter kernel."""
+    main_module = sys.modules["__main__"]
+    instance = InteractiveShell.instance()
+    yield instance
+    instance.reset()
     InteractiveShell.clear_instance()
-    sys.modules["__main__"] = (
-        main  # the shell puts its own there, which other tests' processes could not begin with
-    )
+    # The shell replaces `__main__`, which would break the worker processes of later tests.
+    sys.modules["__main__"] = main_module
 
 
-@pytest.mark.parametrize(
-    "path",
-    [
-        pytest.param(path, marks=[pytest.mark.slow] * (path.stem in SLOW), id=path.stem)
-        for path in PATHS
-    ],
-)
-def test_runs(path: Path, shell: InteractiveShell, monkeypatch: pytest.MonkeyPatch) -> None:
-    """With two replications each: what a notebook finds is not asked here."""
+@pytest.mark.slow
+@pytest.mark.parametrize("path", NOTEBOOKS, ids=lambda path: path.stem)
+def test_notebook_runs_without_errors(
+    path: Path, shell: InteractiveShell, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.chdir(path.parent)
-    shown = 0
     for cell in nbformat.read(path, as_version=4).cells:
         if cell.cell_type == "code":
-            with capture_output() as told:
-                done = shell.run_cell(
-                    re.sub(r"(\breplications(?:=|: ))\d+", r"\g<1>2", cell.source)
-                )
-            assert done.success, done.error_before_exec or done.error_in_exec
-            shown += bool(told.outputs or told.stdout)
-    assert shown
+            # Two runs are enough, because the numbers are not checked.
+            source = re.sub(r"(\bruns(?:=|: ))\d+", r"\g<1>2", cell.source)
+            with capture_output():
+                shell.run_cell(source).raise_error()

@@ -6,13 +6,15 @@ import platform
 from functools import cache
 from importlib import metadata
 
+#: The version of netsim. The build reads it from here, so it is also known without installation.
+VERSION = "0.1.0"
 #: The libraries whose version can affect the numbers.
 _RESULT_AFFECTING_LIBRARIES = ("simpy", "numpy", "llvmlite", "scipy")
 
 
 def get_versions() -> dict[str, str]:
     """Return the versions of netsim, Python and the numerical libraries, by name."""
-    versions = {"netsim": _read_version("swarm-netsim"), "python": platform.python_version()}
+    versions = {"netsim": VERSION, "python": platform.python_version()}
     return versions | {name: _read_version(name) for name in _RESULT_AFFECTING_LIBRARIES}
 
 

@@ -1,0 +1,65 @@
+"""The README's examples work, and the output that it shows is current."""
+
+from __future__ import annotations
+
+import os
+import re
+import shlex
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+import yaml
+
+from tests.helpers import NETSIM_IMPORT_DIR, REPO_ROOT
+from tools.record_reports import README_EXAMPLE, run_example
+
+
+def read_blocks(language: str) -> list[str]:
+    readme = (REPO_ROOT / "README.md").read_text(encoding="utf-8")
+    return re.findall(rf"^```{language}\n(.*?)^```$", readme, re.DOTALL | re.MULTILINE)
+
+
+def run_commands(block: str, directory: Path) -> None:
+    """Run each `netsim` command of a block, and raise an error if one fails."""
+    for line in block.splitlines():
+        command = [sys.executable, "-m", *shlex.split(line, comments=True)]
+        subprocess.run(command, cwd=directory, check=True)
+
+
+@pytest.fixture(autouse=True)
+def user_environment(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Give subprocesses the default advice level and the netsim package under test."""
+    monkeypatch.delenv("NETSIM_ADVICE", raising=False)
+    monkeypatch.setenv("PYTHONPATH", NETSIM_IMPORT_DIR, prepend=os.pathsep)
+
+
+def test_sample_output_is_current(tmp_path: Path) -> None:
+    output = run_example(README_EXAMPLE, tmp_path)
+    assert read_blocks("text")[0] == output, "run `python -m tools.record_reports`"
+
+
+def test_python_example_prints_the_output_shown() -> None:
+    (example,) = read_blocks("python")
+    output = subprocess.check_output([sys.executable, "-c", example], cwd=REPO_ROOT, text=True)
+    assert read_blocks("text")[1] == output
+
+
+@pytest.mark.slow
+def test_stack_file_steps_succeed(tmp_path: Path) -> None:
+    stack, edits = read_blocks("yaml")
+    estimate, generate, questions = read_blocks("bash")
+    (tmp_path / "docker-stack.yml").write_text(stack)
+    run_commands(estimate + generate, tmp_path)
+    scenario = tmp_path / "swarm.yaml"
+    edited = yaml.safe_load(scenario.read_text()) | yaml.safe_load(edits)
+    scenario.write_text(yaml.safe_dump(edited))
+    run_commands(questions, tmp_path)
+
+
+@pytest.mark.parametrize("page", ["README.md", "CHANGELOG.md", "reports/README.md"])
+def test_relative_links_point_to_existing_files(page: str) -> None:
+    path = REPO_ROOT / page
+    targets = re.findall(r"\]\((?!https?:)([^)#]+)", path.read_text(encoding="utf-8"))
+    assert [target for target in targets if not (path.parent / target).exists()] == []
