@@ -7,6 +7,7 @@ The screenshots need Chromium or Google Chrome.
 
 from __future__ import annotations
 
+import os
 import re
 import shutil
 import subprocess
@@ -22,7 +23,7 @@ from netsim.results.io import REPORT_FILE
 EXAMPLES = {
     "quickstart": "How much load can a three-tier web shop handle, and what is the bottleneck?",
     "node-crash": "How many requests fail when a worker crashes, and how long does recovery take?",
-    "leaf-spine": "How does a bulk transfer between two racks affect request latency?",
+    "leaf-spine": "How much traffic can the oversubscribed uplinks between two racks handle?",
 }
 README_EXAMPLE = "quickstart"
 README_FILE = Path("README.md")
@@ -60,7 +61,10 @@ def run_example(name: str, directory: Path) -> str:
     shutil.copy(scenario, directory / "scenarios")
     arguments = ["run", f"scenarios/{name}.yaml", "--out", f"out/{name}"]
     command = [sys.executable, "-m", "netsim", *arguments]
-    return subprocess.check_output(command, cwd=directory, encoding="utf-8")
+    # The output must not depend on the caller's terminal width or CI system.
+    env = {key: value for key, value in os.environ.items() if not key.startswith("GITHUB_")}
+    env["COLUMNS"] = "100"
+    return subprocess.check_output(command, cwd=directory, env=env, encoding="utf-8")
 
 
 def take_screenshot(browser: str, page: Path, image: Path) -> None:
