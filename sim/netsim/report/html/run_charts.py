@@ -78,19 +78,19 @@ def build_load_curve(result: ResultData) -> Figure:
         hovermode="x unified",
         margin_r=36,
     )
-    # If the two lines end close together, one label goes above the end and the other below it.
+    # If the two lines end close together, the p50 label moves down by one line.
     highest_s = max(value_s or 0.0 for value_s in (*p50_s, *p99_s))
     is_close = (p99_s[-1] or 0.0) - (p50_s[-1] or 0.0) < 0.1 * highest_s
-    lines = (("p99", p99_s, charts.BLUE, "top"), ("p50", p50_s, charts.TEAL, "bottom"))
-    for name, values_s, color, side in lines:
+    labels = {"p99": " p99", "p50": "<br><br> p50" if is_close else " p50"}
+    for name, values_s, color in (("p99", p99_s, charts.BLUE), ("p50", p50_s, charts.TEAL)):
         figure.add_scatter(
             name=name,
             x=loads_rps,
             y=values_s,
             mode="lines+markers+text",
             line={"color": color, "width": 2.5},
-            text=[""] * (len(points) - 1) + [f" {name}"],
-            textposition=f"{side} right" if is_close else "middle right",
+            text=[""] * (len(points) - 1) + [labels[name]],
+            textposition="middle right",
             textfont={"color": color, "weight": 600},
             cliponaxis=False,
             hovertemplate="%{y}",

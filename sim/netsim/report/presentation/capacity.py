@@ -124,7 +124,8 @@ def _describe_excess_load(capacity: Capacity) -> str | None:
     """Return a clause that says what happens above the maximum load, if that is known."""
     limit = capacity.limit
     if limit is None:
-        return capacity.cause and _EFFECT_BY_CALCULATED_LIMIT.get(capacity.cause.message.code)
+        code = capacity.cause.message.code if capacity.cause else ""
+        return _EFFECT_BY_CALCULATED_LIMIT.get(code)
     # These two messages include a growth rate, which is valid only for the load of one trial.
     if limit.code == "overload.backlog":
         return f'requests of workload "{limit.params["workload"]}" pile up and latency keeps rising'

@@ -75,8 +75,8 @@ def _list_effects(
     if recommendation.failover_index is not None:
         event = format_event(result.failovers[recommendation.failover_index])
         if before.outcome != after.outcome:
-            outcomes = (format_outcome(each.outcome, each.recovered_s) for each in (before, after))
-            yield RecommendationEffect(f"After {event}", *outcomes)
+            old, new = (format_outcome(each.outcome, each.recovered_s) for each in (before, after))
+            yield RecommendationEffect(f"After {event}", old, new)
         else:
             label += f" after {event}"
     elif recommendation.goal == "node_failure" and failure is not None:
@@ -99,6 +99,5 @@ def _list_effects(
             )
     if result.price_per_h is not None and recommendation.price_per_h is not None:
         prices = (result.price_per_h, recommendation.price_per_h)
-        yield RecommendationEffect(
-            "Cost per month", *(format_number(each * HOURS_PER_MONTH) for each in prices)
-        )
+        old, new = (format_number(each * HOURS_PER_MONTH) for each in prices)
+        yield RecommendationEffect("Cost per month", old, new)
