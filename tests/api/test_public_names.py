@@ -38,6 +38,7 @@ def test_type_checkers_see_the_same_names_as_python() -> None:
     assert typed == set(netsim.__all__)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("module", API_MODULES)
 def test_docstring_examples_give_the_documented_output(
     module: str, monkeypatch: pytest.MonkeyPatch

@@ -311,6 +311,7 @@ def is_statistically_equal(engine: np.ndarray, oracle: np.ndarray) -> bool:
     return bool((np.abs(differences.mean(axis=0)) <= bound).all())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "number",
     [

@@ -37,6 +37,7 @@ def test_importing_netsim_loads_no_large_library() -> None:
     assert not list_loaded_modules("import netsim") & large
 
 
+@pytest.mark.slow
 def test_run_loads_no_plotting_or_data_frame_library() -> None:
     code = """import netsim
 scenario = netsim.load("scenarios/single-host-bridge.yaml").model_copy(update={"duration": 10**11})

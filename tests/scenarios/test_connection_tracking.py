@@ -12,6 +12,7 @@ TIME_WAIT_S = 120
 TWO_INGRESS_NODES = {"outside.load_balancer.nodes": "[manager-1, manager-2]"}
 
 
+@pytest.mark.slow
 def test_every_second_request_is_reset_after_16_idle_minutes() -> None:
     workloads = get_first_run("idle-900s").workload_metrics
 
@@ -25,6 +26,7 @@ def test_expired_ipvs_entries_give_one_warning() -> None:
     assert codes.count("run_warning.ipvs_entry_expired") == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "error", "table_size"),
     [
@@ -45,6 +47,7 @@ def test_time_wait_caps_throughput_at_table_size_per_timeout(
     assert users.failed > 15_000
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "fix"),
     [

@@ -48,7 +48,13 @@ def load_shortened(name: str) -> netsim.Scenario:
     return scenario.model_copy(update={"duration": duration_ps, "warmup": duration_ps // 4})
 
 
-@pytest.mark.parametrize("name", RUNNABLE)
+@pytest.mark.parametrize(
+    "name",
+    [
+        pytest.param(name, marks=() if index % 4 == 0 else pytest.mark.slow)
+        for index, name in enumerate(RUNNABLE)
+    ],
+)
 def test_first_run_matches_its_baseline(name: str) -> None:
     """After an intended change of the model, run `python -m tools.record_baselines`."""
     baseline = json.loads((FIRST_RUN_DIRECTORY / f"{name}.json").read_text(encoding="utf-8"))

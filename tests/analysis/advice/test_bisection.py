@@ -97,6 +97,7 @@ def test_monotonicity_check_finds_failures_below_the_boundary() -> None:
     ).non_monotonic_pairs
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("correlation", [0.0, 0.8])
 @pytest.mark.parametrize("noise", [0.02, 0.2])
 def test_bracket_has_95_percent_coverage(noise: float, correlation: float) -> None:

@@ -95,6 +95,7 @@ load: {jobs: {from: src, to: a, rate: 50/s, connection: {pool: 2000}}}
     assert plan.limited_by.worst_threshold.text == "jobs.latency.p99 < 150ms"
 
 
+@pytest.mark.slow
 def test_max_load_is_set_by_the_busiest_of_two_services(write_scenario: WriteScenario) -> None:
     """A request takes 10 ms on a and 2 x 6 ms on b. The load on b has no randomness."""
     file = write_scenario(

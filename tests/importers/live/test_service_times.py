@@ -7,8 +7,8 @@ from pathlib import Path
 import numpy as np
 import pytest
 
+from netsim import run
 from netsim.analysis.loading import loads
-from netsim.analysis.run import run
 from netsim.analysis.verify import get_client_network_time_s
 from netsim.importers.live.api_models import (
     ContainerStatsSample,

@@ -68,12 +68,14 @@ def package(tmp_path: Path) -> Path:
     return tmp_path
 
 
+@pytest.mark.slow
 def test_installed_driver_can_be_traced_and_simulated(package: Path) -> None:
     process = run_netsim(package, str(package / "s.yaml"), program=("-c", TRACE_AND_RUN_SCRIPT))
     assert process.returncode == 0, process.stderr
     assert "proxy" in process.stdout
 
 
+@pytest.mark.slow
 def test_error_names_the_driver_that_fails_to_load(package: Path) -> None:
     (package / "weave_driver.py").write_text("import nothing_of_that_name\n")
     process = run_netsim(package, "check", str(package / "s.yaml"))
@@ -81,6 +83,7 @@ def test_error_names_the_driver_that_fails_to_load(package: Path) -> None:
     assert "Traceback" not in process.stderr
 
 
+@pytest.mark.slow
 def test_driver_without_an_entry_point_is_unknown(package: Path) -> None:
     (package / "weave_driver-1.0.dist-info" / "entry_points.txt").unlink()
     process = run_netsim(package, "check", str(package / "s.yaml"))

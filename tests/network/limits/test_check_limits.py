@@ -54,6 +54,7 @@ def measure_check_cpu_s(task_count: int) -> float:
     return cpu_s
 
 
+@pytest.mark.slow
 def test_run_time_is_linear_in_the_number_of_tasks() -> None:
     small_s = min(measure_check_cpu_s(2_000) for _ in range(3))
 

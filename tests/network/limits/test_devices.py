@@ -11,6 +11,7 @@ services: {web: {mode: global, networks: [shop]}}
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("count", "status"), [(818, "ok"), (819, "near"), (1023, "near"), (1024, "exceeded")]
 )

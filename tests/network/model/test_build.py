@@ -132,6 +132,7 @@ def test_dynamic_ports_start_at_30000() -> None:
     assert [port.published for port in model.ports] == [30000, 30001]
 
 
+@pytest.mark.slow
 def test_build_time_is_linear_in_the_number_of_tasks_without_an_address() -> None:
     def build_cpu_s(replicas: int) -> float:
         scenario = loads(

@@ -50,6 +50,7 @@ def measure_bottom_px(tab: ChromiumTab, selector: str) -> float:
     )
 
 
+@pytest.mark.slow
 def test_summary_fits_a_desktop_screen(tab: ChromiumTab) -> None:
     tab.open(render_run(simulate("steady")), DESKTOP_SIZE)
 
@@ -58,6 +59,7 @@ def test_summary_fits_a_desktop_screen(tab: ChromiumTab) -> None:
     assert tab.list_console_problems() == []
 
 
+@pytest.mark.slow
 def test_verdict_and_tiles_fit_a_phone_screen(tab: ChromiumTab) -> None:
     tab.open(render_run(simulate("steady")), PHONE_SIZE)
 

@@ -185,6 +185,7 @@ def list_down_nodes(result: RunRecord) -> list[object]:
     return [row["who"] for row in result.timeline if row["what"] == "node down"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("fault", ["", KILL_TASK_YAML], ids=["no-fault", "killed-task"])
 def test_node_behind_saturated_link_is_marked_down(fault: str, tmp_path: Path) -> None:
     """At 20 Mbit/s, the port buffer holds 5 s of data, which equals the heartbeat timeout.

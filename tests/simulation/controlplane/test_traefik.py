@@ -96,6 +96,7 @@ def simulate_traefik(
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", CASES)
 def test_failed_requests_are_within_measured_range(name: str, tmp_path: Path) -> None:
     event, update_config, duration_s, (min_s, max_s), lost_s = CASES[name]

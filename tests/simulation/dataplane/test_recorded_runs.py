@@ -50,6 +50,7 @@ def test_compiled_engine_matches_recording(name: str) -> None:
     assert CASES[name].run_and_summarize() == RESULTS[name]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", list(RESULTS)[4 % CASE_STRIDE :: CASE_STRIDE])
 def test_prefetching_does_not_change_results(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     """Prefetching is normally enabled only for large swarms."""
@@ -62,6 +63,7 @@ def test_interpreted_engine_matches_recording(name: str) -> None:
     assert CASES[name].run_and_summarize(create_interpreted_plane) == RESULTS[name]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(2000, 2300) if CASE_STRIDE == 1 else (2000, 2009))
 def test_interpreted_engine_matches_compiled_engine_on_new_random_case(seed: int) -> None:
     case = ScriptedCase(*generate_case(seed))

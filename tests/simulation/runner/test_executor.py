@@ -45,6 +45,7 @@ def simulate_to_json(jobs: int, engine: str, on_progress: Callable[[float], None
     return json.dumps(data)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ["fast", "reference"])
 def test_result_does_not_depend_on_number_of_jobs(engine: str) -> None:
     """With three replications on two processes, one process simulates two of them."""
@@ -79,6 +80,7 @@ def test_task_canceled_by_scheduler_raises_engine_error(monkeypatch: pytest.Monk
         list(WorkerPool("tcp://scheduler").run_tasks(abs, {0: (1,)}, lambda: False))
 
 
+@pytest.mark.slow
 def test_pool_warns_when_dask_cluster_has_no_workers(caplog: pytest.LogCaptureFixture) -> None:
     distributed = pytest.importorskip("distributed")
     with distributed.LocalCluster(
@@ -130,6 +132,7 @@ faults: [{at: 1s, crash: w-7}]
     assert json.dumps(on_dask) == json.dumps(local)
 
 
+@pytest.mark.slow
 def test_ctrl_c_exits_with_130_and_leaves_no_processes(tmp_path: Path) -> None:
     command = [
         sys.executable,

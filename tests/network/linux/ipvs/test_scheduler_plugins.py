@@ -116,6 +116,7 @@ def list_warnings(result: dict[str, Any], code: str) -> list[dict[str, Any]]:
     return [warning for warning in result["manifest"]["warnings"] if warning["code"] == code]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["compiled", "python"])
 def test_plugin_distributes_connections_identically_in_both_engines(
     results: dict[tuple[str, str], dict[str, Any]], name: str
@@ -126,6 +127,7 @@ def test_plugin_distributes_connections_identically_in_both_engines(
     assert compute_backend_shares(fast) == pytest.approx([2 / 3, 0, 1 / 3], abs=0.01)
 
 
+@pytest.mark.slow
 def test_only_uncompilable_plugin_causes_interpreter_warning(
     results: dict[tuple[str, str], dict[str, Any]],
 ) -> None:
@@ -133,6 +135,7 @@ def test_only_uncompilable_plugin_causes_interpreter_warning(
     assert not list_warnings(results["compiled", "fast"], "run_warning.scheduler_interpreted")
 
 
+@pytest.mark.slow
 def test_exception_in_plugin_is_reported_as_warning(
     results: dict[tuple[str, str], dict[str, Any]],
 ) -> None:
