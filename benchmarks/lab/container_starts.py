@@ -67,10 +67,8 @@ def measure_starts(options: argparse.Namespace, count: int, trial: int) -> dict[
         for _ in range(count)
     ]
     results: Queue[JobDelays] = multiprocessing.Queue()
-    end_s, probe_rate_per_s = (
-        time.monotonic() + BASELINE_DURATION_S + options.seconds,
-        options.rate / PROBE_COUNT,
-    )
+    end_s = time.monotonic() + BASELINE_DURATION_S + options.seconds
+    probe_rate_per_s = options.rate / PROBE_COUNT
     probes = [
         multiprocessing.Process(
             target=run_probe_jobs,

@@ -165,10 +165,10 @@ def measure_crafted_bursts(sender_namespace: str, receiver_namespace: str) -> li
         if "napi/vb" in line
     ][-1]
     run_command("taskset", "-pc", "1", napi_pid)
-    mac_addresses, rows = (
-        read_mac_address(receiver_namespace, "vb") + read_mac_address(sender_namespace, "va"),
-        [],
+    mac_addresses = read_mac_address(receiver_namespace, "vb") + read_mac_address(
+        sender_namespace, "va"
     )
+    rows = []
     os.sched_setaffinity(0, {1})
     os.sched_setscheduler(0, os.SCHED_FIFO, os.sched_param(50))
     with socket.socket(socket.AF_PACKET, socket.SOCK_RAW) as sender:

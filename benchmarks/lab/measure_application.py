@@ -219,10 +219,8 @@ def measure_overload(
 
 def record_light_load(lab: LocalSwarm, folder: Path) -> dict[str, Any]:
     """Run `netsim record` at the light load."""
-    log, measurement = (
-        folder / "access.log",
-        {"rate_per_s": LIGHT_RATE_PER_S, "seconds": RECORDING_DURATION_S},
-    )
+    log = folder / "access.log"
+    measurement = {"rate_per_s": LIGHT_RATE_PER_S, "seconds": RECORDING_DURATION_S}
     # This outlasts the recording, even on a busy machine.
     load = start_load_generator(lab, LIGHT_RATE_PER_S, 10 * RECORDING_DURATION_S, 1)
     with log.open("w") as file:

@@ -66,10 +66,8 @@ def main() -> None:
     )
     parser.add_argument("--replicas", type=int, nargs="+", default=[10, 30, 100, 200, 300])
     options = parser.parse_args()
-    manager, usage = (
-        docker.DockerClient(base_url=f"unix://{options.manager}", timeout=300),
-        NodeCpuMeter(options.groups),
-    )
+    manager = docker.DockerClient(base_url=f"unix://{options.manager}", timeout=300)
+    usage = NodeCpuMeter(options.groups)
     pool = IPAMConfig(pool_configs=[IPAMPool(subnet="10.20.0.0/20")])
     networks = (
         [manager.networks.create("grown", driver="overlay", ipam=pool)] if options.network else []

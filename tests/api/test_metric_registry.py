@@ -13,9 +13,9 @@ import pytest
 from tests.helpers import REPO_ROOT
 from tests.results.fake_results import make_result
 
-#: Loads an edited copy of the registry in place of the real one, then uses the new percentile.
 pytestmark = pytest.mark.slow
 
+#: Loads an edited copy of the registry in place of the real one, then uses the new percentile.
 SCRIPT = """
 import importlib.util, json, pathlib, sys
 

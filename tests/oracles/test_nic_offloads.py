@@ -151,11 +151,9 @@ def test_cpu_time_per_packet_falls_with_packet_rate_as_published(mpps: float) ->
         per_packet_ps=198_000,
         cold_start_ps=800_000,
     )
-    harness, gap, count = (
-        PacketHarness(text, [stage], profile=IRQ_MODERATION_PROFILE),
-        round(1e6 / mpps),
-        5000,
-    )
+    harness = PacketHarness(text, [stage], profile=IRQ_MODERATION_PROFILE)
+    gap = round(1e6 / mpps)
+    count = 5000
     for k in range(count):
         harness.send(k * gap, 18)
     harness.run(PS_PER_S)

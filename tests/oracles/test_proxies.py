@@ -62,10 +62,8 @@ def test_backend_failure_affects_requests_as_measured(
     assert len(log.outcome) == pytest.approx(measured["sent"], abs=1)
     failed, recorded = log.outcome != 0, others[:, 1] != 200
     assert failed.sum() == pytest.approx(recorded.sum(), rel=0.2, abs=8)
-    slow, measured_slow = (
-        list_extra_delays_s(latency_s, measured["usual_s"]),
-        list_extra_delays_s(others[:, 2], measured["usual_s"]),
-    )
+    slow = list_extra_delays_s(latency_s, measured["usual_s"])
+    measured_slow = list_extra_delays_s(others[:, 2], measured["usual_s"])
     assert len(slow) == pytest.approx(len(measured_slow), rel=0.2, abs=8)
     if len(measured_slow) > 8:
         assert np.median(slow) == pytest.approx(np.median(measured_slow), rel=0.2)

@@ -214,11 +214,9 @@ def make_multi_core_scenario(number: int) -> str:
     rng, busy = Random(number), (0.5, 0.9, 1.2)[number % 3]
     if number in (4, 9, 14):
         return make_slow_port_scenario(busy)
-    cores, replicas, mean_us = (
-        rng.choice([2, 4]),
-        rng.randint(1, 3),
-        rng.randint(1000, 8000),
-    )
+    cores = rng.choice([2, 4])
+    replicas = rng.randint(1, 3)
+    mean_us = rng.randint(1000, 8000)
     rate = 1e6 * busy * cores * replicas / mean_us
     distribution = rng.choice(["exponential: {mean: %dus}", "lognormal: {mean: %dus, cv: 1}"])
     arrivals = f"rate: {rate:.1f}/s"

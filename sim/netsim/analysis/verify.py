@@ -220,10 +220,8 @@ def _compare_cpu_usage(
             host = spec.hostname(group, index)
             node = result.node_metrics.get(f"{group}-{index + 1}")
             if host in cores_by_host and node is not None and node.cpu.value is not None:
-                predicted, interval = (
-                    node.cpu.value * spec.cores,
-                    _get_scaled_confidence_bounds(node.cpu, spec.cores),
-                )
+                predicted = node.cpu.value * spec.cores
+                interval = _get_scaled_confidence_bounds(node.cpu, spec.cores)
                 yield _compare_cpu_cores_used(
                     f"node {host}", predicted, cores_by_host[host], interval
                 )

@@ -44,10 +44,8 @@ def get_image_open_file_limit(image: str) -> int | None:
 
     Returns None if the program is not known to raise its limit.
     """
-    raisers, name = (
-        load_image_catalog()["raise_open_files"],
-        _extract_repository_name(image).rpartition("/")[2],
-    )
+    raisers = load_image_catalog()["raise_open_files"]
+    name = _extract_repository_name(image).rpartition("/")[2]
     return int(raisers["most"]) if name.startswith(tuple(raisers["part"])) else None
 
 

@@ -251,10 +251,8 @@ class _MetricNameParser:
             expected = (
                 f'{format_list(options, "or") or "nothing"} after "{".".join(self.parts[:index])}"'
             )
-            reason, help = (
-                describe_mismatch(expected, name or "nothing"),
-                suggest_closest_name(name, options),
-            )
+            reason = describe_mismatch(expected, name or "nothing")
+            help = suggest_closest_name(name, options)
             raise ThresholdSyntaxError("BAD_EXPECTATION", reason, help, self._get_column(index))
 
     def _get_column(self, index: int) -> int:

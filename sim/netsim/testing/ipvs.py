@@ -139,12 +139,10 @@ def replay(trace: Trace) -> ReplayResult:
     if is_time_dependent_trace(trace):
         return _replay_time_dependent_trace(trace)
     target = int(ipaddress.IPv4Address(trace["vip"].rpartition(":")[0]))
-    states, choices, matched, first_difference = (
-        [_PossibleKernelState(create_service(trace), {})],
-        0,
-        0,
-        "",
-    )
+    states = [_PossibleKernelState(create_service(trace), {})]
+    choices = 0
+    matched = 0
+    first_difference = ""
     for step, (op, seen) in enumerate(zip(trace["ops"], trace["results"], strict=True)):
         if any(state.closes_not_yet_seen_by_ipvs for state in states):
             states = _add_states_with_closes_processed(states)
@@ -153,10 +151,8 @@ def replay(trace: Trace) -> ReplayResult:
                 _apply_operation(state, trace, step, op)
             continue
         choices += 1
-        source, expected = (
-            parse_trace_address(trace["src_ip"], src=op[2]),
-            None if seen == CONNECTION_REFUSED_RESULT else seen,
-        )
+        source = parse_trace_address(trace["src_ip"], src=op[2])
+        expected = None if seen == CONNECTION_REFUSED_RESULT else seen
         chosen = [state.service.choose(source, op[3], target) for state in states]
         if expected in chosen:
             matched += 1
@@ -181,12 +177,10 @@ def replay(trace: Trace) -> ReplayResult:
 
 
 def _replay_time_dependent_trace(trace: Trace) -> ReplayResult:
-    node, choices, matched, first_difference = (
-        TimedTraceReplayer(trace, _scheduler_flags(trace)),
-        0,
-        0,
-        "",
-    )
+    node = TimedTraceReplayer(trace, _scheduler_flags(trace))
+    choices = 0
+    matched = 0
+    first_difference = ""
     drops_at_random = bool(trace.get("sysctls", {}).get("drop_entry"))
     steps = zip(trace["ops"], trace["results"], node.run(), strict=True)
     for step, (op, seen, tables) in enumerate(steps):

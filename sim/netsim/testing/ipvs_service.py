@@ -35,11 +35,9 @@ from netsim.network.linux.ipvs.plugin_abi import (
     _OP_CHOOSE_BACKEND,
 ) = range(8)
 #: Offsets into the memory: the packet, the service, and the scheduler's state. Backends follow.
-PACKET_RECORD_OFFSET, SERVICE_RECORD_OFFSET, SCHEDULER_DATA_OFFSET = (
-    0,
-    FirstPacket.WIDTH,
-    FirstPacket.WIDTH + Row.WIDTH,
-)
+PACKET_RECORD_OFFSET = 0
+SERVICE_RECORD_OFFSET = FirstPacket.WIDTH
+SCHEDULER_DATA_OFFSET = FirstPacket.WIDTH + Row.WIDTH
 
 
 @entry_point
@@ -206,10 +204,8 @@ class SchedulerHarness:
 
     def counters(self) -> dict[int, tuple[int, int, int]]:
         """Return the weight and the active and inactive connections by backend, newest first."""
-        counts, dest_id = (
-            {},
-            virtual_service_at(self.memory, SERVICE_RECORD_OFFSET).destinations.head,
-        )
+        counts = {}
+        dest_id = virtual_service_at(self.memory, SERVICE_RECORD_OFFSET).destinations.head
         while dest_id >= 0:
             dest = dest_at(self.memory, dest_id)
             counts[dest.number] = dest.weight, dest.activeconns, dest.inactconns

@@ -615,10 +615,8 @@ def _list_chain_cases() -> list[BottleneckCase]:
     utilizations = (0.05, 0.3, 0.9, 0.15, 0.6, 1.25)
     codes, cases = ("workers", "cpu", "cpu_limit"), list[BottleneckCase]()
     for length, position in ((n, k) for n in (2, 3, 4) for k in range(n)):
-        utilization, code = (
-            utilizations[len(cases) % len(utilizations)],
-            codes[len(cases) % len(codes)],
-        )
+        utilization = utilizations[len(cases) % len(utilizations)]
+        code = codes[len(cases) % len(codes)]
         rate = 20 if utilization < 0.2 else 80 if utilization < 0.5 else 160
         busy_ms = utilization * 8 / rate * 1e3
         services, downstream_ms = dict[str, ServicePlan](), 0.0

@@ -43,10 +43,8 @@ def test_independent_requests_give_binomial_ranks() -> None:
 def test_duplicated_requests_do_not_narrow_interval() -> None:
     """Counting each request four times adds no information."""
     once = make_batches(20, 250)
-    alone, copied = (
-        find_quantile_interval_levels(once, 0.9),
-        find_quantile_interval_levels(4 * once, 0.9),
-    )
+    alone = find_quantile_interval_levels(once, 0.9)
+    copied = find_quantile_interval_levels(4 * once, 0.9)
     assert isinstance(alone, tuple)
     assert isinstance(copied, tuple)
     assert copied[1] - copied[0] >= 0.97 * (alone[1] - alone[0])

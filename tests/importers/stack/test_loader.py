@@ -160,7 +160,8 @@ services:
   new: {image: c}
 networks: {front: {driver: overlay, internal: true}}
 """,
-    "little": "services:\n  web: {command: [], read_only: false, depends_on: [new], deploy: {replicas: 5}}\n",
+    "little": "services:\n"
+    "  web: {command: [], read_only: false, depends_on: [new], deploy: {replicas: 5}}\n",
 }
 
 

@@ -384,11 +384,9 @@ def test_drop_entry_removes_one_32nd_of_unanswered_syns_per_second() -> None:
 def test_reboot_clears_connections_of_the_node() -> None:
     """Established connections are reset, and a retransmitted SYN opens a new connection."""
     node = TcpBalancerNode(persistence=PersistenceSettings(300 * SECOND_PS))
-    opened, half_open, closed = (
-        node.open_connection(1, 0),
-        node.begin_connection(2, 0),
-        node.open_connection(3, 0),
-    )
+    opened = node.open_connection(1, 0)
+    half_open = node.begin_connection(2, 0)
+    closed = node.open_connection(3, 0)
     assert node.send_syn(half_open, 0) >= 0
     node.stepper.end_connection(closed, SECOND_PS)
     waiting = node.begin_connection(4, SECOND_PS)

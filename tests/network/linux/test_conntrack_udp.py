@@ -199,10 +199,8 @@ def test_random_histories_match_reference_model(
     """
     for history in range(40):
         rng = random.Random(1000 * history + round(10 * kernel_version) + expire_nodest)
-        node, now_ps = (
-            UdpBalancerNode(expire_nodest=expire_nodest, kernel_version=kernel_version),
-            0,
-        )
+        node = UdpBalancerNode(expire_nodest=expire_nodest, kernel_version=kernel_version)
+        now_ps = 0
         flow_ids = [node.open_socket(k % 4) for k in range(6)]
         weights = {0: 1, 1: 1, 2: 1}
         # The backend of each flow, and the time of the flow's last forwarded datagram.

@@ -84,10 +84,8 @@ def test_addresses_and_legacy_links_need_no_lookup(model: Model, src: str, targe
 
 
 def test_tasks_prefix_resolves_to_task_addresses_instead_of_the_vip(model: Model) -> None:
-    by_name, by_tasks = (
-        resolve_target(model, "box", "web"),
-        resolve_target(model, "box", "tasks.web"),
-    )
+    by_name = resolve_target(model, "box", "web")
+    by_tasks = resolve_target(model, "box", "tasks.web")
     assert (by_name.kind, by_name.balancer) == ("vip", "ipvs")
     assert (by_tasks.kind, by_tasks.balancer) == ("direct", None)
     assert sorted(by_tasks.candidates) == ["web.1", "web.2", "web.3"]

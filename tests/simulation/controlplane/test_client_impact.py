@@ -532,10 +532,8 @@ def test_host_process_resumes_sending_after_node_reboots(tmp_path: Path) -> None
     )
     result = simulate_with_load(source, tmp_path)
     # Power returns after 2 s, and the boot takes 30 s.
-    starts_s, booted_s = (
-        result.workloads["sent"].log.start_ps / PS_PER_S,
-        5 + 2 + 30,
-    )
+    starts_s = result.workloads["sent"].log.start_ps / PS_PER_S
+    booted_s = 5 + 2 + 30
     assert not ((starts_s > 5) & (starts_s < booted_s)).any()
     assert len(starts_s) == pytest.approx(20 * (5 + 45 - booted_s), abs=2)
 

@@ -101,10 +101,8 @@ def test_dns_clients_hit_crashed_node_until_gossip_removes_its_records(tmp_path:
 
 def test_client_with_dns_cache_keeps_using_dead_address(tmp_path: Path) -> None:
     """Depending on the cached address, either all requests fail after the crash or none does."""
-    model, observed = (
-        build_model(load_scenario_text(DNS_YAML.replace("RATE", "50"), tmp_path)),
-        set(),
-    )
+    model = build_model(load_scenario_text(DNS_YAML.replace("RATE", "50"), tmp_path))
+    observed = set()
     for seed in range(5, 10):
         result = simulate_at_rate(
             DNS_YAML + "faults: [{at: 5s, crash: w-2}]\n", tmp_path, seed=seed
@@ -146,10 +144,8 @@ def test_vip_name_resolves_until_last_backend_is_removed(tmp_path: Path) -> None
     vip_log, tasks_log = workloads["named"].log, workloads["tasks"].log
     assert outcomes_between(vip_log) == {"completed", "no_backend", "dns"}
     assert outcomes_between(tasks_log) == {"completed", "dns"}
-    refused_s, unresolved_s = (
-        failure_times_s(vip_log, "no_backend"),
-        failure_times_s(vip_log, "dns"),
-    )
+    refused_s = failure_times_s(vip_log, "no_backend")
+    unresolved_s = failure_times_s(vip_log, "dns")
     assert min(failure_times_s(tasks_log)) == pytest.approx(min(refused_s), abs=0.3)
     # 2 s of draining, 1 s of shutdown and the daemon's cleanup.
     assert 3 < min(unresolved_s) - min(refused_s) < 6

@@ -261,11 +261,9 @@ def test_member_with_slow_link_raises_its_awareness_score_and_recovers() -> None
     cluster = swarm_from_yaml(
         scenario_yaml("faults: [{at: 1s, link: worker-1, delay: 750ms, for: 60s}]\n")
     )
-    members, score, slow = (
-        cluster.members,
-        cluster.members.nodes["local_health_score"],
-        cluster.underlay.index["worker-1"],
-    )
+    members = cluster.members
+    score = cluster.members.nodes["local_health_score"]
+    slow = cluster.underlay.index["worker-1"]
     cluster.env.run(until=40 * PS_PER_S)
     # The 1.5 s round trip exceeds the probe timeout, so the slow member has to refute suspicions.
     assert score[slow] >= 1

@@ -121,10 +121,8 @@ def test_median_propagation_takes_log4_of_cluster_size_ticks(members: int) -> No
     for entry in range(1, 31):
         database.write_entry(entry, 0)
         database.grow_table(members)
-        known, received_tick = (
-            database.table.is_received_by_node[:, database.message_by_entry[entry]],
-            np.zeros(members),
-        )
+        known = database.table.is_received_by_node[:, database.message_by_entry[entry]]
+        received_tick = np.zeros(members)
         for tick in range(1, 40):
             before = known.copy()
             networkdb.run_networkdb_step(

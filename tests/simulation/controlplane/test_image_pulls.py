@@ -18,11 +18,9 @@ def simulate_pull_durations_s(
     cluster = swarm_from_yaml(
         scenario_yaml("", workers=4).replace("cores: 2}", f"cores: 2, nic: {{rate: {nic}}}}}")
     )
-    pulls, durations_s, start_ps = (
-        ImagePulls(cluster.context),
-        [0.0] * len(requests),
-        cluster.env.now,
-    )
+    pulls = ImagePulls(cluster.context)
+    durations_s = [0.0] * len(requests)
+    start_ps = cluster.env.now
 
     def run_pull(k: int, node: int, image: str, size_bytes: int):  # type: ignore[no-untyped-def]
         yield from pulls.pull(node, image, size_bytes)

@@ -65,10 +65,8 @@ def test_heartbeat_is_delayed_by_each_queue_on_its_path() -> None:
     scenario = scenario_yaml("", managers=1, workers=2)
     for wait_ms in (10, 340, 1200):
         for node, queues in ((0, 0), (1, 2), (2, 1)):
-            idle, congested = (
-                swarm_from_yaml(scenario),
-                build_congested_cluster(scenario, wait_ms, [1, 3]),
-            )
+            idle = swarm_from_yaml(scenario)
+            congested = build_congested_cluster(scenario, wait_ms, [1, 3])
             assert (
                 run_until_first_heartbeat(congested, node) - run_until_first_heartbeat(idle, node)
                 == queues * wait_ms * PS_PER_MS

@@ -15,10 +15,8 @@ FOUR_LINK_FAILURES_YAML = "services: {web: {replicas: 16}}\nfaults: [CUTS]\n".re
 
 def task_creation_times_ps(scenario: str, replication: int) -> dict[int, list[int]]:
     """Return the creation times of the tasks in each slot."""
-    cluster, times_by_slot = (
-        disable_gossip(swarm_from_yaml(scenario, replication=replication)),
-        defaultdict(list),
-    )
+    cluster = disable_gossip(swarm_from_yaml(scenario, replication=replication))
+    times_by_slot = defaultdict(list)
     create = cluster.tasks.create_task
 
     def record_and_create(service, slot, *args, **kwargs):  # type: ignore[no-untyped-def]

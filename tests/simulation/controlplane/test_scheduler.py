@@ -11,10 +11,8 @@ from tests.simulation.controlplane.swarms import scenario_yaml, swarm_from_yaml
 
 def test_node_with_five_recent_failures_of_service_is_ranked_last() -> None:
     cluster = swarm_from_yaml(scenario_yaml("services: {web: {replicas: 5}}\n"))
-    service, replicas_by_node = (
-        cluster.store.services["web"],
-        cluster.scheduler.replicas_by_node["web"],
-    )
+    service = cluster.store.services["web"]
+    replicas_by_node = cluster.scheduler.replicas_by_node["web"]
     allowed = cluster.scheduler.ranking.eligible_nodes(service.spec)
     best = cluster.scheduler.ranking.best_nodes(allowed, allowed, service.spec, replicas_by_node)[0]
     service.failure_times_ps[(best.index, 0)] = [cluster.env.now] * 4

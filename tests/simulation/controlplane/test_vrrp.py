@@ -169,10 +169,8 @@ def test_second_gratuitous_arp_burst_moves_vip_if_first_is_lost() -> None:
 
 def test_higher_priority_backup_honors_nopreempt_and_preempt_delay() -> None:
     faults = "faults: [{at: 2s, link_down: manager-1, for: 6s}]\n"
-    default, no_preempt = (
-        simulate_vip_holders(vrrp_scenario_yaml("", faults)),
-        simulate_vip_holders(vrrp_scenario_yaml("nopreempt: true", faults)),
-    )
+    default = simulate_vip_holders(vrrp_scenario_yaml("", faults))
+    no_preempt = simulate_vip_holders(vrrp_scenario_yaml("nopreempt: true", faults))
     delayed = simulate_vip_holders(vrrp_scenario_yaml("preempt_delay: 10s", faults))
     assert default[-1][1] == delayed[-1][1] == "manager-1"
     assert no_preempt[-1][1] == "manager-2"
@@ -226,10 +224,8 @@ def test_quorum_track_script_makes_isolated_manager_release_vip() -> None:
         "faults: [{at: 5s, partition: [[manager-1], [manager-2, manager-3, worker-1]], for: 40s}]\n"
     )
     settings = "track_script: [{script: quorum}]"
-    default, quorum = (
-        simulate_vip_moves(vrrp_scenario_yaml("", faults, "80s"), until_s=80),
-        simulate_vip_moves(vrrp_scenario_yaml(settings, faults, "80s"), until_s=80),
-    )
+    default = simulate_vip_moves(vrrp_scenario_yaml("", faults, "80s"), until_s=80)
+    quorum = simulate_vip_moves(vrrp_scenario_yaml(settings, faults, "80s"), until_s=80)
     # The upstream router follows the latest announcement, which comes from the majority side.
     assert (
         [node for _, node in default] == [node for _, node in quorum] == ["manager-2", "manager-1"]

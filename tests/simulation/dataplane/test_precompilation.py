@@ -48,10 +48,8 @@ def is_compiled_in(function: Any, job: compiled.CompileJob) -> bool:
 
 
 def test_entry_point_is_compiled_with_its_callees_only() -> None:
-    kill_job, lblc_job = (
-        _create_compile_job(cpu.kill_threads),
-        dispatch.get_compiled_scheduler_functions("lblc")["schedule"].job,
-    )
+    kill_job = _create_compile_job(cpu.kill_threads)
+    lblc_job = dispatch.get_compiled_scheduler_functions("lblc")["schedule"].job
     assert is_compiled_in(cpu.remove_killed_thread, kill_job)
     assert is_compiled_in(primitives.record_drop, kill_job)
     assert not is_compiled_in(loop.dispatch, kill_job)

@@ -142,7 +142,8 @@ class _SteadyStateFindings:
     Attributes:
         scenario: The scenario, without the workloads that fail at any load.
         capacity_search: The capacity search, if there was one.
-        helpful_changes: The changes that helped, each with the load in req/s that its search refers to.
+        helpful_changes: The changes that helped, each with the load in req/s that its search refers
+            to.
         assumption_effects: The effect of the most influential assumed inputs.
     """
 
@@ -452,11 +453,9 @@ class _SummaryBuilder:
                 )
 
     def _build_load_curve(self, findings: _SteadyStateFindings) -> Iterator[CurvePoint]:
-        scenario, search, workload = (
-            findings.scenario,
-            findings.capacity_search,
-            findings.main_workload,
-        )
+        scenario = findings.scenario
+        search = findings.capacity_search
+        workload = findings.main_workload
         if search is None or workload is None:
             return
         if search.max_load_factor.value and not self.runner.is_over_event_budget:

@@ -33,7 +33,8 @@ class SearchSample(NamedTuple):
 
     Attributes:
         status: Whether the point passes.
-        log_ratio_to_limit: How far it is from the limit, positive on the failing side. None if unknown.
+        log_ratio_to_limit: How far it is from the limit, positive on the failing side. None if
+            unknown.
         predicted_boundary: Where the utilization at this point suggests that the boundary is.
     """
 

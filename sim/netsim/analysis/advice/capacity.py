@@ -35,7 +35,8 @@ class CapacitySearchResult:
     """The result of a search for the maximum load. Loads are multiples of the current load.
 
     Attributes:
-        max_load_factor: The maximum load with its 95% confidence interval. The value is 0 if every load
+        max_load_factor: The maximum load with its 95% confidence interval. The value is 0 if every
+            load
             failed. It is None if no load failed; `low` is then the highest load that was tried.
         duration_policy: The length of the trials.
         outcome_by_load_factor: The outcome of every trial, by load.

@@ -132,10 +132,8 @@ class FaultExperiment:
         runs = min(MIN_RUNS_TO_AVERAGE, len(self.records))
         # The age of a polled task list at the time of the event is random, so one run is too few.
         deciding_runs = runs if cause.code == "old_list" else 1
-        before, after = (
-            before._extend_to_run_count(deciding_runs),
-            after._extend_to_run_count(deciding_runs),
-        )
+        before = before._extend_to_run_count(deciding_runs)
+        after = after._extend_to_run_count(deciding_runs)
         old, new = (
             each._measure_event_impact(event_index, deciding_runs) for each in (before, after)
         )

@@ -1,7 +1,7 @@
 """Proposes changes that could reduce the impact of a fault or operation.
 
-`REMEDY_PROPOSERS_BY_CAUSE` maps the code of a cause to a function that receives the scenario and the cause's
-`where`, and yields changes, the most promising first. `fault_impact` simulates them.
+`REMEDY_PROPOSERS_BY_CAUSE` maps the code of a cause to a function that receives the scenario and
+the cause's `where`, and yields changes, the most promising first. `fault_impact` simulates them.
 """
 
 from __future__ import annotations

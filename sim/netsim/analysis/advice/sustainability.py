@@ -57,7 +57,8 @@ class TrialOutcome:
         status: Whether the load is sustained.
         trial: The measurements. None if the variant could not be simulated.
         thresholds: The result of each threshold of the objectives.
-        worst_threshold_index: The index of the threshold that is closest to failing, or fails by most.
+        worst_threshold_index: The index of the threshold that is closest to failing, or fails by
+            most.
         log_ratio_to_limit: The logarithm of the ratio between the worst value and its limit.
         reason: Why the trial failed or is inconclusive, unless the worst threshold explains it.
     """

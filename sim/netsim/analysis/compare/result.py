@@ -42,10 +42,12 @@ class MetricChange(AnalysisModel):
         difference: `b - a` with its 95% confidence interval.
         relative: The difference as a fraction of `a`. It is unknown if `a` is 0.
         p_adjusted: The two-sided p-value after Holm's correction. None with a single run.
-        verdict: "worse" or "better" ("changed" unless `can_be_regression`) if the change is significant
+        verdict: "worse" or "better" ("changed" unless `can_be_regression`) if the change is
+            significant
             and larger than 1%; "same" if its whole interval is within 1%; otherwise "unclear".
         higher_is_worse: Whether an increase is a regression.
-        can_be_regression: Whether the metric can be a regression. The utilization of a single node or
+        can_be_regression: Whether the metric can be a regression. The utilization of a single node
+            or
             resource cannot, because it moves whenever tasks are placed differently.
     """
 

@@ -112,10 +112,8 @@ def plan(
     if engine == "fast":
         precompile_engine(progress.on_compile, scenario)
     seed = scenario.seed if search.seed is None else search.seed
-    run_counts, started_at_s = (
-        plan_run_counts_to_check(MIN_RUNS_BEFORE_FIRST_CHECK, search.max_runs),
-        time.perf_counter(),
-    )
+    run_counts = plan_run_counts_to_check(MIN_RUNS_BEFORE_FIRST_CHECK, search.max_runs)
+    started_at_s = time.perf_counter()
     with (
         catch_first_ctrl_c() as interrupt,
         TrialRunner(engine, seed, run_counts, execution.jobs, interrupt.is_set) as runner,
@@ -324,10 +322,8 @@ class _Planner:
         nodes_down: tuple[str, ...],
         hostnames: dict[str, str],
     ) -> None:
-        metrics, worst = (
-            outcome.trial.metrics if outcome.trial else None,
-            outcome.worst_threshold_index,
-        )
+        metrics = outcome.trial.metrics if outcome.trial else None
+        worst = outcome.worst_threshold_index
         workloads = metrics.workloads.values() if metrics else ()
         point = PlanPoint(
             at=at,

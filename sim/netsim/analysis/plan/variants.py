@@ -21,7 +21,8 @@ def list_failed_node_combinations(scenario: Scenario, size: int) -> list[tuple[s
     to them by name.
 
     Raises:
-        EngineError: No node would be left, or there are more than `MAX_FAILED_NODE_COMBINATIONS` sets.
+        EngineError: No node would be left, or there are more than `MAX_FAILED_NODE_COMBINATIONS`
+            sets.
     """
     node_count = sum(spec.count for spec in scenario.nodes.values())
     if size >= node_count:
@@ -44,7 +45,8 @@ def list_failed_node_combinations(scenario: Scenario, size: int) -> list[tuple[s
             failure_sets.append(names)
         if len(failure_sets) > MAX_FAILED_NODE_COMBINATIONS:
             raise EngineError(
-                f"--n-plus {size} gives more than {MAX_FAILED_NODE_COMBINATIONS} different sets of failed "
+                f"--n-plus {size} gives more than {MAX_FAILED_NODE_COMBINATIONS} "
+                "different sets of failed "
                 "nodes; use a smaller number"
             )
     return failure_sets

@@ -114,7 +114,8 @@ def parse_axis(value: object) -> Axis:
     steps, is_logarithmic = value.get("steps", DEFAULT_RANGE_STEPS), value.get("log", False)
     if type(steps) is not int or not 1 <= steps <= MAX_SWEEP_POINTS:
         raise AxisError(
-            f'"steps" must be an integer from 1 to {MAX_SWEEP_POINTS}, got {format_yaml_value(steps)}'
+            f'"steps" must be an integer from 1 to {MAX_SWEEP_POINTS}, got '
+            f"{format_yaml_value(steps)}"
         )
     if not isinstance(is_logarithmic, bool):
         raise AxisError(f'"log" must be true or false, got {format_yaml_value(is_logarithmic)}')

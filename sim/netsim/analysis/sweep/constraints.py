@@ -113,7 +113,8 @@ class SweepConstraint:
         ):
             column = getattr(node, "col_offset", 0) + 1
             raise ConstraintError(
-                f"cannot use {self._get_token_at_column(column)}: a constraint may contain only numbers, "
+                f"cannot use {self._get_token_at_column(column)}: a constraint may "
+                "contain only numbers, "
                 'paths listed under "vary", + - * / and comparisons',
                 column,
             )

@@ -425,10 +425,8 @@ class ExpressionEmitter:
         flat_index = ""
         for k, position in enumerate(indices):
             size = self.extract_member(value, 1 + k)
-            from_end, is_negative = (
-                self.emit(f"add i64 {position.text}, {size}"),
-                self.emit(f"icmp slt i64 {position.text}, 0"),
-            )
+            from_end = self.emit(f"add i64 {position.text}, {size}")
+            is_negative = self.emit(f"icmp slt i64 {position.text}, 0")
             index_at = self.emit(f"select i1 {is_negative}, i64 {from_end}, i64 {position.text}")
             flat_index = (
                 self.emit(f"add i64 {self.emit(f'mul i64 {flat_index}, {size}')}, {index_at}")
@@ -449,10 +447,8 @@ class ExpressionEmitter:
             value = IrValue(jit_types.get_pointer_type(kind.item), self.extract_member(value, 0))
         elif not isinstance(kind, jit_types.PointerType):
             raise CompileError(f"{kind.name} cannot be sliced")
-        first, last = (
-            self.to_int(self.emit_expression(node.lower)).text,
-            self.to_int(self.emit_expression(node.upper)).text,
-        )
+        first = self.to_int(self.emit_expression(node.lower)).text
+        last = self.to_int(self.emit_expression(node.upper)).text
         result = jit_types.get_array_type(kind.item, 1)
         address = self.emit(f"getelementptr {kind.item}, ptr {value.text}, i64 {first}")
         text = self.emit(f"insertvalue {result.llvm} poison, ptr {address}, 0")

@@ -116,7 +116,8 @@ def emit_python_entry(function: TranslatedFunction, arg_types: tuple[JitType, ..
     else:
         number = body.to_int(result) if result.kind == BOOL else result
         body.declare(_CPYTHON_BOX_FUNCTION_BY_TYPE[result.kind], "ptr", number.kind.llvm)
-        box = f"call ptr @{_CPYTHON_BOX_FUNCTION_BY_TYPE[result.kind]}({number.kind.llvm} {number.text})"
+        box_function = _CPYTHON_BOX_FUNCTION_BY_TYPE[result.kind]
+        box = f"call ptr @{box_function}({number.kind.llvm} {number.text})"
         body.lines.append(f"ret ptr {body.emit(box)}")
     body.declare("Py_IncRef", "void", "ptr")
     body.lines.append(f"mismatch:\ncall void @Py_IncRef(ptr {mismatch})\nret ptr {mismatch}")

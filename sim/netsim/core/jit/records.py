@@ -282,10 +282,8 @@ def make_root_accessor(row_class: type[_RowT]) -> Callable[[RowMemory], _RowT]:
     the tables have moved.
     """
     row_kind: Any = row_class
-    view_at, record_type = (
-        _make_cached_view_factory(row_class.VIEW),
-        jit_types.get_record_type(row_kind),
-    )
+    view_at = _make_cached_view_factory(row_class.VIEW)
+    record_type = jit_types.get_record_type(row_kind)
     header_offsets = [offset for offset, _ in list_table_fields(row_class).values()]
     get_table_offsets = itemgetter(*header_offsets) if header_offsets else None
 
@@ -313,10 +311,8 @@ def make_row_accessor(
     The row starts at cell `first + width * index`. The function also works in compiled code.
     """
     row_kind: Any = row_class
-    view_at, record_type = (
-        _make_cached_view_factory(row_class.VIEW),
-        jit_types.get_record_type(row_kind),
-    )
+    view_at = _make_cached_view_factory(row_class.VIEW)
+    record_type = jit_types.get_record_type(row_kind)
 
     def emit_row_pointer(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
         memory = _emit_base_pointer(body, args[0])

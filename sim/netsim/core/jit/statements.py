@@ -485,12 +485,10 @@ class FunctionEmitter(ExpressionEmitter):
         step = bounds[2].known if len(bounds) > 2 else 1
         if not step:
             raise CompileError("the step of a range must be a nonzero constant")
-        head, inside, continue_label, end_label = (
-            self.new_label(),
-            self.new_label(),
-            self.new_label(),
-            self.new_label(),
-        )
+        head = self.new_label()
+        inside = self.new_label()
+        continue_label = self.new_label()
+        end_label = self.new_label()
         pointer = f"%.{self.next_id()}"
         self.allocas.append(f"{pointer} = alloca i64")
         self.lines.append(f"store i64 {first.text}, ptr {pointer}")

@@ -98,10 +98,8 @@ def _estimate_difference(
             compute_mean_and_variance(a),
             compute_mean_and_variance(b),
         )
-        mean, parts = (
-            mean_b - factor * mean_a,
-            (factor**2 * variance_a / len(a), variance_b / len(b)),
-        )
+        mean = mean_b - factor * mean_a
+        parts = (factor**2 * variance_a / len(a), variance_b / len(b))
         variance = sum(parts)
         weights = parts[0] ** 2 / (len(a) - 1) + parts[1] ** 2 / (len(b) - 1)
         degrees = variance**2 / weights if weights > 0 else 1.0

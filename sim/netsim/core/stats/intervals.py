@@ -110,8 +110,8 @@ def estimate_by_batch_means(value: float | None, batches: Sequence[float | None]
         batches: The same metric for consecutive parts of equal length. None marks a missing value.
 
     Returns:
-        The estimate. It has no interval if there are fewer than `MIN_BATCHES_FOR_INTERVAL` batches, or if they
-        are autocorrelated even after merging, which would make the interval too narrow.
+        The estimate. It has no interval if there are fewer than `MIN_BATCHES_FOR_INTERVAL` batches,
+        or if they are autocorrelated even after merging, which would make the interval too narrow.
     """
     if value is None or not math.isfinite(value):
         return Estimate(reason=REASON_NO_DATA)

@@ -63,7 +63,8 @@ def read_recording(path: str | os.PathLike[str]) -> SwarmRecording:
     except OSError as error:
         reason = (error.strerror or "unknown error").lower()
         raise SwarmReadError(
-            f"{path} is not a recording ({SWARM_FILE_NAME}: {reason}): create one with `netsim record`"
+            f"{path} is not a recording ({SWARM_FILE_NAME}: {reason}): create one with "
+            "`netsim record`"
         ) from None
     except (ValueError, TypeError, KeyError, AttributeError):
         raise SwarmReadError(

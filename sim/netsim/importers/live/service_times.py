@@ -88,10 +88,8 @@ def fit_service_times(
     from scipy.optimize import minimize
 
     rng = np.random.default_rng(1)
-    normal, begins = (
-        rng.standard_normal((len(cpu_times_s) + 1, RANDOM_REQUESTS_PER_FIT)),
-        CFS_PERIOD_S * rng.random((len(cpu_times_s), RANDOM_REQUESTS_PER_FIT)),
-    )
+    normal = rng.standard_normal((len(cpu_times_s) + 1, RANDOM_REQUESTS_PER_FIT))
+    begins = CFS_PERIOD_S * rng.random((len(cpu_times_s), RANDOM_REQUESTS_PER_FIT))
     expected = np.log([times[name] for name in FITTED_QUANTILES])
     free_s = max(times["p50"] - sum(cpu_times_s), times["p50"] / 100)
 

@@ -56,10 +56,8 @@ def measure_container_usage(container: RecordedContainer) -> ContainerUsage | No
     seconds = b.time_s - a.time_s
     if seconds <= 0 or b.cpu_s < a.cpu_s:
         return None
-    received, sent = (
-        max(0, b.received_bytes - a.received_bytes),
-        max(0, b.sent_bytes - a.sent_bytes),
-    )
+    received = max(0, b.received_bytes - a.received_bytes)
+    sent = max(0, b.sent_bytes - a.sent_bytes)
     return ContainerUsage(
         (b.cpu_s - a.cpu_s) / seconds, received / seconds, sent / seconds, b.memory_bytes, seconds
     )

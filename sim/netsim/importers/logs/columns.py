@@ -65,11 +65,9 @@ class _ParsedTimestampCache(dict[bytes, float]):
         if not text:
             return np.nan
         if text[2:3] == b"/":
-            day, month, year = (
-                int(text[:2]),
-                _MONTH_NUMBER_BY_NAME.get(text[3:6], 1),
-                int(text[7:11]),
-            )
+            day = int(text[:2])
+            month = _MONTH_NUMBER_BY_NAME.get(text[3:6], 1)
+            year = int(text[7:11])
             clock = text[12:20]
         else:
             year, month, day, clock = int(text[:4]), int(text[5:7]), int(text[8:10]), text[11:19]
@@ -125,16 +123,12 @@ class LogFieldParser:
         Lines that record a connection without an HTTP request are skipped.
         """
         count = len(next(iter(fields.values())))
-        total, backend = (
-            self._parse_durations(fields, "total", count),
-            self._parse_durations(fields, "backend", count),
-        )
+        total = self._parse_durations(fields, "total", count)
+        backend = self._parse_durations(fields, "backend", count)
         queue = self._parse_durations(fields, "queue", count)
         if "connect" in fields:
-            read, connect = (
-                self._parse_durations(fields, "read", count),
-                self._parse_durations(fields, "connect", count),
-            )
+            read = self._parse_durations(fields, "read", count)
+            connect = self._parse_durations(fields, "connect", count)
             backend = total - read - queue - connect
         if self.program_info.get("works"):
             backend = total

@@ -21,10 +21,8 @@ from netsim.importers.logs.formats import LogFormat, load_log_format_catalog
 _TEXT_FIELD_TYPES = ("request", "at clf", "flags", "method", "path")
 #: Field types that pandas cannot split reliably.
 _FIELD_TYPES_REQUIRING_REGEX = ("at iso", "at haproxy")
-_URL_PATH_PATTERN, _HTTP_REQUEST_LINE_PATTERN = (
-    re.compile(rb'[^ ?"\n]*'),
-    re.compile(rb'[A-Z]+ ([^ ?"\n]*)'),
-)
+_URL_PATH_PATTERN = re.compile(rb'[^ ?"\n]*')
+_HTTP_REQUEST_LINE_PATTERN = re.compile(rb'[A-Z]+ ([^ ?"\n]*)')
 
 
 @dataclass(frozen=True, slots=True)
@@ -165,11 +163,9 @@ def _read_columns(block: bytes, count: int, types: dict[int, Any]) -> Any:
 
 
 def _convert_categorical_column(column: Any) -> DictionaryEncodedColumn:
-    """Convert a pandas categorical column to `DictionaryEncodedColumn`, with missing values as empty text."""
-    texts, codes = (
-        [item.encode("latin-1") for item in column.cat.categories],
-        column.cat.codes.to_numpy(np.int64),
-    )
+    """Convert a pandas categorical column. Missing values become empty strings."""
+    texts = [item.encode("latin-1") for item in column.cat.categories]
+    codes = column.cat.codes.to_numpy(np.int64)
     if (codes < 0).any():
         texts, codes = [*texts, b""], np.where(codes < 0, len(texts), codes)
     return DictionaryEncodedColumn(texts, codes)

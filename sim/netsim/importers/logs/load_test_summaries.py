@@ -81,11 +81,9 @@ def read_locust_tables(path: Path) -> Traffic:
         names, last, before = _LOCUST_LATENCY_KEYS | {"p90": ("90%",), "p99": ("99%",)}, total, ""
         seconds = int(total["Request Count"]) / float(total["Requests/s"])
     else:
-        names, last, before = (
-            {name: both[1:] for name, both in _LOCUST_LATENCY_KEYS.items()},
-            values[-1],
-            "Total ",
-        )
+        names = {name: both[1:] for name, both in _LOCUST_LATENCY_KEYS.items()}
+        last = values[-1]
+        before = "Total "
         seconds = float(values[-1]["Timestamp"]) - float(values[0]["Timestamp"])
     count, failed = (int(last[f"{before}{what} Count"]) for what in ("Request", "Failure"))
     traffic = _make_load_test_traffic(
@@ -122,11 +120,9 @@ def _summarize_locust_routes(
     )
     by_route: dict[str, dict[str, Any]] = {}
     for item, number, times in zip(rows, numbers, requested, strict=True):
-        share, errors, size = (
-            times / count,
-            int(item["Failure Count"]),
-            float(item["Average Content Size"]),
-        )
+        share = times / count
+        errors = int(item["Failure Count"])
+        size = float(item["Average Content Size"])
         route = {
             "share": round(share, 5),
             "size": _round_to_four_digits(size),

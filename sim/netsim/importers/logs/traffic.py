@@ -217,11 +217,9 @@ def redact_rare_url_segments(names: list[str], counts: Any) -> list[str]:
 
 def list_missing_fields(log_format: LogFormat) -> list[str]:
     """Return hints about the data that a log format does not record, and how to add each field."""
-    on, units, stamp = (
-        log_format.program_info.get("switch_on") or {},
-        log_format.units,
-        log_format.program_info["stamp"],
-    )
+    on = log_format.program_info.get("switch_on") or {}
+    units = log_format.units
+    stamp = log_format.program_info["stamp"]
     missing = []
     if not get_timestamp_resolution_s(log_format) < 1 or (stamp == "end" and "total" not in units):
         missing.append(("arrival", "exact arrival times"))

@@ -97,10 +97,8 @@ class StackService:
             target, published = settings.get("target"), settings.get("published")
             if isinstance(target, int):
                 outer = published if isinstance(published, int) and published else None
-                mode, protocol = (
-                    str(settings.get("mode") or "ingress"),
-                    str(settings.get("protocol") or "tcp"),
-                )
+                mode = str(settings.get("mode") or "ingress")
+                protocol = str(settings.get("protocol") or "tcp")
                 parsed.append(StackPort(target, outer, protocol, mode, node))
         return tuple(parsed)
 

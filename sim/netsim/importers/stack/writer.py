@@ -163,7 +163,8 @@ def _format_service(
         yield "    calls:"
         for call in calls:
             text = f"{call.confidence}, {format_location(call.file, call.line)}: {call.evidence}"
-            yield f"{f'      - {{to: {format_single_line_yaml(call.to)}}}':<{_COMMENT_COLUMN}} # {text}"
+            entry = f"      - {{to: {format_single_line_yaml(call.to)}}}"
+            yield f"{entry:<{_COMMENT_COLUMN}} # {text}"
 
 
 def _append_comment(text: str, assumption: str | None) -> str:

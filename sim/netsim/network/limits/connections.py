@@ -349,10 +349,8 @@ def check_tasks_without_connections(model: Model) -> Iterator[Limit]:
     """
     node_count = len(active_ingress_nodes(model))
     for name, load in model.scenario.load.items():
-        service, connection = (
-            find_service_behind_routing_mesh(model, load.from_, load.to),
-            load.connection,
-        )
+        service = find_service_behind_routing_mesh(model, load.from_, load.to)
+        connection = load.connection
         if service is None or load.bulk is not None or connection.kind == "new" or node_count < 2:
             continue
         tasks, reached = len(model.services[service]), -(-connection.pool // node_count)

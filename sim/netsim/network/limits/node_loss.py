@@ -81,10 +81,8 @@ def check_addresses_after_node_loss(model: Model) -> Iterator[Limit]:
         ):
             continue
         node, extra = counts[deployed_network.name].most_common(1)[0]
-        used, maximum = (
-            deployed_network.requested_address_counts.get("", 0) + extra,
-            usable_address_count(deployed_network.subnet),
-        )
+        used = deployed_network.requested_address_counts.get("", 0) + extra
+        maximum = usable_address_count(deployed_network.subnet)
         if used - extra <= maximum < used:
             yield make_limit(
                 "single-point.addresses",

@@ -78,10 +78,8 @@ def change_kernel_version(kernel: Mapping[str, float], version: KernelVersion) -
 
     Settings that had the old version's default value get the new version's default.
     """
-    old, new = (
-        _get_version_defaults(KernelVersion(kernel["version"])),
-        _get_version_defaults(version),
-    )
+    old = _get_version_defaults(KernelVersion(kernel["version"]))
+    new = _get_version_defaults(version)
     return {name: new[name] if kernel[name] == old[name] else kernel[name] for name in kernel}
 
 

@@ -189,10 +189,8 @@ class AddressAssigner:
     def report_full_subnets(self, problems: ModelProblems) -> None:
         """Report each subnet that ran out of addresses."""
         for name, node in self.full_subnets.items():
-            deployed_network, is_declared = (
-                self.deployed_networks[name],
-                name in problems.scenario.networks,
-            )
+            deployed_network = self.deployed_networks[name]
+            is_declared = name in problems.scenario.networks
             problems.report(
                 ("networks", name) if is_declared else ("swarm", "default_addr_pool_mask_length"),
                 "SUBNET_FULL",

@@ -147,11 +147,9 @@ def check_packet_sizes(model: Model, problems: ModelProblems) -> None:
 
 def largest_fitting_mtu(packet: LargestPacket) -> int:
     """Return the largest MTU for the packet's network, in bytes, at which its packets fit."""
-    driver, network, max_bytes = (
-        packet.network.driver,
-        packet.network.spec,
-        packet.node.effective_mtu_bytes,
-    )
+    driver = packet.network.driver
+    network = packet.network.spec
+    max_bytes = packet.node.effective_mtu_bytes
     mtu = driver.mtu(network, max_bytes) - (packet.size_bytes - max_bytes)
     while driver.underlay_mtu(network.model_copy(update={"mtu": mtu}), max_bytes) > max_bytes:
         mtu -= 1

@@ -222,10 +222,8 @@ class PathBuilder:
             stage.stage for stage in self._stages_on_this_node()
         } & set(ENCAP_STAGES):
             return
-        headers, payload_bytes = (
-            self._current_header_bytes() + ETHERNET_OVERHEAD_BYTES,
-            self.mss_bytes,
-        )
+        headers = self._current_header_bytes() + ETHERNET_OVERHEAD_BYTES
+        payload_bytes = self.mss_bytes
         black_hole_bytes = (
             None if self.udp else pmtu_black_hole_threshold_bytes(deployed_network, node)
         )

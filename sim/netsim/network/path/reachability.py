@@ -143,12 +143,10 @@ def _resolve_node_port(
             model.ingress_network,
             egress_network=egress_network,
         )
-    network, names = (
-        _find_port_publishing_network(
-            model, local, requested_network if src == OUTSIDE_ENDPOINT else None
-        ),
-        tuple(task.name for task in local),
+    network = _find_port_publishing_network(
+        model, local, requested_network if src == OUTSIDE_ENDPOINT else None
     )
+    names = tuple(task.name for task in local)
     if network is None:
         raise _no_publishing_network_error(name)
     if is_own_node and network == HOST_NETWORK_NAME:

@@ -53,10 +53,8 @@ def request_path(
     """
     client, server = _node_of(model, src), _node_of(model, dst)
     entry = model.nodes[entry_node] if entry_node else None
-    deployed_network, egress = (
-        model.networks[reachability.network],
-        model.networks[reachability.egress_network],
-    )
+    deployed_network = model.networks[reachability.network]
+    egress = model.networks[reachability.egress_network]
     driver, network, kind = deployed_network.driver, deployed_network.spec, reachability.kind
     mtu_bytes = _path_mtu_bytes(model, reachability, client, server, entry, udp=udp)
     builder = PathBuilder(model, mtu_bytes, deployed_network, udp=udp, is_new=is_new)
@@ -97,10 +95,8 @@ def reply_path(
     """Build the path of the reply from `dst` to `src`. The arguments are as for `request_path`."""
     client, server = _node_of(model, src), _node_of(model, dst)
     entry = model.nodes[entry_node] if entry_node else None
-    deployed_network, egress = (
-        model.networks[reachability.network],
-        model.networks[reachability.egress_network],
-    )
+    deployed_network = model.networks[reachability.network]
+    egress = model.networks[reachability.egress_network]
     driver, network, kind = deployed_network.driver, deployed_network.spec, reachability.kind
     builder = PathBuilder(
         model, _path_mtu_bytes(model, reachability, server, client, entry), deployed_network

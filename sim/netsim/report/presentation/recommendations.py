@@ -55,11 +55,9 @@ def _is_clearly_higher(value: float | None, reference: float | None) -> bool:
 def _list_effects(
     result: ResultData, recommendation: Recommendation
 ) -> Iterator[RecommendationEffect]:
-    before, after, failure = (
-        recommendation.before,
-        recommendation.after,
-        result.summary.node_failure,
-    )
+    before = recommendation.before
+    after = recommendation.after
+    failure = result.summary.node_failure
     if before.rps is not None and after.rps is not None:
         digits = choose_max_load_significant_digits(result.summary)
         max_loads = [format_max_load(rps, digits) for rps in (before.rps, after.rps)]

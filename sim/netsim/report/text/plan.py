@@ -91,7 +91,8 @@ def describe_verdict(plan: PlanData) -> tuple[str, str]:
     if plan.status == "found":
         return (
             "PASS",
-            f"{subject}: {format_amount(plan, summary.value)} ({_compare_to_current_scenario(plan)}).",
+            f"{subject}: {format_amount(plan, summary.value)} "
+            f"({_compare_to_current_scenario(plan)}).",
         )
     if plan.status == "pass":
         return "PASS", f"All thresholds are met{_describe_redundancy(plan)}."

@@ -21,7 +21,8 @@ from netsim.report.text.page import FormattedTable, format_monthly_cost, format_
 
 #: Without `verbose`, the terminal shows at most this many points.
 MAX_TABLE_ROWS_SHOWN = 50
-#: Without `verbose`, the table has at most this many columns for each of `_COLUMN_TITLE_BY_METRIC_SUFFIX`.
+#: Without `verbose`, the table has at most this many columns for each of
+#: `_COLUMN_TITLE_BY_METRIC_SUFFIX`.
 MAX_COLUMNS_PER_METRIC_TYPE = 2
 _COLUMN_TITLE_BY_METRIC_SUFFIX = {
     P99_METRIC_SUFFIX: "p99",

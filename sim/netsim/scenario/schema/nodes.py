@@ -94,7 +94,8 @@ class Burst(SchemaModel):
     )
     credit: Annotated[int, ValueParser(_parse_burst_credit_bytes, string_schema(SIZE_PATTERN))] = (
         Field(
-            description="Amount of data that can be sent at line rate before the NIC is throttled to "
+            description="Amount of data that can be sent at line rate before the NIC is "
+            "throttled to "
             "`baseline`. The credit is full at the start."
         )
     )
@@ -199,7 +200,8 @@ class NodeGroup(SchemaModel):
     machine: Annotated[str, ValueParser(_parse_machine_name, NONEMPTY_STRING_SCHEMA)] | None = (
         Field(
             default=None,
-            description="Instance type, such as `aws/c5.xlarge`. Supplies the defaults for `cores`, "
+            description="Instance type, such as `aws/c5.xlarge`. Supplies the defaults "
+            "for `cores`, "
             "`memory`, `nic` and `price`. See docs/machines.md.",
         )
     )

@@ -43,7 +43,8 @@ class FlowCost:
         data_busy_s_by_resource: Seconds that the data takes, by resource.
         ack_busy_s_by_resource: Seconds that the ACKs take, by resource.
         wire_bytes_by_link: Bytes on the wire, including headers, by link.
-        thread_cpu_s_per_byte: CPU time of the sending or the receiving thread, whichever is greater.
+        thread_cpu_s_per_byte: CPU time of the sending or the receiving thread, whichever is
+            greater.
         events_per_byte: Number of events that the fast engine would simulate.
         rtt_s: Round-trip time of an skb on an idle path. Not per byte.
         one_way_delay_s: The part of `rtt_s` from the sender to the receiver.

@@ -83,11 +83,9 @@ def _swap_in_heap(active: ActiveTransfers, i: int, j: int) -> None:
 
 def _restore_heap_order(active: ActiveTransfers, position: int) -> None:
     """Re-sort the heap of active transfers after one transfer's expected end time has changed."""
-    heap, ends_s, size = (
-        active.slot_heap,
-        active.expected_end_s,
-        active.solver_counters[COUNTER_ACTIVE_TRANSFERS],
-    )
+    heap = active.slot_heap
+    ends_s = active.expected_end_s
+    size = active.solver_counters[COUNTER_ACTIVE_TRANSFERS]
     while position > 0 and ends_s[heap[(position - 1) >> 1]] > ends_s[heap[position]]:
         _swap_in_heap(active, position, (position - 1) >> 1)
         position = (position - 1) >> 1
@@ -123,10 +121,8 @@ def _update_rates(
 
 
 def _start_next_transfer(net: FlowNetwork, active: ActiveTransfers, transfers: Transfers) -> None:
-    index, slot = (
-        active.solver_counters[COUNTER_STARTED_TRANSFERS],
-        active.slot_heap[active.solver_counters[COUNTER_ACTIVE_TRANSFERS]],
-    )
+    index = active.solver_counters[COUNTER_STARTED_TRANSFERS]
+    slot = active.slot_heap[active.solver_counters[COUNTER_ACTIVE_TRANSFERS]]
     active.solver_counters[COUNTER_STARTED_TRANSFERS] += 1
     active.solver_counters[COUNTER_ACTIVE_TRANSFERS] += 1
     first, end = transfers.path_offsets[index], transfers.path_offsets[index + 1]
@@ -163,10 +159,8 @@ def _start_and_end_transfers_until(
     Returns False if the arrays must be enlarged before the next transfer can start.
     """
     while True:
-        started, active_count = (
-            active.solver_counters[COUNTER_STARTED_TRANSFERS],
-            active.solver_counters[COUNTER_ACTIVE_TRANSFERS],
-        )
+        started = active.solver_counters[COUNTER_STARTED_TRANSFERS]
+        active_count = active.solver_counters[COUNTER_ACTIVE_TRANSFERS]
         next_start_s = transfers.start_times_s[started] if started < len(ends_s) else np.inf
         next_end_s = active.expected_end_s[active.slot_heap[0]] if active_count else np.inf
         next_event_s = min(next_start_s, next_end_s)

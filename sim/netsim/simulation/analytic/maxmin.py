@@ -51,15 +51,13 @@ class FlowNetwork(NamedTuple):
     busy_s_by_resource: Floats  # The integral of `used_capacity` up to `busy_time_updated_at_s`.
     busy_time_updated_at_s: Floats
     spare_capacity: Floats  # Scratch: what is left for growing flows.
-    growing_flow_weight_sum: (
-        Floats  # Scratch: the sum of coefficient times weight over growing flows.
-    )
+    # Scratch: the sum of coefficient times weight over growing flows.
+    growing_flow_weight_sum: Floats
     growing_flow_count: Ints  # Scratch: the number of growing flows.
     resource_state: Ints
     max_frozen_rate_per_weight: Floats  # Scratch.
-    saturating_rate_per_weight: (
-        Floats  # Scratch: the level at which the growing flows fill the resource.
-    )
+    # Scratch: the level at which the growing flows fill the resource.
+    saturating_rate_per_weight: Floats
     affected_resources: Ints  # Scratch: the list of resources that are not clean.
     resource_heap: Ints  # Scratch: ordered by `saturating_rate_per_weight`.
     # By slot.
@@ -250,9 +248,9 @@ def _violates_fairness_at(net: FlowNetwork, resource: int) -> bool:
     another one has a higher level.
     """
     bits = net.log2_hops_per_flow[0]
-    max_frozen_level, is_saturated = (
-        net.max_frozen_rate_per_weight[resource],
-        net.spare_capacity[resource] <= RELATIVE_TOLERANCE * net.resource_capacity[resource],
+    max_frozen_level = net.max_frozen_rate_per_weight[resource]
+    is_saturated = (
+        net.spare_capacity[resource] <= RELATIVE_TOLERANCE * net.resource_capacity[resource]
     )
     fastest, slowest = -1.0, np.inf
     hop = net.first_hop_by_resource[resource]

@@ -59,7 +59,8 @@ class FluidSolution:
         cumulative_busy_s: Cumulative busy time including ACKs, with shape (boundaries, resources).
         flow_end_times_s: Completion time of each flow, or NaN if it did not complete.
         saturated_resources: The resources that reached `SATURATED_UTILIZATION` in some time slice.
-        cores_saturated_after_loss: The cores that would reach it with the small skbs that follow a loss.
+        cores_saturated_after_loss: The cores that would reach it with the small skbs that follow a
+            loss.
     """
 
     flow_costs: list[FlowCost]

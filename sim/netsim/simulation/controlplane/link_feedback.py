@@ -88,8 +88,9 @@ class LinkLoadTrace:
 class LinkLoadRecorder:
     """Samples the links of a running data plane into a `LinkLoadTrace`.
 
-    It samples once per tick, `LINK_SAMPLES_PER_GOSSIP_TICK` times while a queue is building up, and less often
-    while all links are nearly idle. `record_rates` also records receive rates, for image pulls.
+    It samples once per tick, `LINK_SAMPLES_PER_GOSSIP_TICK` times while a queue is building up, and
+    less often while all links are nearly idle. `record_rates` also records receive rates, for image
+    pulls.
     """
 
     def __init__(

@@ -92,10 +92,8 @@ def get_extra_delay_ps(links, src, dst):
     layers = links.layers
     for layer in range(len(layers)):
         if layers[layer, LAYER_ZONE_COLUMN, src] != layers[layer, LAYER_ZONE_COLUMN, dst]:
-            egress, ingress = (
-                layers[layer, LAYER_EGRESS_GROUP_COLUMN, src],
-                layers[layer, LAYER_INGRESS_GROUP_COLUMN, dst],
-            )
+            egress = layers[layer, LAYER_EGRESS_GROUP_COLUMN, src]
+            ingress = layers[layer, LAYER_INGRESS_GROUP_COLUMN, dst]
             delay_ps += links.queue_delay_ps[egress] + links.queue_delay_ps[ingress]
     return delay_ps
 
@@ -128,9 +126,7 @@ def get_delivery_probability(links, src, dst):
     layers, drop_rate = links.layers, links.queue_drop_rate
     for layer in range(len(layers)):
         if layers[layer, LAYER_ZONE_COLUMN, src] != layers[layer, LAYER_ZONE_COLUMN, dst]:
-            egress, ingress = (
-                layers[layer, LAYER_EGRESS_GROUP_COLUMN, src],
-                layers[layer, LAYER_INGRESS_GROUP_COLUMN, dst],
-            )
+            egress = layers[layer, LAYER_EGRESS_GROUP_COLUMN, src]
+            ingress = layers[layer, LAYER_INGRESS_GROUP_COLUMN, dst]
             probability *= (1 - drop_rate[egress]) * (1 - drop_rate[ingress])
     return probability

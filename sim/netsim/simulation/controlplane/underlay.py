@@ -24,7 +24,8 @@ HOST_STACK_DELAY_PS = 40_000_000
 class Underlay:
     """The state of all nodes and their links, in arrays indexed by node.
 
-    Change a node's state with `set_node_state`. After changing any other array, call `refresh_cached_flags`.
+    Change a node's state with `set_node_state`. After changing any other array, call
+    `refresh_cached_flags`.
 
     Attributes:
         powered: Whether the host is on.

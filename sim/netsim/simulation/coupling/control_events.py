@@ -91,10 +91,8 @@ def run_control_plane(
     swarm = build_swarm(model, seed, replication, reactions, link_load, cpu_usage)
     swarm.env.run(scenario.duration)
     timeline, failovers = list(swarm.timeline), collect_failovers(swarm)
-    removal_times, outcomes = (
-        collect_backend_removal_times(swarm),
-        evaluate_recovery_outcomes(swarm),
-    )
+    removal_times = collect_backend_removal_times(swarm)
+    outcomes = evaluate_recovery_outcomes(swarm)
     service_counters = collect_service_counters(swarm, reactions)
     # Requests that are in flight at the end still need commands while they drain.
     swarm.env.run(scenario.duration + MAX_DRAIN_PS)

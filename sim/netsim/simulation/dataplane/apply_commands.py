@@ -172,10 +172,8 @@ def _set_cpu_steal(plane: DataPlane, command: DataPlaneCommand) -> None:
 def _set_external_lb_rotation(plane: DataPlane, command: DataPlaneCommand) -> None:
     """Take a node out of the external load balancer's rotation, or put it back."""
     memory = plane.memory
-    node, is_out = (
-        get_node_row(memory, command.subject),
-        int(command.kind == CommandKind.EXTERNAL_LB_REMOVE),
-    )
+    node = get_node_row(memory, command.subject)
+    is_out = int(command.kind == CommandKind.EXTERNAL_LB_REMOVE)
     memory.run.out_of_rotation_count += is_out - node.is_out_of_rotation
     node.is_out_of_rotation = is_out
 
@@ -233,10 +231,8 @@ def _set_partition(plane: DataPlane, command: DataPlaneCommand) -> None:
 @register_handler(CommandKind.BOND_CABLE_STATE)
 def _set_bond_cable(plane: DataPlane, command: DataPlaneCommand) -> None:
     """Unplug or plug in one cable of a node's bond."""
-    unplugged, cable = (
-        plane.link_conditions.unplugged_cables,
-        (plane.topology.model.nodes[command.subject].name, command.value),
-    )
+    unplugged = plane.link_conditions.unplugged_cables
+    cable = (plane.topology.model.nodes[command.subject].name, command.value)
     (unplugged.discard if command.link is None or command.link.up else unplugged.add)(cable)
     update_links(plane)
 
@@ -291,10 +287,8 @@ def update_links(plane: DataPlane) -> None:
     for name in memory.builder.node_ids:
         get_node_row(memory, name).partition_index = conditions.partition_by_node.get(name, NO_ROW)
     for resource, (node, is_switch_port) in conditions.node_and_side_by_link.items():
-        link, state = (
-            _update_link_rate(plane, resource),
-            conditions.get_state(node, is_switch_port=is_switch_port),
-        )
+        link = _update_link_rate(plane, resource)
+        state = conditions.get_state(node, is_switch_port=is_switch_port)
         cable = node, memory.topology.resources.links[resource].bond_link_number
         link.is_down = (
             node in conditions.down_nodes or not state.up or cable in conditions.unplugged_cables

@@ -48,12 +48,10 @@ def invert_rate_integral(
         elif last:
             rate = rates_per_s[point_count - 1]
         else:
-            t0, t1, r0, r1 = (
-                times_s[segment - 1],
-                times_s[segment],
-                rates_per_s[segment - 1],
-                rates_per_s[segment],
-            )
+            t0 = times_s[segment - 1]
+            t1 = times_s[segment]
+            r0 = rates_per_s[segment - 1]
+            r1 = rates_per_s[segment]
             rate = r1 if t1 <= t0 else r0 + (r1 - r0) * (at_s - t0) / (t1 - t0)
         slope = 0.0
         if not last and segment > 0 and end > at_s:

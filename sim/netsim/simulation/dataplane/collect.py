@@ -69,10 +69,8 @@ def collect_resource_table(memory: DataPlaneMemory) -> ResourceTable:
     run, resources = memory.run, memory.topology.resources.by_name.values()
     count = len(resources)
     memory.call(finalize_counters)
-    rows, waits = (
-        memory.view_table("resources", tables.ResourceCounters),
-        _collect_wait_histograms(memory),
-    )
+    rows = memory.view_table("resources", tables.ResourceCounters)
+    waits = _collect_wait_histograms(memory)
     counts = {
         "servers": [resource.servers for resource in resources],
         "busy_ps": rows["busy_ps"],
@@ -162,11 +160,9 @@ def _count_open_requests(memory: DataPlaneMemory) -> None:
     requests, table = memory.run.requests, memory.view_table("requests", tables.RequestRow)
     if requests.left == requests.rows:
         return
-    used, free, next_free_ids = (
-        np.ones(len(table), bool),
-        requests.free,
-        table["client_id"].tolist(),
-    )
+    used = np.ones(len(table), bool)
+    free = requests.free
+    next_free_ids = table["client_id"].tolist()
     for _ in range(requests.left):
         used[free] = False
         free = next_free_ids[free]

@@ -57,9 +57,8 @@ class CommandKind(IntEnum):
     LINK_STATE = 22  # `link` is the new state of the link between its NIC and the switch.
     PARTITION = 23  # Nodes in different `groups` cannot reach each other. No groups heals it.
     CPU_STEAL = 24  # `value` is the CPU steal in parts per million.
-    BOND_CABLE_STATE = (
-        25  # `value` is a cable of the bond, counted from 1. `link.up` is its new state.
-    )
+    # `value` is a cable of the bond, counted from 1. `link.up` is its new state.
+    BOND_CABLE_STATE = 25
     BOND_ACTIVE_CABLES = 26  # `value` has one bit for each cable that the bond uses.
     # Control traffic uses `value` bit/s in the direction of `link`. Without `link`, `subject` is
     # the name of a link between racks, sites or hypervisors.

@@ -118,10 +118,8 @@ def _switch_network(plane: DataPlane, command: DataPlaneCommand) -> None:
 @register_handler(*DISCONNECT_FLAG_BY_COMMAND)
 def _update_name_or_fdb(plane: DataPlane, command: DataPlaneCommand) -> None:
     """Add or remove a container's DNS record or FDB entry on the nodes that know by now."""
-    notified_nodes, flag = (
-        plane.find_nodes_aware_of_command(command),
-        DISCONNECT_FLAG_BY_COMMAND[command.kind],
-    )
+    notified_nodes = plane.find_nodes_aware_of_command(command)
+    flag = DISCONNECT_FLAG_BY_COMMAND[command.kind]
     for client, row, endpoint_flag in _iter_affected_clients(plane, command):
         if endpoint_flag != DisconnectFlag.CLIENT_ENDPOINT and client.node in notified_nodes:
             row.disconnect_flags = (

@@ -59,10 +59,8 @@ class LinkConditions:
     def get_available_bps(self, resource: str) -> int | None:
         """Return the rate that control traffic leaves (at least 1%), or None if unlimited."""
         node, port = self.node_and_side_by_link[resource]
-        rate, background_bps = (
-            self.nominal_rates_bps[resource],
-            self.background_bps.get(resource, 0),
-        )
+        rate = self.nominal_rates_bps[resource]
+        background_bps = self.background_bps.get(resource, 0)
         if node in self.nodes:
             override_bps = self.get_state(node, is_switch_port=port).rate_bps
             rate = self.nodes[node].nic.rate if override_bps is None else override_bps

@@ -268,11 +268,9 @@ class DataPlaneMemory:
         ):
             self._reallocate(used_cells)
         for name, width in ROW_WIDTHS.items():
-            table, old_cells, size = (
-                getattr(self.run, name),
-                used_cells.get(name, 0),
-                self.used_cells[name],
-            )
+            table = getattr(self.run, name)
+            old_cells = used_cells.get(name, 0)
+            size = self.used_cells[name]
             table.rows, table.width = counts[name], width
             if name in contents and size > old_cells:  # The builder has added rows.
                 view_rows(self.cells, table, old_cells // width, table.rows).ravel()[:] = (
@@ -300,10 +298,8 @@ class DataPlaneMemory:
 
     def _reallocate(self, used_cells: dict[str, int]) -> None:
         """Copy all tables to a new array. `used_cells` is the size of each in the old one."""
-        old, rows = (
-            self.cells,
-            {name: size // ROW_WIDTHS[name] for name, size in used_cells.items() if size},
-        )
+        old = self.cells
+        rows = {name: size // ROW_WIDTHS[name] for name, size in used_cells.items() if size}
         old_rows = {
             name: view_rows(old, getattr(self.run, name), 0, count) for name, count in rows.items()
         }
@@ -397,10 +393,8 @@ class DataPlaneMemory:
         builder = self.builder
         requester, network = builder.client_and_network_by_row[client_id]
         reach = requester.get_reachability(network)
-        entry, name = (
-            reach.entry_nodes[ingress_node_index] if reach.entry_nodes else None,
-            reach.candidates[backend_index],
-        )
+        entry = reach.entry_nodes[ingress_node_index] if reach.entry_nodes else None
+        name = reach.candidates[backend_index]
         name, holder = builder.address_holders.get(
             (entry or requester.node, reach.network, name), (name, AddressHolder.TASK)
         )

@@ -99,8 +99,6 @@ def make_interarrival_sampler(
     arrivals: ArrivalRate, seed: int, replication: int, workload: str
 ) -> Callable[[int], float]:
     """Return a function from a request's index to the gap before it. The gaps have a mean of 1."""
-    key, kind = (
-        make_stream_key(seed, replication, workload, "arrivals"),
-        INTERARRIVAL_DISTRIBUTIONS[arrivals.kind],
-    )
+    key = make_stream_key(seed, replication, workload, "arrivals")
+    kind = INTERARRIVAL_DISTRIBUTIONS[arrivals.kind]
     return lambda index: sample_distribution(int(kind), 1.0, arrivals.cv, 0.0, 0.0, key, index)

@@ -152,10 +152,8 @@ def check_fits_in_memory(model: Model, cost: RunCost, replications: int, jobs: i
     Raises:
         EngineError: It does not fit. The message suggests settings that would.
     """
-    needed_bytes, limit_bytes = (
-        cost.total_memory_bytes(replications, jobs),
-        get_memory_limit_bytes(),
-    )
+    needed_bytes = cost.total_memory_bytes(replications, jobs)
+    limit_bytes = get_memory_limit_bytes()
     if needed_bytes <= limit_bytes:
         return
     one_job = min(1, jobs)

@@ -34,13 +34,16 @@ class StoppingRule:
 
     Attributes:
         planned_runs: The total number of replications at the end of the current batch.
-        target_precision: The target relative half-width, or None for a fixed number of replications.
+        target_precision: The target relative half-width, or None for a fixed number of
+            replications.
         max_runs: The limit on `planned_runs`.
         max_time_s: The budget of wall-clock time, or None for no limit.
         started_at_s: The `time.perf_counter` value at which the budget started.
         run_counts_at_precision_checks: The number of replications at each check so far.
-        least_precise_metric: The path and relative half-width of the worst metric at the last check.
-        stop_reason: `target_precision`, `max_runs`, `max_time` or `no_data`, once the rule has stopped.
+        least_precise_metric: The path and relative half-width of the worst metric at the last
+            check.
+        stop_reason: `target_precision`, `max_runs`, `max_time` or `no_data`, once the rule has
+            stopped.
     """
 
     planned_runs: int

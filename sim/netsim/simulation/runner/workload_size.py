@@ -54,11 +54,9 @@ class _EndpointPairTraffic(NamedTuple):
 
 def estimate_workload_size(model: Model) -> WorkloadSize:
     """Count the objects and events of one replication of the model's scenario."""
-    scenario, started, clients = (
-        model.scenario,
-        _count_started_tasks(model),
-        defaultdict[str, float](float),
-    )
+    scenario = model.scenario
+    started = _count_started_tasks(model)
+    clients = defaultdict[str, float](float)
     counts = defaultdict(
         float, _count_control_plane_work(model, sum(started.values())), task=len(model.tasks)
     )
@@ -81,10 +79,8 @@ def estimate_workload_size(model: Model) -> WorkloadSize:
     backend_lists = {name: min(len(model.nodes), count) for name, count in clients.items()}
     counts["backend_change"] = sum(count * started[name] for name, count in backend_lists.items())
     # The cache miss rate is assumed to grow with the logarithm of the model's size.
-    cached, uncached = (
-        load_unit_costs()["max_cached_resources"],
-        load_unit_costs()["min_uncached_resources"],
-    )
+    cached = load_unit_costs()["max_cached_resources"]
+    uncached = load_unit_costs()["min_uncached_resources"]
     miss_rate = min(
         1.0, math.log(max(1.0, counts["resource"] / cached)) / math.log(uncached / cached)
     )

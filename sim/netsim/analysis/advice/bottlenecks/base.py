@@ -35,7 +35,8 @@ class BottleneckCandidate:
         utilization: The fraction of it that is in use. 1 means saturated.
         values_that_lift_limit: Scenario values, by key path, that remove this limit and no other.
         proposed_changes: Realistic changes that raise the limit, the most promising first.
-        has_calculated_utilization: Whether it takes minutes to run out, so that its utilization is calculated
+        has_calculated_utilization: Whether it takes minutes to run out, so that its utilization is
+            calculated
             instead of measured.
         is_on_load_generator: Whether it belongs to the clients of a workload, not to the swarm.
     """
@@ -91,8 +92,10 @@ class TrialMeasurements:
         scenario: The variant.
         model: Its model.
         records: One record for each run.
-        skip_resource_intervals: Whether to skip the confidence intervals of resources, which saves time.
-        load_to_capacity_ratio: The load divided by the maximum load, if that is above 1. A saturated resource
+        skip_resource_intervals: Whether to skip the confidence intervals of resources, which saves
+            time.
+        load_to_capacity_ratio: The load divided by the maximum load, if that is above 1. A
+            saturated resource
             does not show how much more of it is needed, so changes are scaled by this factor.
     """
 

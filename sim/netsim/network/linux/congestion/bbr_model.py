@@ -88,12 +88,10 @@ def update_bandwidth(flow: CongestionState, now_ps: int, packets: int, sent_ps: 
 def update_max_bandwidth_filter(flow: CongestionState, rate: int) -> None:
     """Update the maximum rate over ten rounds, using the filter in lib/minmax.c."""
     bbr = flow.bbr
-    round_count, first, second, third = (
-        bbr.round_count,
-        bbr.max_rate_sample,
-        bbr.second_max_rate_sample,
-        bbr.third_max_rate_sample,
-    )
+    round_count = bbr.round_count
+    first = bbr.max_rate_sample
+    second = bbr.second_max_rate_sample
+    third = bbr.third_max_rate_sample
     if (
         rate >= first.delivery_rate
         or round_count - third.round_trip_number > BANDWIDTH_FILTER_ROUNDS

@@ -77,11 +77,9 @@ def _find_record(
     `kind`, `first_part`, `second_part` and `port` are the values from which the key was computed.
     They are compared with the record to rule out hash collisions.
     """
-    slots, mask, fingerprint = (
-        view_ints_at(tables, tables.hash_table_offset),
-        tables.hash_slot_mask,
-        key >> 1 & FINGERPRINT_MASK,
-    )
+    slots = view_ints_at(tables, tables.hash_table_offset)
+    mask = tables.hash_slot_mask
+    fingerprint = key >> 1 & FINGERPRINT_MASK
     i = fingerprint & mask
     while slots[i]:
         if slots[i] >> RECORD_ID_BITS == fingerprint and _matches_key(
@@ -120,11 +118,9 @@ def find_persistence_template(tables: ConntrackState, balancer_id: int, network:
 
 def insert_key(tables: ConntrackState, key: int, entry_id: int) -> None:
     """Insert a key that is not in the hash table yet."""
-    slots, mask, fingerprint = (
-        view_ints_at(tables, tables.hash_table_offset),
-        tables.hash_slot_mask,
-        key >> 1 & FINGERPRINT_MASK,
-    )
+    slots = view_ints_at(tables, tables.hash_table_offset)
+    mask = tables.hash_slot_mask
+    fingerprint = key >> 1 & FINGERPRINT_MASK
     i = fingerprint & mask
     while slots[i]:
         i = (i + 1) & mask
@@ -133,11 +129,9 @@ def insert_key(tables: ConntrackState, key: int, entry_id: int) -> None:
 
 def remove_key(tables: ConntrackState, key: int, entry_id: int) -> None:
     """Delete a key, shifting later entries back so that no tombstone is needed."""
-    slots, mask, fingerprint = (
-        view_ints_at(tables, tables.hash_table_offset),
-        tables.hash_slot_mask,
-        key >> 1 & FINGERPRINT_MASK,
-    )
+    slots = view_ints_at(tables, tables.hash_table_offset)
+    mask = tables.hash_slot_mask
+    fingerprint = key >> 1 & FINGERPRINT_MASK
     i, slot = fingerprint & mask, fingerprint << RECORD_ID_BITS | entry_id
     while slots[i] != slot:
         if slots[i] == 0:

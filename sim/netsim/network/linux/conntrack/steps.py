@@ -129,14 +129,10 @@ def _find_ephemeral_port(
     Even ports are tried first, then odd ones (__inet_hash_connect in net/ipv4/inet_hashtables.c). A
     failed search is not repeated until a port is freed.
     """
-    cursors, cursor = (
-        view_ints_at(tables, tables.port_cursors_offset),
-        client & tables.port_cursor_index_mask,
-    )
-    full, pair = (
-        view_ints_at(tables, tables.failed_port_searches_offset),
-        hash_pair(hash_pair(client, server), tables.freed_port_generation),
-    )
+    cursors = view_ints_at(tables, tables.port_cursors_offset)
+    cursor = client & tables.port_cursor_index_mask
+    full = view_ints_at(tables, tables.failed_port_searches_offset)
+    pair = hash_pair(hash_pair(client, server), tables.freed_port_generation)
     if full[cursor] == ~pair:  # Ports of both parities are exhausted.
         return 0, NO_ROW
     start = hash_pair(client, 0) % ports + cursors[cursor]
@@ -221,10 +217,8 @@ def apply_due_destination_changes(tables: ConntrackState, balancer_id: int, now_
     ):
         change_id = balancer.changes.head
         remove_from_list(tables, balancer.changes, change_id)
-        change_record, dest_id = (
-            destination_change_at(tables, change_id),
-            destination_change_at(tables, change_id).dest_id,
-        )
+        change_record = destination_change_at(tables, change_id)
+        dest_id = destination_change_at(tables, change_id).dest_id
         service_id = balancer.service_id
         if balancer.first_dest_id == NO_ROW:
             tables.free_count += RECORDS_PER_DESTINATION_CHANGE
@@ -325,10 +319,8 @@ def choose_destination(tables: ConntrackState, flow_id: int, now_ps: int) -> int
         flow.active = 0
         tables.dropped_reuse_syns += 1
         return RESULT_SYN_DELAYED
-    balancer, packet = (
-        balancer_at(tables, flow.balancer_id),
-        first_packet_at(tables, tables.packet_id),
-    )
+    balancer = balancer_at(tables, flow.balancer_id)
+    packet = first_packet_at(tables, tables.packet_id)
     tables.random_draw_count += 1
     packet.source = flow.source
     packet.source_port = flow.port

@@ -286,14 +286,10 @@ class FlowTable:
             else np.array(dests, np.int64).reshape(-1, 2)
         )
         own = count_scheduler_state_integers(scheduler, len(listed))
-        balancer_id, service_id = (
-            self._reserve(layout.IpvsBalancer.WIDTH),
-            self._reserve(VirtualService.WIDTH),
-        )
-        sched_data, first = (
-            self._reserve(own),
-            self._reserve(len(listed) * DESTINATION_RECORD_WIDTH),
-        )
+        balancer_id = self._reserve(layout.IpvsBalancer.WIDTH)
+        service_id = self._reserve(VirtualService.WIDTH)
+        sched_data = self._reserve(own)
+        first = self._reserve(len(listed) * DESTINATION_RECORD_WIDTH)
         balancer = layout.balancer_at(self.memory, balancer_id)
         balancer.random_key, balancer.service_id, balancer.first_dest_id, balancer.vip = (
             key,
@@ -373,10 +369,8 @@ class FlowTable:
 
         Each balancer can have its own due time.
         """
-        lists, dues = (
-            np.atleast_1d(np.asarray(balancers, np.int64)),
-            np.atleast_1d(np.asarray(due_ps, np.int64)),
-        )
+        lists = np.atleast_1d(np.asarray(balancers, np.int64))
+        dues = np.atleast_1d(np.asarray(due_ps, np.int64))
         self.reserve_records(8 + (1 + steps.RECORDS_PER_DESTINATION_CHANGE) * len(lists))
         _schedule_destination_changes(self.memory, lists, dues, index, kind, weight)
 

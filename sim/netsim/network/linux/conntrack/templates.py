@@ -111,10 +111,8 @@ def init_template(
     now_ps: int,
 ) -> None:
     """Initialize a free record as the template that maps a client network to a destination."""
-    balancer, template = (
-        balancer_at(tables, balancer_id),
-        persistence_template_at(tables, template_id),
-    )
+    balancer = balancer_at(tables, balancer_id)
+    template = persistence_template_at(tables, template_id)
     template.state = STATE_PERSISTENCE_TEMPLATE
     template.client = source & balancer.persistence_netmask
     template.balancer_id = balancer_id

@@ -53,11 +53,9 @@ def choose_destination_by_source_hash(
 
     With the fallback flag, the other buckets are searched for an available destination.
     """
-    buckets, count, address = (
-        view_scheduler_state(tables, service),
-        service.sched_data_size,
-        packet.source,
-    )
+    buckets = view_scheduler_state(tables, service)
+    count = service.sched_data_size
+    address = packet.source
     port = packet.source_port if service.flags & SCHEDULER_FLAG_HASH_PORT else 0
     first = hash_to_bucket(address, port, 0, count)
     dest_id = buckets[first]

@@ -124,11 +124,9 @@ class BusyThreadCpu(MachineCpu):
         """
         if not self.run_periods_ps:
             return
-        granted_ps, total_ps, delay_ps = (
-            self.compute_cumulative_cpu_demand_ps(edges_ps, granted_only=True),
-            0,
-            0.0,
-        )
+        granted_ps = self.compute_cumulative_cpu_demand_ps(edges_ps, granted_only=True)
+        total_ps = 0
+        delay_ps = 0.0
         for start_ps, finish_ps in self.run_periods_ps:
             end_ps = min(finish_ps, edges_ps[-1])
             first, last = bisect_right(edges_ps, start_ps) - 1, bisect_left(edges_ps, end_ps)

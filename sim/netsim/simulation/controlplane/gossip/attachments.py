@@ -56,10 +56,8 @@ class NetworkAttachments:
     def find_members_with_recoverable_entries(self, receiver: int, sender: int) -> list[int]:
         """Return the members whose lost NetworkDB entries `receiver` can get from `sender`."""
         members, beliefs = self._get_tracked_beliefs()
-        lacks, accepts = (
-            beliefs["lacks_networkdb_entries"],
-            beliefs["has_forgotten_attachments"][:, receiver] == 0,
-        )
+        lacks = beliefs["lacks_networkdb_entries"]
+        accepts = beliefs["has_forgotten_attachments"][:, receiver] == 0
         recoverable: list[int] = members[(lacks[:, receiver] > lacks[:, sender]) & accepts].tolist()
         return recoverable
 

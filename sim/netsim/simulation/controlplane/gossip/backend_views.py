@@ -265,10 +265,8 @@ class BackendViews(SwarmComponent):
         (kind, times_ps), now_ps = self._latest_entries[entry_id], self.env.now
         if entry_id not in self._tasks or kind == CommandKind.BACKEND_WEIGHT:
             return all(times_ps[node] <= now_ps for node in nodes)
-        is_missing, is_added = (
-            self._table.is_missing_on_node[entry_id],
-            kind == CommandKind.BACKEND_ADD,
-        )
+        is_missing = self._table.is_missing_on_node[entry_id]
+        is_added = kind == CommandKind.BACKEND_ADD
         return all(times_ps[node] <= now_ps and is_missing[node] != is_added for node in nodes)
 
     def find_entries_needing_redelivery(self, entry_ids: Ints) -> Bools:
@@ -378,10 +376,8 @@ class BackendViews(SwarmComponent):
         return times_ps
 
     def _update_views(self, kind: CommandKind, task: StoredTask, nodes: int | Ints) -> None:
-        is_missing, is_added = (
-            self._table.is_missing_on_node[task.id],
-            kind == CommandKind.BACKEND_ADD,
-        )
+        is_missing = self._table.is_missing_on_node[task.id]
+        is_added = kind == CommandKind.BACKEND_ADD
         indices = np.asarray(nodes, np.int64)
         changed = indices[is_missing[indices] == is_added]
         is_missing[changed] = not is_added

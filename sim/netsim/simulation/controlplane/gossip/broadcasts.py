@@ -52,9 +52,8 @@ class BroadcastQueues(NamedTuple):
     counters: QueueCounters
     rng: GossipRng
     transmits_left: npt.NDArray[np.int8]  # By node and message.
-    message_count_by_transmits_left: (
-        Ints  # By node and n: the number of messages with n transmissions left.
-    )
+    # By node and n: the number of messages with n transmissions left.
+    message_count_by_transmits_left: Ints
     queue_length: Ints  # By node: the number of messages with any transmissions left.
     last_packet_messages: Ints  # The messages in the packet that was filled last.
     picked_tie_indices: Ints  # The result of `pick_distinct_random_indices`.
@@ -153,11 +152,9 @@ def fill_packet(queues, node):
 
     If not all fit, those with the most transmissions left go first, and ties are broken at random.
     """
-    packet_size, cutoff, ties_needed = (
-        min(queues.queue_length[node], len(queues.last_packet_messages)),
-        0,
-        0,
-    )
+    packet_size = min(queues.queue_length[node], len(queues.last_packet_messages))
+    cutoff = 0
+    ties_needed = 0
     if queues.queue_length[node] > packet_size:
         cutoff, ties_needed = queues.message_count_by_transmits_left.shape[1] - 1, packet_size
         while queues.message_count_by_transmits_left[node, cutoff] <= ties_needed:

@@ -31,13 +31,11 @@ from netsim.simulation.controlplane.gossip.views import (
     get_belief,
 )
 
-#: `MemberBelief.packed_accuser_ids` packs the last three accusers, with the latest in the lowest bits. Three
-#: are enough to reach the shortest suspicion timeout.
+#: `MemberBelief.packed_accuser_ids` packs the last three accusers, with the latest in the lowest
+#: bits. Three are enough to reach the shortest suspicion timeout.
 BITS_PER_ACCUSER_ID = 20
-LAST_ACCUSER_MASK, LAST_TWO_ACCUSERS_MASK = (
-    (1 << BITS_PER_ACCUSER_ID) - 1,
-    (1 << 2 * BITS_PER_ACCUSER_ID) - 1,
-)
+LAST_ACCUSER_MASK = (1 << BITS_PER_ACCUSER_ID) - 1
+LAST_TWO_ACCUSERS_MASK = (1 << 2 * BITS_PER_ACCUSER_ID) - 1
 
 
 def compute_timeout_range_ps(

@@ -40,9 +40,8 @@ class MemberBelief(Row, line=False):
     suspicion_confirmations: int
     packed_accuser_ids: int  # Packed; see `suspicion.BITS_PER_ACCUSER_ID`.
     unprocessed_change_flags: int  # Flags that Python code has not processed yet.
-    has_forgotten_attachments: (
-        int  # Whether the node has forgotten the member's network attachments.
-    )
+    # Whether the node has forgotten the member's network attachments.
+    has_forgotten_attachments: int
     lacks_networkdb_entries: int  # Whether the node has lost the member's NetworkDB entries.
 
 
@@ -81,9 +80,8 @@ class MemberlistNodeState(Row, line=False):
     local_health_score: int  # Lifeguard's local health score; 0 is healthy.
     is_leaving: int  # A node that is leaving does not refute its death.
     next_suspicion_expiry_ps: int  # A lower bound for the node's next suspicion timeout.
-    bulk_sync_peer: (
-        int  # The peer with which it wants a bulk sync after reconnecting, or `NO_NODE`.
-    )
+    # The peer with which it wants a bulk sync after reconnecting, or `NO_NODE`.
+    bulk_sync_peer: int
     probe: ProbeState
     reconnect: StateExchangeConnection
     push_pull: StateExchangeConnection

@@ -57,10 +57,8 @@ class OverlayAddresses(SwarmComponent):
 
     def find_nodes_with_stale_entry(self, container: str, network: str) -> set[int]:
         """Return the nodes that send traffic for a container's address to a dead host."""
-        offset, host = (
-            self._find_address_offset(container, network),
-            self.model.tasks[container].node.index,
-        )
+        offset = self._find_address_offset(container, network)
+        host = self.model.tasks[container].node.index
         return set() if offset is None else self._stale_nodes.get((network, offset), set()) - {host}
 
     def list_endpoints(self) -> list[tuple[str, str]]:

@@ -28,7 +28,7 @@ _MEMORY_SAMPLE_PLACEHOLDER_NAME = ""
 
 
 class ScalingDecision(NamedTuple):
-    """The autoscaler's decision to set a service's replicas. `timeline_detail` goes into the timeline."""
+    """The autoscaler's new replica count for a service, with the reason for the timeline."""
 
     at_ps: int
     service: str

@@ -142,9 +142,8 @@ class StoredService:
         runnable = [
             other for other in self.possibly_runnable_tasks_by_slot[task.slot] if other.is_runnable
         ]
-        self.possibly_runnable_tasks_by_slot[task.slot] = (
-            runnable  # A task never becomes runnable again.
-        )
+        # A task never becomes runnable again.
+        self.possibly_runnable_tasks_by_slot[task.slot] = runnable
         return any(other is not task for other in runnable)
 
     def group_runnable_tasks_by_slot(self) -> dict[int, list[StoredTask]]:

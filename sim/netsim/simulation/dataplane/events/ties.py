@@ -22,12 +22,10 @@ from netsim.simulation.dataplane.tables import (
 MAX_SORT_ORDER = (1 << 63) - 1  # Sorts after every event.
 # The sections of `RunState.tied_events_buffer`: sort orders and event IDs, unsorted and then
 # sorted.
-UNSORTED_ORDERS_OFFSET, UNSORTED_EVENTS_OFFSET, SORTED_ORDERS_OFFSET, SORTED_EVENTS_OFFSET = (
-    0,
-    MAX_SIMULTANEOUS_EVENTS + SIMD_WIDTH,
-    2 * MAX_SIMULTANEOUS_EVENTS + SIMD_WIDTH,
-    3 * MAX_SIMULTANEOUS_EVENTS + 2 * SIMD_WIDTH,
-)
+UNSORTED_ORDERS_OFFSET = 0
+UNSORTED_EVENTS_OFFSET = MAX_SIMULTANEOUS_EVENTS + SIMD_WIDTH
+SORTED_ORDERS_OFFSET = 2 * MAX_SIMULTANEOUS_EVENTS + SIMD_WIDTH
+SORTED_EVENTS_OFFSET = 3 * MAX_SIMULTANEOUS_EVENTS + 2 * SIMD_WIDTH
 
 
 def count_smaller_sort_orders(run: RunState, first_cell: int, length: int, sort_order: int) -> int:

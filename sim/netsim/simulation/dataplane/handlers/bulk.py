@@ -98,12 +98,10 @@ def is_bulk_skb(run: RunState, skb_id: int) -> bool:
 def receive_bulk_skb(run: RunState, skb_id: int) -> None:
     """Deliver an skb of a bulk flow to the receiving socket, and wake the reader."""
     skb = run.skbs[skb_id]
-    transfer_id, size_bytes, transmission_id, sent_at_ps = (
-        skb.owner_id,
-        skb.carried_or_acked_bytes,
-        skb.transmission_id,
-        skb.sent_at_ps,
-    )
+    transfer_id = skb.owner_id
+    size_bytes = skb.carried_or_acked_bytes
+    transmission_id = skb.transmission_id
+    sent_at_ps = skb.sent_at_ps
     if try_deliver_segment(run, transfer_id, size_bytes, transmission_id, sent_at_ps):
         transfer = run.transfers[transfer_id]
         attempt = run.attempts[transfer.attempt_id]
@@ -139,10 +137,8 @@ def start_skb_read(run: RunState, transfer_id: int, *, is_awake: bool) -> None:
     """
     transfer = run.transfers[transfer_id]
     size_and_count = run.queue_entries[transfer.unread_skbs.head].first
-    size_bytes, gro_skb_count = (
-        size_and_count & ((1 << UNREAD_SIZE_BITS) - 1),
-        size_and_count >> UNREAD_SIZE_BITS,
-    )
+    size_bytes = size_and_count & ((1 << UNREAD_SIZE_BITS) - 1)
+    gro_skb_count = size_and_count >> UNREAD_SIZE_BITS
     route = run.routes[get_route_set(run, transfer.connection_id).request_route_id]
     continues_syscall = is_awake and get_batch_packets(run, transfer_id) > 0
     cost_ps = compute_thread_cost_ps(

@@ -51,11 +51,11 @@ def choose_ingress_node(
     if dns_address_list_id == NO_ROW and run.out_of_rotation_count == 0:
         return apply_external_lb_policy(run, count, machine_index)
     tables = conntrack_state_at(run.flow_tables_address)
-    available_count, listed_count = (
-        0,
+    available_count = 0
+    listed_count = (
         count
         if dns_address_list_id == NO_ROW
-        else count_dns_records(tables, dns_address_list_id, count, run.now_ps),
+        else count_dns_records(tables, dns_address_list_id, count, run.now_ps)
     )
     for i in range(listed_count):
         available_count += is_in_rotation(
@@ -286,14 +286,12 @@ def allocate_flow(
     """Reserve an ephemeral source port for a new connection.
 
     Returns:
-        The ID of the connection's record in the conntrack and IPVS tables, or `RESULT_NO_EPHEMERAL_PORT` if all
-        ports are in use.
+        The ID of the connection's record in the conntrack and IPVS tables, or
+        `RESULT_NO_EPHEMERAL_PORT` if all ports are in use.
     """
-    owner_key, balancer_id, destination_key = (
-        client.ephemeral_port_owner_key,
-        NO_ROW,
-        run.route_sets[route_set_id].destination_key,
-    )
+    owner_key = client.ephemeral_port_owner_key
+    balancer_id = NO_ROW
+    destination_key = run.route_sets[route_set_id].destination_key
     source_address = client.source_address
     if owner_key < 0:
         owner_key = machine_index

@@ -99,10 +99,8 @@ def can_cross_link(run: RunState, skb_id: int) -> bool:
     origin = find_origin_node(run, skb_id) if link.drops_across_partition else NO_ROW
     if link.is_down or origin < 0:
         return not link.is_down
-    own_side, origin_side = (
-        run.nodes[link.node_id].partition_index,
-        run.nodes[origin].partition_index,
-    )
+    own_side = run.nodes[link.node_id].partition_index
+    origin_side = run.nodes[origin].partition_index
     return own_side < 0 or origin_side < 0 or own_side == origin_side
 
 

@@ -244,11 +244,9 @@ def dispatch_transfer_op(
         run.transfers[transfer_id].is_paused = 0
         send_pending_data(run, transfer_id, is_new_write=False)
     elif op in (Opcode.LATE_ACK, Opcode.LATE_RETRANSMIT_ACK):
-        size_bytes, sent_at_ps, was_retransmitted = (
-            first_operand,
-            second_operand,
-            op == Opcode.LATE_RETRANSMIT_ACK,
-        )
+        size_bytes = first_operand
+        sent_at_ps = second_operand
+        was_retransmitted = op == Opcode.LATE_RETRANSMIT_ACK
         handle_ack(
             run, transfer_id, size_bytes, sent_at_ps, UNSET, was_retransmitted=was_retransmitted
         )

@@ -285,12 +285,10 @@ def try_deliver_segment(
 def handle_dropped_skb(run: RunState, skb_id: int, cause: int) -> None:
     """React to a dropped packet, for example by scheduling a retransmission, and free it."""
     skb = run.skbs[skb_id]
-    kind, owner_id, size_bytes, transmission_id = (
-        skb.kind,
-        skb.owner_id,
-        skb.carried_or_acked_bytes,
-        skb.transmission_id,
-    )
+    kind = skb.kind
+    owner_id = skb.owner_id
+    size_bytes = skb.carried_or_acked_bytes
+    transmission_id = skb.transmission_id
     if kind == PacketKind.SYN and cause == DropCause.NO_BACKEND:
         push_operation(run, Opcode.END_ATTEMPT, owner_id, RequestOutcome.NO_BACKEND)
     elif kind in (PacketKind.SYN, PacketKind.SYN_RESET):
@@ -317,12 +315,10 @@ def handle_dropped_skb(run: RunState, skb_id: int, cause: int) -> None:
 def handle_arrived_skb(run: RunState, skb_id: int) -> None:
     """Deliver an skb to the protocol handler for its kind, and free it."""
     skb = run.skbs[skb_id]
-    kind, owner_id, size_bytes, transmission_id = (
-        skb.kind,
-        skb.owner_id,
-        skb.carried_or_acked_bytes,
-        skb.transmission_id,
-    )
+    kind = skb.kind
+    owner_id = skb.owner_id
+    size_bytes = skb.carried_or_acked_bytes
+    transmission_id = skb.transmission_id
     if kind == PacketKind.DATA:
         if try_deliver_segment(
             run, owner_id, size_bytes, transmission_id, skb.sent_at_ps

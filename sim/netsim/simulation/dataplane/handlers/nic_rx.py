@@ -35,10 +35,8 @@ from netsim.simulation.dataplane.tables import (
 def count_other_softirq_cores(run: RunState, node_id: int, core_index: int) -> int:
     """Count the other cores of a node that are doing softirq work now."""
     node, count = run.nodes[node_id], 0
-    first, rings = (
-        node.first_ring_id,
-        node.ring_count if node.shares_cores or node.softirq_until_ps > run.now_ps else 0,
-    )
+    first = node.first_ring_id
+    rings = node.ring_count if node.shares_cores or node.softirq_until_ps > run.now_ps else 0
     if rings > node.rx_queue_count:  # With RPS, every core has a backlog.
         first += node.rx_queue_count
     for ring_id in range(first, first + min(rings, node.core_count)):
@@ -93,11 +91,9 @@ def raise_interrupt(
 
 def count_flows_in_next_poll(run: RunState, ring: ReceiveRing, flow_hash: int) -> int:
     """Count the flows with packets in the next NAPI poll, including this one."""
-    flow_mask, remaining_budget, entry_id = (
-        1 << hash_flow_to_interleave_slot(flow_hash),
-        run.napi_budget_packets,
-        ring.waiting_skbs.head,
-    )
+    flow_mask = 1 << hash_flow_to_interleave_slot(flow_hash)
+    remaining_budget = run.napi_budget_packets
+    entry_id = ring.waiting_skbs.head
     while entry_id != NO_ROW and remaining_budget > 0:
         entry = run.queue_entries[entry_id]
         flow_mask |= 1 << entry.third

@@ -123,10 +123,8 @@ def count_fragments_per_packet(skb: Skb, hop: HopRow) -> int:
 
 def draw_lost_packets(run: RunState, skb: Skb, loss_probability: int, fragments: int) -> int:
     """Draw the number of an skb's packets that the wire loses. One lost fragment loses a packet."""
-    key, lost = (
-        derive_key(skb.entity_key ^ run.random_key, ChildKeyKind.LOSS, skb.next_hop_index),
-        0,
-    )
+    key = derive_key(skb.entity_key ^ run.random_key, ChildKeyKind.LOSS, skb.next_hop_index)
+    lost = 0
     probability = loss_probability * PROBABILITY_RESOLUTION
     for packet in range(skb.packet_count):
         for fragment in range(packet * fragments, (packet + 1) * fragments):

@@ -116,10 +116,8 @@ def prefetch_along_route(run: RunState, step: int, row_id: int) -> None:
             ]
             prefetch_row(run, run.clients[client_id], 3, PrefetchRowKind.CLIENT, client_id)
     elif step == PrefetchRowKind.NEXT_HOP:
-        skb_id, link_or_node_id = (
-            run.events[row_id].subject_row_id,
-            run.hops[run.events[row_id].first_operand].link_or_node_id,
-        )
+        skb_id = run.events[row_id].subject_row_id
+        link_or_node_id = run.hops[run.events[row_id].first_operand].link_or_node_id
         prefetch_row(run, run.routes[run.skbs[skb_id].route_id], 3, PrefetchRowKind.ROUTE, skb_id)
         if run.events[row_id].opcode == Opcode.LINK_ARRIVAL:
             prefetch_row(run, run.links[link_or_node_id], 2, PrefetchRowKind.LINK, link_or_node_id)
@@ -190,10 +188,8 @@ def prefetch_attempt_rows(run: RunState, step: int, row_id: int, op: int) -> Non
             run.skbs[row_id].owner_id,
         )
     elif step == PrefetchRowKind.TRANSFER:
-        attempt_id, op = (
-            run.transfers[row_id].attempt_id,
-            Opcode.END_ATTEMPT if run.transfers[row_id].is_to_client else Opcode.ACQUIRE_WORKER,
-        )
+        attempt_id = run.transfers[row_id].attempt_id
+        op = Opcode.END_ATTEMPT if run.transfers[row_id].is_to_client else Opcode.ACQUIRE_WORKER
         prefetch_row(run, run.attempts[attempt_id], 3, PrefetchRowKind.ATTEMPT, attempt_id, op)
     elif step == PrefetchRowKind.ATTEMPT:
         attempt = run.attempts[row_id]
@@ -259,10 +255,8 @@ def prefetch_connection_rows(run: RunState, step: int, row_id: int, op: int) -> 
     elif step == PrefetchRowKind.SLOT:
         prefetch_connection(run, run.pool_slots[row_id].connection_id, Opcode.SEND_REQUEST)
     elif step == PrefetchRowKind.CONNECTION:
-        conn, is_client_side = (
-            run.connections[row_id],
-            op in (Opcode.SEND_REQUEST, Opcode.END_ATTEMPT),
-        )
+        conn = run.connections[row_id]
+        is_client_side = op in (Opcode.SEND_REQUEST, Opcode.END_ATTEMPT)
         prefetch_row(
             run,
             run.route_sets[conn.route_set_id],

@@ -207,10 +207,8 @@ def arm_timeout_timer(run: RunState, queue_id: int) -> None:
     attempt_id = timeouts.first_attempt_id
     if attempt_id == NO_ROW:
         return
-    deadline_ps, key = (
-        run.attempts[attempt_id].deadline_ps,
-        run.attempts[attempt_id].timeout_tiebreak_key,
-    )
+    deadline_ps = run.attempts[attempt_id].deadline_ps
+    key = run.attempts[attempt_id].timeout_tiebreak_key
     if deadline_ps < timeouts.timer_at_ps or (
         deadline_ps == timeouts.timer_at_ps and key < timeouts.timer_tiebreak_key
     ):

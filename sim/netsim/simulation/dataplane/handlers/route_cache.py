@@ -51,14 +51,11 @@ HOST_NAMESPACE, TASK_NAMESPACE = 1, 2
 #: Where a template's hop is. `HOP_LOCATION_FIRST_LINK + i` is the node's link field i, counted from
 #: `nic_link_id`.
 HOP_LOCATION_FIXED, HOP_LOCATION_NODE, HOP_LOCATION_FIRST_LINK = range(3)
-NODE_ROLE_COUNT = (
-    3  # Source, entry and target. `NODE_ROLE_COUNT + node_id` stands for a specific node.
-)
+# Source, entry and target. `NODE_ROLE_COUNT + node_id` stands for a specific node.
+NODE_ROLE_COUNT = 3
 HOP_CODE_LOCATION_BITS, HOP_CODE_ROLE_BITS = 6, 2
-FIRST_LINK_FIELD_OFFSET, NAMESPACE_PAIRS_FIELD_OFFSET = (
-    NodeRow.PLACES["nic_link_id"],
-    RouteTemplate.PLACES["first_namespace_kind"],
-)
+FIRST_LINK_FIELD_OFFSET = NodeRow.PLACES["nic_link_id"]
+NAMESPACE_PAIRS_FIELD_OFFSET = RouteTemplate.PLACES["first_namespace_kind"]
 ESP_HASH_MASK = (1 << 30) - 1
 
 
@@ -147,10 +144,8 @@ def find_route_set(
     stores what is missing in `run` for Python to build, and returns `NO_ROW`.
     """
     client = run.clients[client_id]
-    entry_node_id, target = (
-        get_ingress_node(run, client, ingress_node_index),
-        run.int_lists[client.backend_list_offset + backend_index],
-    )
+    entry_node_id = get_ingress_node(run, client, ingress_node_index)
+    target = run.int_lists[client.backend_list_offset + backend_index]
     route_set_id = cache_get(
         run, make_target_cache_key(client, target), make_source_cache_key(client, entry_node_id)
     )
@@ -229,18 +224,14 @@ def instantiate_route_set(run: RunState, client: ClientRow, entry_node_id: int, 
     """
     if are_route_tables_full(run):
         return NO_ROW
-    target_node_id, source_key = (
-        get_target_node(run, target),
-        make_source_cache_key(client, entry_node_id),
+    target_node_id = get_target_node(run, target)
+    source_key = make_source_cache_key(client, entry_node_id)
+    existing_id = cache_get(
+        run,
+        make_node_cache_key(CACHE_KIND_ROUTES_BETWEEN_NODES, client, target_node_id),
+        source_key,
     )
-    existing_id, template_id = (
-        cache_get(
-            run,
-            make_node_cache_key(CACHE_KIND_ROUTES_BETWEEN_NODES, client, target_node_id),
-            source_key,
-        ),
-        NO_ROW,
-    )
+    template_id = NO_ROW
     if existing_id == NO_ROW:
         key_high, key_low = make_template_cache_key(run, client, entry_node_id, target_node_id)
         template_id = cache_get(run, key_high, key_low)
@@ -379,10 +370,8 @@ def create_namespace_set(
 
 def get_namespace_id(run: RunState, kind: int, node_id: int, target: int) -> int:
     """Return the ID of a conntrack namespace, creating it on first use."""
-    key_high, key_low = (
-        CACHE_KIND_NAMESPACE << CACHE_KEY_KIND_SHIFT | kind,
-        target if kind == TASK_NAMESPACE else node_id,
-    )
+    key_high = CACHE_KIND_NAMESPACE << CACHE_KEY_KIND_SHIFT | kind
+    key_low = target if kind == TASK_NAMESPACE else node_id
     namespace_id = cache_get(run, key_high, key_low)
     if namespace_id == NO_ROW:
         tables, node = conntrack_state_at(run.flow_tables_address), run.nodes[node_id]
@@ -417,10 +406,8 @@ def store_in_route_cache(
 ) -> None:
     """Let Python store the ID of new routes or of a new template in the route cache."""
     client = run.clients[client_id]
-    entry_node_id, target_node_id = (
-        get_ingress_node(run, client, ingress_node_index),
-        get_target_node(run, target),
-    )
+    entry_node_id = get_ingress_node(run, client, ingress_node_index)
+    target_node_id = get_target_node(run, target)
     if entry_kind == CACHE_KIND_ROUTES_TO_TARGET:
         cache_put(
             run,

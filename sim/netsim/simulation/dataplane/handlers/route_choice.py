@@ -156,20 +156,16 @@ def select_nearest_address(run: RunState, attempt_id: int, default_index: int) -
     """
     attempt = run.attempts[attempt_id]
     client = run.clients[attempt.client_id]
-    network_row, tables = (
-        run.clients[client.current_network_client_id],
-        conntrack_state_at(run.flow_tables_address),
-    )
+    network_row = run.clients[client.current_network_client_id]
+    tables = conntrack_state_at(run.flow_tables_address)
     if (
         not get_backend_policy(run, client).prefers_nearest_address
         or network_row.source_address == 0
     ):
         return default_index
-    first_dest_id, best_suffix_bits, tied_event_count = (
-        balancer_at(tables, network_row.dns_address_list_id).first_dest_id,
-        NEVER,
-        0,
-    )
+    first_dest_id = balancer_at(tables, network_row.dns_address_list_id).first_dest_id
+    best_suffix_bits = NEVER
+    tied_event_count = 0
     for scan in range(2):
         answer_index, chosen = 0, 0
         if scan:

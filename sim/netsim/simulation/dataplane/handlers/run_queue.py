@@ -62,10 +62,8 @@ def choose_background_core(run: RunState, node_id: int) -> int:
     best, fewest, shortest = 0, NEVER, NEVER
     for core_index in range(run.nodes[node_id].core_count):
         core = get_core(run, node_id, core_index)
-        count, length = (
-            count_threads(run, core, Opcode.BACKGROUND_WORK_DONE),
-            compute_load_score(run, core),
-        )
+        count = count_threads(run, core, Opcode.BACKGROUND_WORK_DONE)
+        length = compute_load_score(run, core)
         if count < fewest or (count == fewest and length < shortest):
             best, fewest, shortest = core_index, count, length
     return best
@@ -75,10 +73,8 @@ def record_background_or_dockerd_cpu(
     run: RunState, core: CpuCore, thread_id: int, cpu_ps: int
 ) -> None:
     """Add CPU time to a core's counters if a background thread or dockerd used it."""
-    completion_opcode, resource = (
-        run.threads[thread_id].completion_opcode,
-        run.resources[core.counters_id],
-    )
+    completion_opcode = run.threads[thread_id].completion_opcode
+    resource = run.resources[core.counters_id]
     if completion_opcode == Opcode.BACKGROUND_WORK_DONE:
         resource.background_cpu_ps += cpu_ps
     elif completion_opcode == Opcode.DOCKERD_WORK_DONE:

@@ -109,14 +109,10 @@ def release_worker(run: RunState, server_id: int, worker_id: int) -> None:
 def start_service(run: RunState, attempt_id: int, worker_id: int) -> None:
     """Start a worker's CPU work: accept the connection, read the request and process it."""
     attempt = run.attempts[attempt_id]
-    server, conn = (
-        run.servers[get_server_id(run, attempt_id)],
-        run.connections[attempt.connection_id],
-    )
-    client, work = (
-        get_client(run, attempt_id),
-        run.route_works[server.first_route_work_id + attempt.app_route_index],
-    )
+    server = run.servers[get_server_id(run, attempt_id)]
+    conn = run.connections[attempt.connection_id]
+    client = get_client(run, attempt_id)
+    work = run.route_works[server.first_route_work_id + attempt.app_route_index]
     record_worker_wait(run, attempt_id)
     if attempt.kind == AttemptKind.DATAGRAM:
         server.udp_buffered_bytes -= attempt.truesize_bytes

@@ -211,17 +211,13 @@ def attribute_hop_stages(
 ) -> None:
     """Add the time of each processing stage at a hop to the skb's latency breakdown."""
     skb = run.skbs[skb_id]
-    payload_bytes, packets, accounted_until_ps = (
-        skb.payload_bytes,
-        skb.packet_count,
-        skb.accounted_until_ps,
-    )
+    payload_bytes = skb.payload_bytes
+    packets = skb.packet_count
+    accounted_until_ps = skb.accounted_until_ps
     breakdown = run.skb_breakdowns[skb_id]
     for stage_id in range(hop.first_stage_id, hop.first_stage_id + hop.stage_count):
-        stage, cost_ps = (
-            run.stages[stage_id],
-            extra_ps + compute_stage_ps(run, stage_id, payload_bytes, packets),
-        )
+        stage = run.stages[stage_id]
+        cost_ps = extra_ps + compute_stage_ps(run, stage_id, payload_bytes, packets)
         extra_ps = 0
         if hop.has_contention_cost:
             cost_ps = compute_contended_stage_ps(

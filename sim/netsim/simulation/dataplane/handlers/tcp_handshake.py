@@ -48,7 +48,7 @@ VERDICT_ROUTES_NOT_CACHED = (
 
 
 def track_syn(run: RunState, conn_id: int) -> int:
-    """Pass a SYN through IPVS and conntrack. Return `RESULT_ACCEPTED`, or a negative drop reason."""
+    """Pass a SYN through IPVS and conntrack. Return `RESULT_ACCEPTED` or a drop reason."""
     if run.connections[conn_id].is_closed:
         return RESULT_ACCEPTED
     verdict = select_backend(run, conn_id)
@@ -66,7 +66,7 @@ def track_syn(run: RunState, conn_id: int) -> int:
 
 
 def select_backend(run: RunState, conn_id: int) -> int:
-    """Let IPVS choose a connection's backend. Return `RESULT_ACCEPTED`, or a negative drop reason."""
+    """Let IPVS choose a connection's backend. Return `RESULT_ACCEPTED` or a drop reason."""
     conn = run.connections[conn_id]
     client = run.clients[conn.client_id]
     if client.ipvs_mode:
@@ -159,10 +159,8 @@ def send_syn(run: RunState, attempt_id: int, retry_count: int, cpu_wait_ps: int)
     """Create a SYN packet and start it on its way, after its thread has done the CPU work."""
     attempt = run.attempts[attempt_id]
     conn_id = attempt.connection_id
-    route_id, flow_hash = (
-        get_route_set(run, conn_id).syn_route_id,
-        run.connections[conn_id].flow_hash,
-    )
+    route_id = get_route_set(run, conn_id).syn_route_id
+    flow_hash = run.connections[conn_id].flow_hash
     key = derive_key(attempt.entity_key, ChildKeyKind.SYN, retry_count)
     skb_id = create_skb(
         run, route_id, key, flow_hash, PacketKind.SYN, attempt_id, transmission_id=retry_count
@@ -249,10 +247,8 @@ def handle_syn(run: RunState, attempt_id: int, retry_count: int, skb_id: int) ->
     if conn.is_closed:
         return
     route_set = get_route_set(run, conn_id)
-    server_id, key = (
-        route_set.server_id,
-        derive_key(attempt.entity_key, ChildKeyKind.SYN_ACK, retry_count),
-    )
+    server_id = route_set.server_id
+    key = derive_key(attempt.entity_key, ChildKeyKind.SYN_ACK, retry_count)
     if is_peer_silent(run, conn, server_id):
         schedule_syn_retry(run, attempt_id, retry_count)
         return

@@ -431,10 +431,8 @@ def acknowledge_segment(
     """Acknowledge a received segment, and return whether it completes the message."""
     transfer = run.transfers[transfer_id]
     if transfer.sent_bytes < transfer.size_bytes or transfer.missing_bytes > 0:
-        conn, route_set = (
-            run.connections[transfer.connection_id],
-            get_route_set(run, transfer.connection_id),
-        )
+        conn = run.connections[transfer.connection_id]
+        route_set = get_route_set(run, transfer.connection_id)
         route_id = (
             route_set.response_ack_route_id
             if transfer.is_to_client

@@ -50,11 +50,9 @@ def is_throttled(
     ) << (1 if transfer.retransmit_queue.head != NO_ROW else 0)
     if transfer.tsq_queued_bytes <= limit_bytes:
         return False
-    remaining_bytes, until_ps, entry_id = (
-        transfer.tsq_queued_bytes,
-        run.now_ps + 1,
-        transfer.tsq_departures.head,
-    )
+    remaining_bytes = transfer.tsq_queued_bytes
+    until_ps = run.now_ps + 1
+    entry_id = transfer.tsq_departures.head
     while entry_id != NO_ROW:
         remaining_bytes -= run.queue_entries[entry_id].second
         until_ps = max(until_ps, run.queue_entries[entry_id].first)

@@ -285,10 +285,8 @@ def emit_datagram(run: RunState, attempt_id: int, route_id: int) -> None:
     """Put a datagram on its route, and continue with the socket's next one."""
     attempt, socket = run.attempts[attempt_id], get_socket(run, attempt_id)
     attribute_cpu_wait(run, attempt_id)
-    key, flow_hash = (
-        derive_key(attempt.entity_key, ChildKeyKind.SKB, 0),
-        run.connections[attempt.connection_id].flow_hash,
-    )
+    key = derive_key(attempt.entity_key, ChildKeyKind.SKB, 0)
+    flow_hash = run.connections[attempt.connection_id].flow_hash
     skb_id = create_skb(
         run,
         route_id,

@@ -333,12 +333,10 @@ class TableBuilder:
 
     def add_client(self, client: SimulatedClient) -> int:
         """Add a client's row for its first network, and return the ID."""
-        settings, spec, topology, dns_lookup = (
-            client.settings,
-            client.settings.connection,
-            self.topology,
-            client.dns_lookup,
-        )
+        settings = client.settings
+        spec = client.settings.connection
+        topology = self.topology
+        dns_lookup = client.dns_lookup
         first_port, ports = topology.flow_tables.get_ephemeral_ports(client.node)
         source, outside = topology.servers.get(client.source), client.source == OUTSIDE_ENDPOINT
         self.floats.append(settings.retries.jitter)
@@ -460,11 +458,9 @@ class TableBuilder:
                 if settings.discovery_interval_ps == DISCOVERY_ONLY_AT_STARTUP
                 else drawn % settings.discovery_interval_ps
             )
-            dns, names = (
-                tables.DNS_MODE_API_DISCOVERY,
-                flow_tables.get_discovery_list_id(
-                    client.source, settings.target, reach, settings.discovery_interval_ps, first
-                ),
+            dns = tables.DNS_MODE_API_DISCOVERY
+            names = flow_tables.get_discovery_list_id(
+                client.source, settings.target, reach, settings.discovery_interval_ps, first
             )
         if client.source == OUTSIDE_ENDPOINT:
             names = flow_tables.get_host_port_backend_list_id(settings.target, reach)

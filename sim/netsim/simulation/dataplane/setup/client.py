@@ -29,9 +29,8 @@ class RequestSettings:
     dns: DnsSpec = DnsSpec()
     is_udp: bool = False
     route: str | None = None  # The target's route. None: drawn by the routes' shares.
-    discovery_interval_ps: int | None = (
-        None  # How often the task list is polled, or `DISCOVERY_ONLY_AT_STARTUP`.
-    )
+    # How often the task list is polled, or `DISCOVERY_ONLY_AT_STARTUP`.
+    discovery_interval_ps: int | None = None
     publish_queue: str | None = None  # The queue that receives a message.
     passive_check: PassiveCheck | None = None
     connect_timeout_ps: int | None = None
@@ -70,9 +69,8 @@ class SimulatedClient:
         self.node = topology.servers[source].node if source in topology.servers else source
         self.max_connections, self.repeat_count, self.is_parallel = pool, count, parallel
         self.call_probability, self.is_blocking = share, waits
-        self.is_discovered_backend = (
-            False  # Whether it stands for one backend of a caller with API discovery.
-        )
+        # Whether it stands for one backend of a caller with API discovery.
+        self.is_discovered_backend = False
         self.delivered_queue: str | None = None  # The queue whose messages it delivers.
         self.flow_hash_key = topology.make_stream_key(name, "flow")
         self.dns_lookup: DnsLookup | None = None

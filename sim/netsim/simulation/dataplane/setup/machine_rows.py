@@ -135,11 +135,9 @@ def add_nodes(builder: TableBuilder) -> None:
     )
     rows, all_rings = {core: row for row, core in enumerate(cores)}, list[RingSpec]()
     for name, node in builder.topology.model.nodes.items():
-        cpu, rings, cost = (
-            resources.cpus_by_node[name],
-            resources.rings_by_node[name],
-            node.profile.cost,
-        )
+        cpu = resources.cpus_by_node[name]
+        rings = resources.rings_by_node[name]
+        cost = node.profile.cost
         machine = resources.cores_by_machine[cpu.cores[0].node]
         builder.nodes.add(
             first_core_id=rows[machine[0]],

@@ -51,11 +51,9 @@ class WorkloadSources:
 
     def _add_workload(self, name: str) -> None:
         """Add a workload's row and its rate profile."""
-        topology, load, floats = (
-            self.topology,
-            self.topology.scenario.load[name],
-            self.builder.floats,
-        )
+        topology = self.topology
+        load = self.topology.scenario.load[name]
+        floats = self.builder.floats
         begin = -topology.scenario.warmup_ps if load.start == 0 else load.start
         think_kind, think = self.builder.add_distribution(load.think_time)
         row = self.builder.workloads.add(
@@ -72,10 +70,8 @@ class WorkloadSources:
             first_app_route_totals_id=NO_ROW,
         )
         if load.rate is not None:
-            kind, key = (
-                INTERARRIVAL_DISTRIBUTIONS[load.rate.kind],
-                topology.make_stream_key(name, "arrivals"),
-            )
+            kind = INTERARRIVAL_DISTRIBUTIONS[load.rate.kind]
+            key = topology.make_stream_key(name, "arrivals")
             self.builder.workloads.set(
                 row,
                 interarrival_distribution=kind,
@@ -139,10 +135,8 @@ class WorkloadSources:
         builder, load, sockets = self.builder, self.topology.scenario.load[workload], NO_ROW
         rows = [builder.client_ids[client] for client in self.clients[workload]]
         if load.datagram is not None and (rows or workload in self._socket_ids):
-            flows, size = (
-                self._socket_ids.setdefault(workload, [NO_ROW] * load.flows),
-                load.datagram,
-            )
+            flows = self._socket_ids.setdefault(workload, [NO_ROW] * load.flows)
+            size = load.datagram
             for flow, socket in enumerate(flows if rows else ()):
                 client = rows[flow % len(rows)]
                 if socket < 0 or builder.udp_sockets.get(socket, "client_id") != client:

@@ -82,9 +82,8 @@ class RequestAttempt(Row):
     route_set_id: int  # For a datagram, like the next three fields.
     socket_id: int
     truesize_bytes: int
-    receiver_process_epoch: (
-        int  # The server's `process_epoch` when it took the datagram, or `UNSET`.
-    )
+    # The server's `process_epoch` when it took the datagram, or `UNSET`.
+    receiver_process_epoch: int
 
 
 class RequestRow(Row):
