@@ -1,4 +1,4 @@
-"""A 4-ary min-heap for the events that fit neither the timing wheel nor the batch of ties."""
+"""A 4-ary min-heap for the events that the timing wheel cannot hold, such as distant ones."""
 
 from netsim.core.jit.records import view_ints
 from netsim.simulation.dataplane.tables import HEAP_ENTRY_CELLS, RunState

@@ -38,7 +38,10 @@ MAX_BUCKET_WIDTH_LOG2 = 50
 
 
 def make_sort_order(phase: int, key: int) -> int:
-    """Pack a phase and a 62-bit key into one signed integer that sorts by phase first."""
+    """Return the integer that orders events which have the same time.
+
+    Events are ordered by `phase`, an `EventPhase`, and then by the 62-bit tiebreaker `key`.
+    """
     return ((phase - 2) << 62) + key
 
 
@@ -67,7 +70,10 @@ def enqueue_event(
 
 
 def insert_event(run: RunState, event_id: int, event: QueuedEvent) -> None:
-    """Insert a filled event row into the wheel, or into the heap if the wheel cannot take it."""
+    """Add an already allocated event to the event queue.
+
+    The event goes into the timing wheel if possible, and into the heap otherwise.
+    """
     time_ps, sort_order = event.time_ps, event.sort_order
     event.location = EVENT_IN_WHEEL
     if not try_insert_in_wheel(run, event_id, event, time_ps, sort_order):
@@ -78,7 +84,11 @@ def insert_event(run: RunState, event_id: int, event: QueuedEvent) -> None:
 def try_insert_in_wheel(
     run: RunState, event_id: int, event: QueuedEvent, time_ps: int, sort_order: int
 ) -> bool:
-    """Insert an event into its wheel bucket. Return False if it is too far ahead or crowded."""
+    """Try to insert an event into the timing wheel, and return whether that succeeded.
+
+    It fails if the event is too far in the future, or if too many other events are due at about the
+    same time.
+    """
     memory = view_ints(run)
     if time_ps <= run.tied_events_time_ps:
         return time_ps == run.tied_events_time_ps and try_insert_tied_event(
@@ -179,7 +189,11 @@ def peek_next_event(run: RunState) -> int:
 
 @always_inline
 def pop_event(run: RunState, event_id: int) -> QueuedEvent:
-    """Remove the earliest event. The returned row stays valid until another event is queued."""
+    """Remove the earliest event from the queue, and return it.
+
+    `event_id` must come from `peek_next_event`. The returned record stays valid only until another
+    event is queued.
+    """
     memory = view_ints(run)
     event = run.events[event_id]
     if event.location == EVENT_IN_WHEEL:

@@ -47,9 +47,11 @@ def pad_sort_orders(run: RunState, first_cell: int, length: int) -> None:
 
 
 def collect_simultaneous_events(run: RunState, event_id: int) -> int:
-    """Move the linked events that have the same time as `event_id` into the sorted batch of ties.
+    """Move the events that are due at the same time as `event_id` into a buffer, and sort them.
 
-    Events that do not fit go to the heap. Return the first later event, or `NO_ROW`.
+    The events are taken from the linked list that starts at `event_id`. Any that do not fit in the
+    buffer go to the heap. Return the ID of the list's first event with a later time, or `NO_ROW` if
+    there is none.
     """
     memory = view_ints(run)
     buffer_cell, count = run.tied_events_buffer.first, 0
@@ -140,7 +142,10 @@ def try_insert_tied_event(
 
 
 def peek_tied_event(run: RunState) -> int:
-    """Return the next of the sorted simultaneous events, or `NO_ROW` if none is left."""
+    """Return the ID of the next event in the sorted buffer of simultaneous events.
+
+    Return `NO_ROW` if the buffer is empty.
+    """
     memory = view_ints(run)
     if run.next_tied_event_index == run.tied_event_count:
         return NO_ROW
@@ -148,14 +153,17 @@ def peek_tied_event(run: RunState) -> int:
 
 
 def pop_tied_event(run: RunState) -> None:
-    """Remove the next of the sorted simultaneous events."""
+    """Remove the next event from the sorted buffer of simultaneous events."""
     run.next_tied_event_index += 1
     if run.next_tied_event_index == run.tied_event_count:
         run.tied_events_time_ps = -NEVER
 
 
 def drain_tied_events(run: RunState, head_id: int) -> int:
-    """Move all remaining simultaneous events to a linked list, and return its new head."""
+    """Empty the buffer of simultaneous events into the linked list that starts at `head_id`.
+
+    Return the ID of the list's new first event.
+    """
     while run.next_tied_event_index < run.tied_event_count:
         event_id = peek_tied_event(run)
         run.events[event_id].next_id = head_id

@@ -14,7 +14,10 @@ from netsim.simulation.dataplane.tables import NEVER, RunState
 
 
 def mark_if_measured(run: RunState, request_id: int) -> None:
-    """Mark a request as measured if it starts in the measured period. The run waits for it."""
+    """Include a request in the statistics if it starts during the measured period.
+
+    The simulation then keeps running until that request has finished.
+    """
     request = run.requests[request_id]
     if 0 <= request.start_ps < run.duration_ps:
         request.is_measured = 1
@@ -24,7 +27,10 @@ def mark_if_measured(run: RunState, request_id: int) -> None:
 
 
 def draw_arrival_time_ps(run: RunState, workload_id: int, index: int) -> int:
-    """Return the start time of the workload's request `index`, or `NEVER` after its end."""
+    """Draw the time at which a workload starts its request number `index`.
+
+    Return `NEVER` if the workload ends before then.
+    """
     workload = run.workloads[workload_id]
     floats, profile_index = float64_view_at(run.floats_address), workload.rate_profile_offset
     gap = sample_distribution(

@@ -15,7 +15,12 @@ from netsim.simulation.dataplane.tables import NEVER, UNSET, AttemptKind, Client
 
 
 def draw_uniform(run: RunState, key: int, purpose_key: int, index: int = 0) -> float:
-    """Draw a uniform number in (0, 1) that depends only on the entity, purpose and index."""
+    """Draw a reproducible random number between 0 and 1.
+
+    `key` identifies the simulated object, such as a request, and `purpose_key` says what the number
+    is for. `index` distinguishes repeated draws. Within a run, the same arguments always give the
+    same number.
+    """
     return uniform(derive_key(key ^ run.random_key ^ purpose_key, ChildKeyKind.DRAW, index), 0)
 
 
@@ -44,7 +49,7 @@ def draw_duration_ps(
 
 
 def create_attempt(run: RunState, request_id: int, client_id: int, key: int) -> int:
-    """Allocate an attempt of a request, and return its ID."""
+    """Create the record of one try of a request (the first or a retry), and return its ID."""
     attempt_id = allocate_row(run, run.attempts)
     attempt = run.attempts[attempt_id]
     clear_row(attempt)
@@ -66,14 +71,16 @@ def create_attempt(run: RunState, request_id: int, client_id: int, key: int) -> 
 
 
 def get_client(run: RunState, attempt_id: int) -> ClientRow:
-    """Return the row of the client that makes an attempt."""
+    """Return the client that sends this attempt of a request."""
     return run.clients[run.attempts[attempt_id].client_id]
 
 
 def get_client_thread_id(run: RunState, attempt_id: int) -> int:
-    """Return the thread that sends and reads for an attempt, or `NO_ROW` for an external client.
+    """Return the ID of the client thread that sends a request and reads its response.
 
-    This is the calling worker if it is blocked on this call, or else the pool slot's thread.
+    If a server worker is blocked on this request alone, its own thread does the work. Otherwise it
+    is the thread that belongs to the pooled connection. An external client has no thread, so the
+    result is `NO_ROW`.
     """
     caller_thread_id = get_blocked_caller_thread_id(run, attempt_id)
     return (
@@ -84,7 +91,10 @@ def get_client_thread_id(run: RunState, attempt_id: int) -> int:
 
 
 def get_blocked_caller_thread_id(run: RunState, attempt_id: int) -> int:
-    """Return the thread that is blocked on this call alone, or `NO_ROW` if there is none."""
+    """Return the ID of the server thread that made this downstream call and is waiting for it.
+
+    Return `NO_ROW` if no thread is waiting, or if the call is one of several parallel calls.
+    """
     attempt = run.attempts[attempt_id]
     # A finished attempt's request row may have been reused.
     if attempt.kind != AttemptKind.REQUEST or attempt.is_finished:

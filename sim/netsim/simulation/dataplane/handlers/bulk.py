@@ -67,7 +67,7 @@ def start_bulk_flow(run: RunState, workload_id: int, flow_index: int) -> int:
 
 
 def is_bulk_flow(run: RunState, attempt_id: int) -> bool:
-    """Return whether an attempt stands for a bulk flow."""
+    """Return whether a request attempt represents a bulk TCP transfer, not a normal request."""
     return run.attempts[attempt_id].kind == AttemptKind.BULK
 
 
@@ -130,10 +130,10 @@ def receive_bulk_skb(run: RunState, skb_id: int) -> None:
 
 
 def start_skb_read(run: RunState, transfer_id: int, *, is_awake: bool) -> None:
-    """Start the reader thread's CPU work for the first unread skb.
+    """Start the CPU work with which a bulk flow's receiving thread reads its oldest unread skb.
 
-    A reader that `is_awake` takes the next batch of packets within the same system call. One that
-    was asleep is woken once for each skb that GRO delivered.
+    `is_awake` is True if the thread has just read another skb, so that it may continue within the
+    same system call. A thread that was asleep pays for one wakeup for each skb that GRO delivered.
     """
     transfer = run.transfers[transfer_id]
     size_and_count = run.queue_entries[transfer.unread_skbs.head].first
@@ -158,7 +158,7 @@ def start_skb_read(run: RunState, transfer_id: int, *, is_awake: bool) -> None:
 
 
 def finish_skb_read(run: RunState, transfer_id: int) -> None:
-    """Acknowledge the skb that the reader has finished, and read the next one."""
+    """Acknowledge the skb that a bulk flow's receiver has just read, and start to read the next."""
     unread = run.transfers[transfer_id].unread_skbs
     size_and_count, transmission_id, sent_at_ps = primitives.pop_front(run, unread)
     acknowledge_bulk_data(

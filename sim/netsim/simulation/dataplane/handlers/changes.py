@@ -97,7 +97,11 @@ def restart_workers(run: RunState, server_id: int) -> None:
 
 @entry_point
 def stop_client(run: RunState, client_id: int, reserve_rows: int, max_finished: int) -> bool:
-    """Close the connections of an exited client, and fail all its requests with a reset."""
+    """Close the connections of a client that has exited, and fail its requests with a reset.
+
+    Return False if the simulator's tables are nearly full. The caller must then make room and call
+    again.
+    """
     client = run.clients[client_id]
     if not has_exited(client.process_epoch):
         client.process_epoch += 1
@@ -142,7 +146,11 @@ def abandon_attempt(run: RunState, attempt_id: int) -> None:
 
 
 def close_udp_sockets(run: RunState, client_id: int, reserve_rows: int, max_finished: int) -> bool:
-    """Close a client's UDP sockets and drop the datagrams that they have not sent."""
+    """Close a client's UDP sockets and drop their unsent datagrams.
+
+    Return False if the simulator's tables are nearly full. The caller must then make room and call
+    again.
+    """
     for socket_id in range(run.udp_sockets.rows):
         socket = run.udp_sockets[socket_id]
         if socket.client_id != client_id or socket.slot_id == NO_ROW:
@@ -165,7 +173,11 @@ def close_udp_sockets(run: RunState, client_id: int, reserve_rows: int, max_fini
 def drop_buffered_datagrams(
     run: RunState, server_id: int, reserve_rows: int, max_finished: int
 ) -> bool:
-    """Drop the datagrams that an exited task had buffered or was processing."""
+    """Drop the datagrams that an exited task had buffered or was processing.
+
+    Return False if the simulator's tables are nearly full. The caller must then make room and call
+    again.
+    """
     for attempt_id in range(run.attempts.rows):
         attempt = run.attempts[attempt_id]
         if (
@@ -185,10 +197,13 @@ def drop_buffered_datagrams(
 def break_server_connections(
     run: RunState, server_id: int, peer_state: int, reserve_rows: int, max_finished: int
 ) -> bool:
-    """Break the open connections to a task.
+    """Break all open connections to a task that has exited or become unreachable.
 
-    `peer_state` is `PeerState.RESET` if the process has exited, so that its kernel sends RST, or
-    `PeerState.SILENT` if its address no longer responds.
+    `peer_state` is `PeerState.RESET` if the process has exited, so that its kernel sends RST. It is
+    `PeerState.SILENT` if the task's address no longer responds.
+
+    Return False if the simulator's tables are nearly full. The caller must then make room and call
+    again.
     """
     for conn_id in range(run.connections.rows):
         conn = run.connections[conn_id]
@@ -258,7 +273,10 @@ def break_connections_through_node(run: RunState, conntrack_node_id: int) -> Non
 
 @entry_point
 def power_off_node(run: RunState, node_id: int) -> None:
-    """Drop the skbs inside a node and its receive rings. `drop_link_backlog` empties its links."""
+    """Mark a node as down, and drop the packets that it is processing or has received.
+
+    Packets that are queued at the node's links are dropped separately, by `drop_link_backlog`.
+    """
     for event_id in range(run.events.rows):
         event = run.events[event_id]
         if event.location == EVENT_NOT_QUEUED:

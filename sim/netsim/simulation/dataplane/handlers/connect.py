@@ -81,12 +81,18 @@ def choose_ingress_node(
 
 
 def is_in_rotation(run: RunState, nodes_offset: int, index: int) -> bool:
-    """Return whether the external load balancer sends connections to a listed node."""
+    """Return whether the external load balancer currently sends new connections to a node.
+
+    The node is item `index` of the node list that starts at `nodes_offset` in `run.int_lists`.
+    """
     return run.nodes[run.int_lists[nodes_offset + index]].is_out_of_rotation == 0
 
 
 def apply_external_lb_policy(run: RunState, count: int, machine_index: int) -> int:
-    """Return the index of the node that the external load balancer picks among `count`."""
+    """Pick one of `count` nodes with the external load balancer's algorithm, and return its index.
+
+    `machine_index` identifies the connecting machine. Only source hashing uses it.
+    """
     if run.external_lb_policy == ExternalLbPolicy.ROUND_ROBIN:
         return run.external_lb_choice_count % count
     if run.external_lb_policy == ExternalLbPolicy.FIRST:

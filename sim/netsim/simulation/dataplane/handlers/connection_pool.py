@@ -18,7 +18,10 @@ from netsim.simulation.dataplane.tables import POOL_ROUND_ROBIN, PoolSlot, Reque
 
 
 def acquire_slot(run: RunState, client_id: int, attempt_id: int) -> None:
-    """Give an attempt a slot in its client's connection pool, or queue it if all are in use."""
+    """Reserve a place in a client's connection pool for a request attempt.
+
+    If the pool is full and all its connections are busy, the attempt waits in a queue.
+    """
     client = run.clients[client_id]
     pool_mode, is_pool_full = client.pool_mode, client.slot_count >= client.max_connections
     if pool_mode and is_pool_full and client.first_free_slot_id == NO_ROW:
@@ -37,7 +40,10 @@ def acquire_slot(run: RunState, client_id: int, attempt_id: int) -> None:
 
 
 def create_client_thread(run: RunState, client_id: int) -> int:
-    """Create the thread for a new pool slot. Return `NO_ROW` for an external client."""
+    """Create a thread that will use one of a client's pooled connections, and return its ID.
+
+    Return `NO_ROW` for an external client, whose threads are not simulated.
+    """
     client = run.clients[client_id]
     if not client.has_thread:
         return NO_ROW
@@ -61,7 +67,7 @@ def create_extra_thread(run: RunState, server_id: int) -> int:
 
 
 def create_slot(run: RunState, client_id: int, number: int) -> int:
-    """Allocate a pool slot without a connection, and return its ID."""
+    """Create an empty place for one connection in a client's pool, and return its ID."""
     slot_id = allocate_row(run, run.pool_slots)
     slot = run.pool_slots[slot_id]
     slot.number = number
@@ -72,10 +78,11 @@ def create_slot(run: RunState, client_id: int, number: int) -> int:
 
 
 def return_slot(run: RunState, attempt_id: int, *, has_response: bool) -> None:
-    """Return a finished attempt's slot to the pool.
+    """Give back the place in the connection pool that a finished request attempt was using.
 
-    The connection is kept only after a complete response. Otherwise the slot's thread may still be
-    running, so the attempt keeps the slot and the pool gets a new one.
+    The connection stays open only if a complete response has arrived (`has_response`). Otherwise
+    the thread that used the connection may still be running, so the pool gets a new slot with a new
+    thread.
     """
     attempt = run.attempts[attempt_id]
     slot_id, slot = attempt.slot_id, run.pool_slots[attempt.slot_id]
@@ -90,7 +97,10 @@ def return_slot(run: RunState, attempt_id: int, *, has_response: bool) -> None:
 
 
 def abandon_slot(run: RunState, attempt: RequestAttempt) -> None:
-    """Close the connection of an attempt that has given up, and take its slot out of the pool."""
+    """Close the pooled connection of a request attempt that no longer needs it.
+
+    Its slot in the pool is not reused. The slot is freed together with the attempt.
+    """
     attempt.abandoned_pool_slot_id = attempt.slot_id
     conn_id = run.pool_slots[attempt.slot_id].connection_id
     if conn_id != NO_ROW:
@@ -99,14 +109,18 @@ def abandon_slot(run: RunState, attempt: RequestAttempt) -> None:
 
 
 def clear_slot_connection(run: RunState, slot: PoolSlot) -> None:
-    """Close a slot's connection if it is open, and leave the slot empty."""
+    """Close the connection in a connection pool slot, and leave the slot empty."""
     close_connection(run, slot.connection_id)
     release_connection(run, slot.connection_id)
     slot.connection_id = NO_ROW
 
 
 def release_slot(run: RunState, client_id: int, slot_id: int, *, keep_alive: bool) -> None:
-    """Hand a pool slot to the next waiting attempt, and close its connection unless reusable."""
+    """Pass a slot of a client's connection pool to the next waiting request.
+
+    If no request is waiting, the slot becomes free. The slot's connection is closed first if
+    `keep_alive` is False or the connection cannot be reused.
+    """
     client, slot = run.clients[client_id], run.pool_slots[slot_id]
     conn_id = slot.connection_id
     if conn_id != NO_ROW:

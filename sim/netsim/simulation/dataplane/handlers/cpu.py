@@ -35,7 +35,10 @@ MAX_SOFTIRQ_TIME_PS = 2 * 10**9  # MAX_SOFTIRQ_TIME in kernel/softirq.c: 2 ms.
 
 
 def add_softirq_work(run: RunState, node_id: int, core_index: int, cost_ps: int) -> int:
-    """Add softirq work to a core, delaying any running thread. Return when the work starts."""
+    """Queue softirq work on a CPU core, and return the time at which that work will start.
+
+    A thread that is running on the core is delayed by `cost_ps`.
+    """
     core = run_queue.get_core(run, node_id, core_index)
     start_ps = max(run.now_ps, core.softirq_until_ps)
     core.softirq_until_ps = start_ps + cost_ps
@@ -64,7 +67,7 @@ def count_busy_cores(run: RunState, node_id: int) -> int:
 
 
 def apply_steal_and_smt_ps(run: RunState, node_id: int, cost_ps: int) -> int:
-    """Return the duration of work that starts now, including CPU steal and SMT slowdown."""
+    """Return how long `cost_ps` of CPU work takes on a node, given CPU steal and SMT slowdown."""
     node = run.nodes[node_id]
     if node.smt_speed_ppm > 0:
         cost_ps = apply_slowdown_ps(
@@ -183,7 +186,7 @@ def unthrottle_thread(run: RunState, core_id: int, thread_id: int) -> None:
 
 
 def discard_cpu_work(run: RunState, thread_id: int) -> None:
-    """Discard a thread's unfinished work, and release the rows that it referenced."""
+    """Discard a thread's unfinished CPU work, and release the object that the work was for."""
     thread = run.threads[thread_id]
     thread.remaining_ps = 0
     op, subject_row_id = thread.completion_opcode, thread.completion_subject_row_id
@@ -206,7 +209,11 @@ def remove_killed_thread(run: RunState, core_id: int, thread_id: int) -> None:
 
 
 def belongs_to_killed_process(run: RunState, thread_id: int, node_id: int, server_id: int) -> int:
-    """Return whether a thread belongs to the task, or else the node, that is being killed."""
+    """Return whether a thread belongs to the task `server_id`, which is being killed.
+
+    If `server_id` is `NO_ROW`, the whole node is being killed, and every thread on `node_id`
+    matches.
+    """
     thread = run.threads[thread_id]
     return thread.node_id == node_id if server_id == NO_ROW else thread.server_id == server_id
 
@@ -278,7 +285,7 @@ def should_preempt(run: RunState, core: CpuCore, thread_id: int, ran_ps: int) ->
 
 
 def preempt_running_thread(run: RunState, core: CpuCore, ran_ps: int) -> None:
-    """End the running thread's turn early, and put it back in the run queue."""
+    """Interrupt a core's running thread after `ran_ps` of CPU time, and put it in the run queue."""
     thread_id, now_ps = core.running_thread_id, run.now_ps
     primitives.record_busy_time(run, core.counters_id, now_ps - ran_ps, now_ps)
     refund_quota(run, run.threads[thread_id], core.turn_length_ps - ran_ps)
@@ -290,7 +297,7 @@ def preempt_running_thread(run: RunState, core: CpuCore, ran_ps: int) -> None:
 
 
 def schedule_turn_end(run: RunState, core_id: int) -> None:
-    """Schedule the end of the running thread's turn."""
+    """Schedule the event at which the thread that is running on a core must stop."""
     core = run.cores[core_id]
     key = derive_key(core.entity_key, ChildKeyKind.CORE, core.turn_generation)
     primitives.schedule_event(
@@ -305,7 +312,10 @@ def schedule_turn_end(run: RunState, core_id: int) -> None:
 
 
 def shorten_turn(run: RunState, core_id: int, ran_ps: int) -> None:
-    """Limit the running thread to the rest of its time slice, because another one now waits."""
+    """Make a core's running thread stop when its time slice ends, because another now waits.
+
+    `ran_ps` is the CPU time that the running thread has used since it got the core.
+    """
     core = run.cores[core_id]
     thread = run.threads[core.running_thread_id]
     thread.deadline_ps = eevdf.compute_deadline_ps(thread, thread.vruntime_ps + ran_ps)
@@ -321,7 +331,11 @@ def shorten_turn(run: RunState, core_id: int, ran_ps: int) -> None:
 
 
 def run_next_thread(run: RunState, core_id: int, thread_id: int = NO_ROW) -> None:
-    """Give a core to the given thread or the next one. Threads over their CPU limit must wait."""
+    """Start running a waiting thread on a core.
+
+    The scheduler picks the thread if `thread_id` is `NO_ROW`. A thread whose task has used up its
+    CPU limit is throttled until the next quota period, and another thread is picked.
+    """
     core = run.cores[core_id]
     now_ps = run.now_ps
     core.running_thread_id = NO_ROW
@@ -391,7 +405,12 @@ def try_migrate_starved_thread(run: RunState, core_id: int) -> bool:
 
 
 def end_turn(run: RunState, core_id: int, turn_generation: int) -> None:
-    """Stop a core's running thread, and run the follow-up operation if its work is done."""
+    """Stop a core's running thread because its work is done or its allotted CPU time is used up.
+
+    If the work is done, the operation that was waiting for it runs next. Otherwise the thread
+    returns to the run queue. An outdated event, whose `turn_generation` differs from the core's, is
+    ignored.
+    """
     core = run.cores[core_id]
     if turn_generation != core.turn_generation or core.running_thread_id == NO_ROW:
         return

@@ -38,7 +38,7 @@ PARTS_PER_BILLION = 10**9
 
 
 def count_addresses(run: RunState, requester: ClientRow) -> int:
-    """Count the addresses that the client's node currently has for the target's name."""
+    """Count the IP addresses that a DNS lookup by this client would return right now."""
     client = run.clients[requester.next_network_client_id]
     if client.dns_address_list_id == NO_ROW:
         return (
@@ -78,7 +78,10 @@ def start_dns_lookup(run: RunState, attempt_id: int) -> None:
 
 
 def draw_lost_dns_queries(run: RunState, attempt_id: int) -> int:
-    """Count the queries that the resolver race loses. `max_dns_attempts` means failure."""
+    """Draw how many queries of a DNS lookup are lost to a race condition before one succeeds.
+
+    A result of `run.max_dns_attempts` means that every query was lost, so the lookup fails.
+    """
     race_loss_ppb = run.dns_costs[get_client(run, attempt_id).dns_cost_id].race_loss_ppb
     key, lost_count = run.attempts[attempt_id].entity_key, 0
     while (
@@ -108,7 +111,11 @@ def start_dns_answer(run: RunState, attempt_id: int) -> None:
 
 
 def finish_dns_answer(run: RunState, attempt_id: int, thread_id: int) -> None:
-    """Schedule the answer's arrival after wakeups, upstream delay and lost queries."""
+    """Schedule the arrival of a DNS answer at the client, once dockerd has done its CPU work.
+
+    The delay consists of thread wakeups, the wait for an upstream DNS server, and retries of lost
+    queries.
+    """
     attribute_cpu_wait(run, attempt_id)
     free_row(run, run.threads, thread_id)
     dns_cost = run.dns_costs[get_client(run, attempt_id).dns_cost_id]
@@ -164,7 +171,10 @@ def reserve_dns_forwarding_slot(
 
 
 def pick_dns_address(run: RunState, attempt_id: int) -> bool:
-    """Pick and cache one address of the shuffled DNS answer. Return False if it is empty."""
+    """Choose the address from a DNS answer that the client will connect to, and cache it.
+
+    Return False if the answer contains no addresses.
+    """
     attempt, client = run.attempts[attempt_id], get_client(run, attempt_id)
     client.current_network_client_id = client.next_network_client_id
     network_row = run.clients[client.current_network_client_id]

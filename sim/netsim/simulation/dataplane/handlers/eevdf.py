@@ -16,7 +16,7 @@ MAX_LAG_SLICES = 2
 
 
 def compute_deadline_ps(thread: CpuThread, vruntime_ps: int) -> int:
-    """Return a thread's virtual deadline once it has reached this vruntime."""
+    """Return the EEVDF deadline that a thread has when its virtual runtime is `vruntime_ps`."""
     deadline_ps = thread.deadline_ps
     if vruntime_ps < deadline_ps:
         return deadline_ps
@@ -32,7 +32,10 @@ def compute_mean_vruntime_ps(core: CpuCore, ran_ps: int) -> int:
 
 
 def is_eligible(core: CpuCore, vruntime_ps: int, ran_ps: int) -> bool:
-    """Return whether a vruntime is at most the mean of the core's runnable threads."""
+    """Return whether the EEVDF scheduler may run a thread with this virtual runtime.
+
+    A thread may run if its virtual runtime is at most the mean of the core's runnable threads.
+    """
     return (
         vruntime_ps - core.base_vruntime_ps
     ) * core.runnable_count <= core.vruntime_sum_ps + ran_ps
@@ -53,7 +56,11 @@ def remove_runnable(core: CpuCore, thread: CpuThread) -> None:
 
 
 def place_waking_thread(core: CpuCore, thread: CpuThread, ran_ps: int) -> None:
-    """Set a waking thread's vruntime and deadline so that it keeps its lag (`place_entity`)."""
+    """Set the virtual runtime and deadline of a thread that wakes up on a core.
+
+    The thread keeps its lag, which is how far it was behind the other threads when it went to
+    sleep. This follows `place_entity` in Linux.
+    """
     other_count = core.runnable_count
     thread.vruntime_ps = core.base_vruntime_ps
     if other_count > 0:
@@ -66,7 +73,10 @@ def place_waking_thread(core: CpuCore, thread: CpuThread, ran_ps: int) -> None:
 
 
 def put_to_sleep(core: CpuCore, thread: CpuThread) -> None:
-    """Save a thread's lag and remove it from the core's runnable threads."""
+    """Remove a thread from a core's runnable threads, and save its lag for when it wakes up.
+
+    The lag is how far the thread's virtual runtime is behind the core's mean.
+    """
     max_lag_ps = MAX_LAG_SLICES * thread.time_slice_ps
     thread.lag_ps = min(
         max_lag_ps, max(-max_lag_ps, compute_mean_vruntime_ps(core, 0) - thread.vruntime_ps)
@@ -75,7 +85,10 @@ def put_to_sleep(core: CpuCore, thread: CpuThread) -> None:
 
 
 def decay_negative_lag(core: CpuCore, thread: CpuThread, ran_ps: int) -> None:
-    """Reduce a sleeper's negative lag by the CPU time that others have received since."""
+    """Reduce the penalty of a sleeping thread that had used more than its fair share of a core.
+
+    The penalty (negative lag) shrinks as the core's other threads catch up in CPU time.
+    """
     if thread.lag_ps < 0:
         catch_up_ps = (
             compute_mean_vruntime_ps(core, ran_ps) - thread.vruntime_ps

@@ -57,7 +57,7 @@ def attribute_cpu_wait(run: RunState, attempt_id: int) -> None:
 
 
 def attribute_cpu_cost(run: RunState, attempt_id: int, component: int, time_ps: int) -> int:
-    """Add upcoming CPU time to an attempt's latency breakdown, and return that time."""
+    """Add `time_ps` of upcoming work to an attempt's latency breakdown, and return `time_ps`."""
     run.attempt_breakdowns[attempt_id][component] += time_ps
     run.attempts[attempt_id].pending_cpu_ps += time_ps
     return time_ps

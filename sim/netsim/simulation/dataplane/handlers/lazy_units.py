@@ -30,7 +30,10 @@ from netsim.simulation.dataplane.tables import NO_FLOATING_VIP, view_run_state
 
 @LazyUnit
 def run_bulk_op(memory: RowMemory, op: int, subject_row_id: int, operand: int) -> int:
-    """Run an operation of a bulk flow. `Op.START_BULK_FLOW` returns the flow's request ID."""
+    """Call the handler for one operation of a bulk TCP transfer.
+
+    `Opcode.START_BULK_FLOW` returns the new flow's request ID. All other operations return 0.
+    """
     run = view_run_state(memory)
     if op == Opcode.SKB_DELIVERED:
         receive_bulk_skb(run, skb_id=subject_row_id)
@@ -92,7 +95,11 @@ def make_request_decision(memory: RowMemory, choice: int, subject_row_id: int, o
 
 @LazyUnit
 def run_message_queue_op(memory: RowMemory, op: int, subject_row_id: int, operand: int) -> int:
-    """Publish a message (returning 0 if the publisher is blocked), or finish a delivery."""
+    """Publish a message to a message queue, or finish delivering one, depending on `op`.
+
+    Publishing returns 1 if the publisher can continue, and 0 if it must wait for space in the
+    queue. Finishing a delivery always returns 0.
+    """
     if op == Opcode.START_NEXT_CALLS:
         return message_queues.publish_message(
             view_run_state(memory), attempt_id=subject_row_id, queue_id=operand
@@ -105,7 +112,7 @@ def run_message_queue_op(memory: RowMemory, op: int, subject_row_id: int, operan
 
 @LazyUnit
 def run_prefetch(memory: RowMemory, _unused_1: int, _unused_2: int, _unused_3: int) -> None:
-    """Prefetch the rows that the next events will need."""
+    """Load the data that the next events will need into the CPU cache, for speed."""
     prefetch_upcoming_events(view_run_state(memory))
 
 
@@ -148,7 +155,10 @@ def select_initial_lazy_units(scenario: Scenario) -> dict[str, LazyUnit]:
 
 
 def list_needed_lazy_units(scenario: Scenario) -> list[LazyUnit]:
-    """Return the units to precompile for a scenario. Any others are compiled on first use."""
+    """Return the optional event handlers that should be compiled before a scenario runs.
+
+    Handlers that are not listed are compiled when they are first used.
+    """
     units = list(select_initial_lazy_units(scenario).values())
     # The analysis simulates a node failure if there is more than one node.
     if (

@@ -124,10 +124,11 @@ def transmit_with_faults(run: RunState, skb_id: int, hop_id: int) -> int:
 
 
 def reset_on_late_duplicate(run: RunState, skb_id: int, node_id: int) -> None:
-    """Reset the connection if a packet of an skb is drawn to arrive again, long after the original.
+    """Randomly decide whether a late duplicate of a packet arrives, and if so reset the connection.
 
-    Before Linux 6.1 (commit 6e250dcbff1d), conntrack marks such a packet as invalid. It then skips
-    NAT and reaches the node's own TCP stack, which replies with RST.
+    Before Linux 6.1 (commit 6e250dcbff1d), conntrack marks a packet that arrives long after its
+    original as invalid. The packet then skips NAT and reaches the node's own TCP stack, which
+    replies with RST.
     """
     skb = run.skbs[skb_id]
     if (

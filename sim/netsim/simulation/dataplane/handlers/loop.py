@@ -310,7 +310,10 @@ def start_user_request(run: RunState, workload_id: int, user_index: int, index: 
 
 
 def handle_timeout_timer(run: RunState, queue_id: int, deadline_ps: int, key: int) -> None:
-    """Time out the first attempt of a timeout queue, unless it has finished meanwhile."""
+    """Handle the timer of a queue of request timeouts, and set the timer for the next deadline.
+
+    The request attempt that the timer was set for fails with a timeout if it is still waiting.
+    """
     timeouts = run.timeout_queues[queue_id]
     if deadline_ps != timeouts.timer_at_ps or key != timeouts.timer_tiebreak_key:
         return
@@ -436,13 +439,17 @@ def advance(
 
 
 def count_free_events(run: RunState) -> int:
-    """Count the free event rows, keeping one in reserve for each thread with a CPU limit."""
+    """Return how many more events fit in the event table.
+
+    If any task has a CPU limit, one place is reserved for each thread, because throttling a thread
+    needs an event.
+    """
     throttled_count = run.threads.rows - run.threads.left if run.cpu_quotas.rows > 0 else 0
     return run.events.left - throttled_count
 
 
 def count_min_free_rows(run: RunState) -> int:
-    """Return the smallest number of free rows among the tables that grow."""
+    """Return the number of free rows in whichever growable simulation table has the fewest."""
     packet_rows = min(
         run.skbs.left, run.queue_entries.left, count_free_events(run), run.transfers.left
     )
@@ -459,7 +466,11 @@ def count_min_free_rows(run: RunState) -> int:
 
 
 def is_out_of_rows(run: RunState, reserve_rows: int, max_finished: int) -> bool:
-    """Return whether a table is nearly full, so that Python must make room before going on."""
+    """Return whether the simulator must enlarge or empty a table before it can continue.
+
+    Each table needs `reserve_rows` free rows. `max_finished` is the capacity of the buffer of
+    finished requests.
+    """
     return (
         count_min_free_rows(run) < reserve_rows
         or run.finished_request_count + reserve_rows > max_finished

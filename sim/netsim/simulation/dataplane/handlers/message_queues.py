@@ -51,7 +51,7 @@ def append_message(run: RunState, queue: MessageQueue) -> None:
 
 
 def increment_depth(run: RunState, queue: MessageQueue) -> None:
-    """Count one more waiting message."""
+    """Add one to a message queue's length, and update its arrival count and peak length."""
     primitives.record_arrival(run, queue.counters_id)
     queue.depth += 1
     queue.peak_depth = max(queue.peak_depth, queue.depth * primitives.is_measuring(run))
@@ -66,7 +66,10 @@ def drop_oldest_message(run: RunState, queue: MessageQueue) -> None:
 
 
 def try_advance_queue(run: RunState, queue_id: int) -> bool:
-    """Admit a blocked publisher or deliver one message. Return False if neither is possible."""
+    """Accept a message from a blocked publisher, or else deliver one message to a consumer.
+
+    Return False if the queue can do neither.
+    """
     queue = run.message_queues[queue_id]
     if queue.blocked_publishers.head != NO_ROW and queue.depth < queue.max_depth:
         attempt_id, _, _ = primitives.pop_front(run, queue.blocked_publishers)
@@ -82,7 +85,11 @@ def try_advance_queue(run: RunState, queue_id: int) -> bool:
 
 
 def pick_free_consumer(run: RunState, queue: MessageQueue) -> int:
-    """Return the client of the next consumer that has a free worker, or `NO_ROW`."""
+    """Choose a queue's next consumer that has a free worker, in round-robin order.
+
+    Return the ID of the client through which the broker reaches that consumer, or `NO_ROW` if no
+    consumer is available.
+    """
     for step in range(queue.consumer_count):
         index = (queue.next_consumer_index + step) % queue.consumer_count
         client_id = run.int_lists[queue.consumer_list_offset + index]
@@ -119,7 +126,10 @@ def deliver_message(run: RunState, queue_id: int, client_id: int) -> None:
 
 
 def finish_delivery(run: RunState, request_id: int, outcome: int) -> None:
-    """Count a finished delivery, or requeue its message if the consumer has exited."""
+    """Record the outcome of delivering a queued message, and deliver further messages.
+
+    If the consumer exited before it acknowledged the message, the message returns to the queue.
+    """
     request = run.requests[request_id]
     client = run.clients[request.client_id]
     queue = run.message_queues[client.message_queue_id]

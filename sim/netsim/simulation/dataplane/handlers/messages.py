@@ -64,7 +64,11 @@ from netsim.simulation.dataplane.tables import SKB_TRACKS_LATENCY_AND_TSQ, RunSt
 
 
 def begin_transfer(run: RunState, attempt_id: int, size_bytes: int, tag: int, kind: int) -> int:
-    """Start to send a message of this `MessageKind` for an attempt, and return the transfer ID."""
+    """Start to send a message over an attempt's TCP connection, and return the transfer's ID.
+
+    `kind` is a `MessageKind`, such as a request or a response. `tag` is the `ChildKeyKind` from
+    which the transfer's random key is derived.
+    """
     key = derive_key(run.attempts[attempt_id].entity_key, tag, 0)
     transfer_id = create_transfer(run, attempt_id, size_bytes, key, kind)
     push_operation(run, Opcode.START_TRANSFER, transfer_id)
@@ -72,7 +76,11 @@ def begin_transfer(run: RunState, attempt_id: int, size_bytes: int, tag: int, ki
 
 
 def send_client_hello(run: RunState, attempt_id: int, thread_id: int) -> None:
-    """Send the TLS ClientHello that a thread, or an external client (`NO_ROW`), has prepared."""
+    """Send the ClientHello that starts a TLS handshake.
+
+    `thread_id` is the client thread that prepared the message. It is `NO_ROW` for an external
+    client.
+    """
     if thread_id != NO_ROW:
         attribute_cpu_wait(run, attempt_id)
     if thread_id == NO_ROW or is_connection_open(run, attempt_id):
@@ -119,7 +127,11 @@ def release_writing_worker(run: RunState, transfer_id: int) -> None:
 
 
 def send_request(run: RunState, attempt_id: int) -> None:
-    """Write the request to the socket. A large one is written as the window opens."""
+    """Start to write a request to the client's socket.
+
+    A request that is larger than the send buffer is written piece by piece, as the TCP window
+    allows.
+    """
     client = get_client(run, attempt_id)
     thread_id = get_client_thread_id(run, attempt_id)
     if thread_id == NO_ROW or client.request_bytes > run.send_buffer_bytes:

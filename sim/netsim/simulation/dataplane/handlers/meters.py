@@ -18,7 +18,7 @@ from netsim.simulation.dataplane.tables import RunState
 
 
 def get_link_free_time_ps(run: RunState, link_id: int) -> int:
-    """Return when a link would start to send the first skb of a new flow."""
+    """Return the earliest time at which a link could start to send a new flow's first packet."""
     dequeue_departed(run, link_id)
     return compute_sparse_flow_start_ps(run, run.links[link_id])
 

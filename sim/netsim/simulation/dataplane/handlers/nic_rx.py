@@ -49,7 +49,7 @@ def count_other_softirq_cores(run: RunState, node_id: int, core_index: int) -> i
 
 
 def dequeue_processed_skbs(run: RunState, ring: ReceiveRing) -> None:
-    """Remove the skbs from a ring that softirq has finished by now."""
+    """Remove already processed packets from a NIC receive ring, which frees their space."""
     resource = run.resources[ring.counters_id]
     while (
         ring.waiting_skbs.head != NO_ROW
@@ -61,7 +61,11 @@ def dequeue_processed_skbs(run: RunState, ring: ReceiveRing) -> None:
 
 
 def select_rfs_core(run: RunState, skb: Skb, node_id: int, core_index: int) -> int:
-    """Return the core that RFS picks: that of a bulk flow's thread, or else the ring's own."""
+    """Return the index of the core on which Receive Flow Steering (RFS) processes an skb.
+
+    For a bulk flow, this is the core of the thread that reads or writes the flow on this node. For
+    all other traffic, `core_index` is returned unchanged.
+    """
     if PacketKind.DATA <= skb.kind <= PacketKind.ACK:
         transfer = run.transfers[skb.owner_id]
         for thread_id in (transfer.reader_thread_id, transfer.writer_thread_id):
@@ -90,7 +94,10 @@ def raise_interrupt(
 
 
 def count_flows_in_next_poll(run: RunState, ring: ReceiveRing, flow_hash: int) -> int:
-    """Count the flows with packets in the next NAPI poll, including this one."""
+    """Count the distinct flows whose packets the next NAPI poll of a receive ring will process.
+
+    The flow with `flow_hash` is always counted.
+    """
     flow_mask = 1 << hash_flow_to_interleave_slot(flow_hash)
     remaining_budget = run.napi_budget_packets
     entry_id = ring.waiting_skbs.head
@@ -140,7 +147,11 @@ def compute_gro_miss_cost_ps(
 
 
 def receive_skb(run: RunState, skb_id: int, hop: HopRow) -> bool:
-    """Queue an skb's softirq work and forward it. Return False if the ring drops it."""
+    """Receive an skb on a node: queue its softirq processing, then send it on to its next hop.
+
+    Return False if the skb is dropped because the receive ring is full or its packets exceed the
+    MTU.
+    """
     skb = run.skbs[skb_id]
     now_ps, packets, payload_bytes = run.now_ps, skb.packet_count, skb.payload_bytes
     ring_slots = packets

@@ -45,7 +45,7 @@ def select_link_id(run: RunState, skb_id: int, hop: HopRow) -> int:
 
 
 def dequeue_departed(run: RunState, link_id: int) -> None:
-    """Remove the skbs from a link's backlog that have left by now."""
+    """Remove already transmitted packets from a link's queue, which frees their buffer space."""
     link, now_ps = run.links[link_id], run.now_ps
     if link.newest_packets == 0:
         return
@@ -98,7 +98,10 @@ def is_ring_full(link: Transmitter, packets: int) -> bool:
 
 
 def spend_burst_credit(link: Transmitter, start_ps: int, wire_bytes: int) -> int:
-    """Spend burst credit for an skb, and return how long the skb must wait for it."""
+    """Charge `wire_bytes` to the token bucket of a link with burstable bandwidth.
+
+    Return how many picoseconds the packet must wait until the bucket holds enough credit.
+    """
     credit, updated_at_ps = shaping.refill_burst_credit(
         link.credit_microbytes,
         link.credit_updated_at_ps,
@@ -219,9 +222,11 @@ def transmit(run: RunState, skb_id: int, hop_id: int, loss_probability: int) -> 
 def enqueue_at_link(
     run: RunState, skb_id: int, hop_id: int, loss_probability: int
 ) -> tuple[int, int, int]:
-    """Queue an skb whose first packet has reached a link, and forward it to its next hop.
+    """Queue an skb for transmission on a link, and schedule its arrival at the next hop.
 
-    Return the `DropCause`, the packets cut off by a full buffer, and those lost on the wire.
+    Returns:
+        A `DropCause`, the number of the skb's packets that did not fit in the link's buffer, and
+        the number lost on the wire. The cause is `NONE` if at least one packet is forwarded.
     """
     memory = view_ints(run)
     tail_dropped = wire_lost = 0

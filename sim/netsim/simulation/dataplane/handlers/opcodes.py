@@ -2,7 +2,10 @@
 
 
 class Opcode:
-    """The opcodes of events and stacked operations. Comments give the subject and the operands.
+    """The kinds of operation that the event loop can run.
+
+    Each operation applies to one object, its subject, such as an skb or a request. It has up to two
+    integer operands. The comments below name the subject and then the operands.
 
     An opcode that ends in `_DONE` runs when a thread has finished its CPU work. Its second operand
     is the time that the thread waited for a core. The order matters; see the constants below.
@@ -123,7 +126,7 @@ class RequestDecision:
 
 
 class DisconnectFlag:
-    """What a client lacks on a network after a container has been disconnected from it."""
+    """Bit flags for what a client loses when a container is disconnected from a network."""
 
     CLIENT_ENDPOINT, TARGET_ENDPOINT = 1, 2  # The endpoint of the client or of the target.
     DNS_RECORD, FDB_ENTRY = 4, 8  # The target's DNS record or FDB entry on the client's node.

@@ -26,7 +26,7 @@ BREAKDOWN_CACHE_LINES = LATENCY_BREAKDOWN_CELLS // CELLS_PER_CACHE_LINE
 
 
 class PrefetchRowKind:
-    """The kinds of row in the prefetch queue, grouped by the function that follows them up."""
+    """The kinds of table row that can be loaded into the CPU cache ahead of their use."""
 
     EVENT, NEXT_HOP, ROUTE, LINK, NODE, RING, CORE = range(7)
     BUSY_CORE, BUSY_THREAD, ARRIVED_SKB, TRANSFER, ATTEMPT, REQUEST, CALLER = range(7, 14)
@@ -37,7 +37,10 @@ class PrefetchRowKind:
 def prefetch_row(
     run: RunState, row: Row, cache_lines: int, step: int, row_id: int, op: int = Opcode.NO_OP
 ) -> None:
-    """Load a table row into the CPU cache, and queue it so that its references follow."""
+    """Load a table row into the CPU cache, and arrange to load the rows that it refers to.
+
+    `step` is the row's `PrefetchRowKind`, and `op` is the operation that will use the row.
+    """
     if row_id != NO_ROW and run.prefetch_count < MAX_PREFETCH_ITEMS:
         prefetch(row, cache_lines)
         item = run.prefetch_queue[run.prefetch_count]
@@ -46,7 +49,10 @@ def prefetch_row(
 
 
 def prefetch_upcoming_events(run: RunState) -> None:
-    """Prefetch the rows for all events in the current 64 buckets of the timing wheel."""
+    """Load the data that the next events will use into the CPU cache.
+
+    This covers the events in the current group of 64 buckets of the timing wheel.
+    """
     memory, word = view_ints(run), run.now_ps >> run.bucket_width_log2 >> 6
     run.prefetched_until_ps, run.prefetch_count, done = word + 1 << 6 << run.bucket_width_log2, 0, 0
     bits = memory[run.bucket_bitmap.first + (word & (WHEEL_BUCKET_COUNT >> 6) - 1)]

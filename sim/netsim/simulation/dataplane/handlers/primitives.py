@@ -12,7 +12,7 @@ from netsim.simulation.dataplane.tables import NEVER, RunState
 
 
 def allocate_row(run: RunState, table: Table[Any]) -> int:
-    """Take a row from a table's free list, which is linked through the rows' first fields."""
+    """Take an unused row from a table's free list, and return the row's ID."""
     row_id = table.free
     table.free = view_ints(run)[table.first + row_id * table.width]
     table.left -= 1
@@ -49,7 +49,10 @@ def retain_subject_row(run: RunState, op: int, subject_row_id: int) -> None:
 
 
 def release_subject_row(run: RunState, op: int, subject_row_id: int) -> None:
-    """Let the attempt or transfer of a finished operation be freed again."""
+    """Drop the reference that a finished operation held to its request attempt or TCP transfer.
+
+    This undoes `retain_subject_row`.
+    """
     if op >= FIRST_ATTEMPT_OP:
         release_attempt(run, subject_row_id)
     elif op >= FIRST_TRANSFER_OP:
@@ -76,7 +79,7 @@ def release_attempt(run: RunState, attempt_id: int) -> None:
 
 
 def release_transfer(run: RunState, transfer_id: int) -> None:
-    """Drop a reference to a transfer. The last one frees it and its reader thread."""
+    """Decrement a TCP transfer's reference count, and free the transfer when it reaches 0."""
     transfer = run.transfers[transfer_id]
     transfer.reference_count -= 1
     if transfer.reference_count == 0:
@@ -91,7 +94,7 @@ def release_transfer(run: RunState, transfer_id: int) -> None:
 
 
 def release_connection(run: RunState, conn_id: int) -> None:
-    """Drop a reference to a connection. The last one frees it."""
+    """Decrement a connection's reference count, and free the connection when it reaches 0."""
     conn = run.connections[conn_id]
     conn.reference_count -= 1
     if conn.reference_count == 0:
@@ -103,7 +106,10 @@ def release_connection(run: RunState, conn_id: int) -> None:
 def push_operation(
     run: RunState, op: int, subject_row_id: int, first_operand: int = 0, second_operand: int = 0
 ) -> None:
-    """Run an operation at the current time, before all operations that were pushed earlier."""
+    """Push an operation on the stack of work that runs now, before the next scheduled event.
+
+    The operation that is pushed last runs first.
+    """
     retain_subject_row(run, op, subject_row_id)
     push_retained_operation(run, op, subject_row_id, first_operand, second_operand)
 
@@ -131,7 +137,11 @@ def schedule_event(
     first_operand: int = 0,
     second_operand: int = 0,
 ) -> None:
-    """Schedule an operation for `time_ps`. Simultaneous events run by phase, then by key."""
+    """Schedule the operation `op` to run at the simulation time `time_ps`.
+
+    Events with the same time are ordered by `phase`, an `EventPhase`, and then by the tiebreaker
+    `key`.
+    """
     retain_subject_row(run, op, subject_row_id)
     enqueue_event(
         run, time_ps, make_sort_order(phase, key), op, subject_row_id, first_operand, second_operand
@@ -141,7 +151,11 @@ def schedule_event(
 def schedule_after(
     run: RunState, wait_ps: int, phase: int, key: int, op: int, subject_row_id: int
 ) -> None:
-    """Schedule an operation after a delay, or push it if there is no delay."""
+    """Schedule the operation `op` to run `wait_ps` from now.
+
+    If `wait_ps` is not positive, the operation skips the event queue and runs before the next
+    event.
+    """
     if wait_ps <= 0:
         push_operation(run, op, subject_row_id)
     else:
@@ -203,7 +217,11 @@ def record_busy_time(run: RunState, counters_id: int, start_ps: int, end_ps: int
 def spread_busy_time(
     run: RunState, counters_id: int, start_ps: int, end_ps: int, sign: int
 ) -> None:
-    """Add a busy interval to each time slice that it overlaps, or subtract it if `sign` is -1."""
+    """Add an interval in which a resource was busy to its utilization time series.
+
+    The interval is split among the time slices that it overlaps. If `sign` is -1, it is subtracted
+    instead.
+    """
     run.resources[counters_id].busy_ps_in_time_slices += sign * (end_ps - start_ps)
     slice_ps, busy_ps = run.slice_ps, run.busy_ps_by_slice[counters_id * run.slice_count]
     for slice_index in range(start_ps // slice_ps, (end_ps - 1) // slice_ps + 1):
@@ -223,7 +241,7 @@ def cancel_busy_time(run: RunState, counters_id: int, start_ps: int, end_ps: int
 
 
 def flush_time_slice(run: RunState) -> None:
-    """Add each resource's busy time since the last call to the current time slice."""
+    """Add each resource's busy time since the last call to its utilization time series."""
     for counters_id in range(run.resources.rows):
         resource = run.resources[counters_id]
         if resource.busy_ps != resource.busy_ps_in_time_slices:
@@ -234,7 +252,7 @@ def flush_time_slice(run: RunState) -> None:
 
 
 def advance_time_slice(run: RunState) -> None:
-    """Close the current time slice and switch to the one that contains the clock."""
+    """Move the utilization time series on to the interval that contains the current time."""
     flush_time_slice(run)
     slice_index = max(run.now_ps, 0) // run.slice_ps
     run.current_slice = min(slice_index, run.slice_count - 1)

@@ -24,7 +24,10 @@ MAX_REMAINING_PS = 4.0e18  # Later than the end of any run.
 
 
 def rescale_time_ps(run: RunState, time_ps: int, time_factor: float) -> int:
-    """Return a future time after scaling the interval from now by `time_factor`."""
+    """Return the new time of a future event if the wait for it is multiplied by `time_factor`.
+
+    A time that is not in the future is returned unchanged.
+    """
     if time_ps <= run.now_ps:
         return time_ps
     return run.now_ps + max(1, int(min((time_ps - run.now_ps) * time_factor, MAX_REMAINING_PS)))
@@ -32,7 +35,11 @@ def rescale_time_ps(run: RunState, time_ps: int, time_factor: float) -> int:
 
 @entry_point
 def change_cpu_speed(run: RunState, node_id: int, time_factor: float) -> None:
-    """Rescale all CPU work on a node. Softirq work on shared cores stays unchanged."""
+    """Multiply the remaining duration of all CPU work on a node by `time_factor`.
+
+    If the node is a VM that shares its cores, the time for which softirq occupies those cores does
+    not change.
+    """
     node = run.nodes[node_id]
     for index in range(node.core_count):
         core_id = get_core_id(run, node_id, index)
@@ -124,7 +131,11 @@ def is_first_link(run: RunState, transfer_id: int, link_id: int) -> bool:
 
 
 def reschedule_skbs(run: RunState, node_id: int, link_id: int, time_factor: float) -> None:
-    """Reschedule the skbs that a node's softirq or a link has accepted but not finished."""
+    """Reschedule the packets that a node or link is still working on, after its speed has changed.
+
+    Their remaining time there is multiplied by `time_factor`. Pass either `node_id` or `link_id`,
+    and `NO_ROW` for the other.
+    """
     run.rate_change_count += 1
     for event_id in range(run.events.rows):
         event = run.events[event_id]

@@ -47,7 +47,10 @@ THINK_TIME_RANDOM_KEY = hash_name("think")
 
 
 def select_workload_client(run: RunState, workload: WorkloadRow, number: int) -> int:
-    """Return the client that sends a workload's request, or `NO_ROW` if that client is down."""
+    """Return the ID of the client that sends a workload's request, chosen round-robin by `number`.
+
+    Return `NO_ROW` if that client is not running or the workload has no clients.
+    """
     if workload.client_count == 0:
         return NO_ROW
     client_id = run.int_lists[workload.client_list_offset + number % workload.client_count]
@@ -85,7 +88,7 @@ def create_request(
 def start_request(
     run: RunState, client_id: int, key: int, workload_id: int, index: int, user_index: int = UNSET
 ) -> int:
-    """Create a request, start its first attempt next, and return the request's ID."""
+    """Create a request, arrange for it to be sent immediately, and return its ID."""
     request_id = create_request(run, client_id, key, workload_id, index, user_index)
     primitives.push_operation(run, Opcode.START_ATTEMPT, request_id)
     return request_id
@@ -116,7 +119,10 @@ def start_call(
 def create_unretried_request(
     run: RunState, client_id: int, key: int, workload_id: int, index: int, kind: int
 ) -> int:
-    """Allocate a request for a bulk flow or datagram, and return its only attempt's ID."""
+    """Create a request for a bulk flow or a UDP datagram, neither of which is ever retried.
+
+    Return the ID of the request's single attempt.
+    """
     request_id = create_request(run, client_id, key, workload_id, index)
     run.requests[request_id].attempt_count = 1
     attempt_id = create_attempt(run, request_id, client_id, key)
@@ -161,7 +167,11 @@ def retry_request(run: RunState, request_id: int) -> None:
 
 
 def refuse_attempt(run: RunState, attempt_id: int, outcome: int) -> None:
-    """Fail an attempt that cannot connect, after a short delay that stands for the refusal."""
+    """Fail a request attempt that cannot connect, with the error `outcome`.
+
+    A normal request fails after the short time that a refusal takes. Bulk flows and datagrams fail
+    immediately.
+    """
     attempt = run.attempts[attempt_id]
     if attempt.kind != AttemptKind.REQUEST:
         primitives.push_operation(run, Opcode.END_ATTEMPT, attempt_id, outcome)
@@ -179,7 +189,7 @@ def refuse_attempt(run: RunState, attempt_id: int, outcome: int) -> None:
 
 
 def add_timeout(run: RunState, queue_id: int, attempt_id: int) -> None:
-    """Add an attempt to a timeout queue, ordered by deadline and then by key."""
+    """Add a request attempt to a queue of pending timeouts, which is sorted by deadline."""
     timeouts, attempt = run.timeout_queues[queue_id], run.attempts[attempt_id]
     deadline_ps, key = attempt.deadline_ps, attempt.timeout_tiebreak_key
     previous_id, next_id = timeouts.last_attempt_id, NO_ROW
@@ -258,7 +268,10 @@ def end_attempt(
 
 
 def attribute_retry_time(run: RunState, request_id: int) -> int:
-    """Count a request's time since its last attempt began as retry time, and return it."""
+    """Record the time spent on a failed attempt or a backoff as retry time in a request's latency.
+
+    Return the recorded time in picoseconds.
+    """
     request = run.requests[request_id]
     spent_ps = run.now_ps - request.accounted_until_ps
     run.request_breakdowns[request_id][LatencyComponent.RETRY] += spent_ps
@@ -267,7 +280,11 @@ def attribute_retry_time(run: RunState, request_id: int) -> int:
 
 
 def finish_or_retry_request(run: RunState, attempt_id: int, outcome: int) -> None:
-    """Finish the request of an ended attempt, or schedule a retry after its backoff."""
+    """Decide what happens to a request after one of its attempts has ended with `outcome`.
+
+    The request finishes if the attempt succeeded or no retries are left. Otherwise a retry is
+    scheduled after a backoff.
+    """
     request_id = run.attempts[attempt_id].request_id
     request = run.requests[request_id]
     client = run.clients[request.client_id]

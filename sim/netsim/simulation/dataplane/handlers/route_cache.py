@@ -60,7 +60,10 @@ ESP_HASH_MASK = (1 << 30) - 1
 
 
 def find_cache_index(run: RunState, key_high: int, key_low: int) -> int:
-    """Return the index of the cache entry that has this key or would receive it."""
+    """Return the position of a key in the route cache's hash table.
+
+    If the key is absent, return the empty position at which it would be inserted.
+    """
     mask = run.route_cache.rows - 1
     index = hash_pair(key_high, key_low) >> 1 & mask  # The lowest bit of the hash is always 1.
     while run.route_cache[index].key_high != 0:
@@ -113,7 +116,7 @@ def make_target_cache_key(client: ClientRow, target: int) -> int:
 
 
 def make_node_cache_key(entry_kind: int, client: ClientRow, target_node_id: int) -> int:
-    """Return the first half of a cache key that is shared by all targets on one node."""
+    """Return the first half of a route cache key that identifies a target only by its node."""
     return (
         entry_kind << CACHE_KEY_KIND_SHIFT
         | client.route_equivalence_class << CACHE_KEY_CLIENT_GROUP_SHIFT
@@ -127,7 +130,10 @@ def make_source_cache_key(client: ClientRow, entry_node_id: int) -> int:
 
 
 def get_ingress_node(run: RunState, client: ClientRow, ingress_node_index: int) -> int:
-    """Return the swarm node through which a client enters, or `NO_ROW` if it goes direct."""
+    """Return the ID of the node at `ingress_node_index` in a client's list of ingress nodes.
+
+    Return `NO_ROW` if the client connects without an ingress node.
+    """
     return (
         run.int_lists[client.ingress_node_list_offset + ingress_node_index]
         if client.ingress_node_count
@@ -294,7 +300,11 @@ def instantiate_route_set(run: RunState, client: ClientRow, entry_node_id: int, 
 def get_node_for_role(
     role: int, source_node_id: int, entry_node_id: int, target_node_id: int
 ) -> int:
-    """Return the source, ingress or target node, as selected by a template's `role`."""
+    """Return the ID of the node that a placeholder in a route template stands for.
+
+    `role` is 0 for the source node, 1 for the ingress node and 2 for the target node. A higher
+    value is a specific node's ID plus `NODE_ROLE_COUNT`.
+    """
     if role >= NODE_ROLE_COUNT:
         return role - NODE_ROLE_COUNT
     if role == 0:
@@ -388,7 +398,11 @@ def get_namespace_id(run: RunState, kind: int, node_id: int, target: int) -> int
 
 @entry_point
 def create_route_set(run: RunState, client_id: int, ingress_node_index: int, target: int) -> int:
-    """Let Python create the routes to a target, like `instantiate_route_set`."""
+    """Create the packet routes from a client to a target, and return their ID.
+
+    This is the entry point through which Python calls `instantiate_route_set`. It returns `NO_ROW`
+    if there is no route template yet or the route tables are full.
+    """
     client = run.clients[client_id]
     return instantiate_route_set(
         run, client, get_ingress_node(run, client, ingress_node_index), target
@@ -404,7 +418,10 @@ def store_in_route_cache(
     entry_kind: int,
     row_id: int,
 ) -> None:
-    """Let Python store the ID of new routes or of a new template in the route cache."""
+    """Cache the ID of a route set or route template for traffic from a client to a target.
+
+    `entry_kind` is a `CACHE_KIND_*` constant that says what `row_id` refers to.
+    """
     client = run.clients[client_id]
     entry_node_id = get_ingress_node(run, client, ingress_node_index)
     target_node_id = get_target_node(run, target)

@@ -47,7 +47,7 @@ def get_quasi_random_int(index: int) -> int:
 
 
 def draw_app_route(run: RunState, client_id: int, key: int) -> int:
-    """Draw which URL route of its target a request calls, according to the routes' shares."""
+    """Draw the URL route that a request calls, weighted by share, and return its index."""
     client, steps = run.clients[client_id], draw_uniform_int(run, key, APP_ROUTE_RANDOM_KEY)
     if run.uses_quasi_random_draws:
         client.round_robin_counter += 1
@@ -95,7 +95,7 @@ def select_discovered_backend(run: RunState, request_id: int) -> int:
 
 
 def get_backend_policy(run: RunState, client: ClientRow) -> BackendPolicy:
-    """Return the backend policy of a client that has one."""
+    """Return a client's rules for choosing, health-checking and retrying backends."""
     return run.backend_policies[client.backend_policy_id]
 
 

@@ -6,7 +6,10 @@ from netsim.simulation.dataplane.tables import NEVER, CpuCore, RunState
 
 
 def get_core_id(run: RunState, node_id: int, core_index: int) -> int:
-    """Return the ID of a node's core. A VM's cores wrap around those of its hypervisor."""
+    """Return the simulation-wide ID of the core that has index `core_index` within a node.
+
+    A VM uses consecutive cores of its hypervisor, continuing with the first core after the last.
+    """
     node = run.nodes[node_id]
     offset = node.core_offset + core_index
     if offset >= node.machine_core_count:
@@ -27,7 +30,10 @@ def compute_load_score(run: RunState, core: CpuCore) -> int:
 
 
 def count_threads(run: RunState, core: CpuCore, completion_opcode: int) -> int:
-    """Count the runnable threads of a core whose work ends with this opcode."""
+    """Count the running and waiting threads on a core that do one kind of work.
+
+    The kind is identified by `completion_opcode`, the operation that runs when the work is done.
+    """
     thread_id, count = core.running_thread_id, 0
     if thread_id != NO_ROW:
         count += run.threads[thread_id].completion_opcode == completion_opcode
@@ -39,7 +45,11 @@ def count_threads(run: RunState, core: CpuCore, completion_opcode: int) -> int:
 
 
 def choose_core(run: RunState, node_id: int, previous_index: int) -> int:
-    """Return the index of a thread's previous core if it is idle, or the least loaded one."""
+    """Choose the core of a node on which a waking thread will run, and return the core's index.
+
+    The thread returns to its previous core, `previous_index`, if that core is idle. Otherwise it
+    gets the least loaded core.
+    """
     now_ps = run.now_ps
     if previous_index >= 0:
         core = get_core(run, node_id, previous_index)
@@ -58,7 +68,10 @@ def choose_core(run: RunState, node_id: int, previous_index: int) -> int:
 
 
 def choose_background_core(run: RunState, node_id: int) -> int:
-    """Return the index of the core with the fewest background threads, then least load."""
+    """Choose the core of a node for a new background thread, and return the core's index.
+
+    The core with the fewest background threads is chosen. Ties go to the least loaded core.
+    """
     best, fewest, shortest = 0, NEVER, NEVER
     for core_index in range(run.nodes[node_id].core_count):
         core = get_core(run, node_id, core_index)

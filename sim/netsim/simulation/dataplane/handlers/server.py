@@ -36,7 +36,10 @@ from netsim.simulation.dataplane.tables import (
 
 
 def acquire_worker(run: RunState, attempt_id: int, op: int) -> None:
-    """Assign a server worker to an attempt and run `op`, or queue the attempt for one."""
+    """Assign a free server worker to a request attempt, and then run the operation `op`.
+
+    If all workers are busy, the attempt waits in the server's queue.
+    """
     server_id = get_server_id(run, attempt_id)
     server = run.servers[server_id]
     primitives.record_arrival(run, server.counters_id)
@@ -49,7 +52,11 @@ def acquire_worker(run: RunState, attempt_id: int, op: int) -> None:
 
 
 def take_idle_worker(run: RunState, server_id: int) -> int:
-    """Return the most recently idle worker or a new one, or `NO_ROW` if none is available."""
+    """Take a worker from a server's pool, and return the worker's ID.
+
+    The worker that became idle last is preferred. If none is idle, a new one is created. Return
+    `NO_ROW` if the server has reached its worker limit or has exited.
+    """
     server = run.servers[server_id]
     worker_id = server.free_worker_id
     if worker_id != NO_ROW:
@@ -90,7 +97,11 @@ def record_worker_wait(run: RunState, attempt_id: int) -> None:
 
 
 def release_worker(run: RunState, server_id: int, worker_id: int) -> None:
-    """Give a worker to the next waiting attempt, or mark it as idle."""
+    """Release a server worker from its current request.
+
+    The worker takes the next request in the server's queue. If the queue is empty, the worker
+    becomes idle.
+    """
     server = run.servers[server_id]
     counters_id = server.counters_id
     run.resources[counters_id].served_count += 1
@@ -165,7 +176,10 @@ def start_app_wait(run: RunState, attempt_id: int) -> None:
 
 
 def finish_app_wait(run: RunState, attempt_id: int) -> None:
-    """Start the downstream calls. A non-blocking server releases the worker meanwhile."""
+    """Continue a request after the application's wait time, by starting its downstream calls.
+
+    A non-blocking server releases the request's worker while those calls are in progress.
+    """
     if has_server_exited(run, attempt_id):
         return
     attribute_elapsed_time(run, attempt_id, LatencyComponent.APP_WAIT)
@@ -199,7 +213,10 @@ def is_blocking_call(run: RunState, attempt_id: int, call_index: int) -> bool:
 
 
 def start_next_calls(run: RunState, attempt_id: int) -> None:
-    """Start the next downstream call or group of parallel calls, or respond after the last."""
+    """Start a request's next downstream call, or its next group of parallel calls.
+
+    If no calls are left or one has failed, the server goes on to send its response.
+    """
     attempt, work = run.attempts[attempt_id], get_route_work(run, attempt_id)
     first, count = attempt.next_call_index, work.call_count
     if work.publish_queue_id != NO_ROW and not call_at(

@@ -34,7 +34,7 @@ def make_transmission_id(skb_number: int, loss_count: int) -> int:
 
 
 def get_skb_number(transmission_id: int) -> int:
-    """Return which skb of its message a transmission ID refers to."""
+    """Extract the skb's sequence number within its message from a transmission ID."""
     return transmission_id // TRANSMISSION_IDS_PER_SKB
 
 
@@ -121,7 +121,7 @@ def send_stream_packet(run: RunState, stream_id: int, number: int) -> None:
 
 
 def free_skb(run: RunState, skb_id: int) -> None:
-    """Free a delivered or dropped skb, and release its owner."""
+    """Free a delivered or dropped skb, and drop its reference to the object that sent it."""
     skb = run.skbs[skb_id]
     if skb.kind <= PacketKind.SYN_RESET:
         release_attempt(run, skb.owner_id)
@@ -143,7 +143,7 @@ def attribute_skb_time(run: RunState, skb_id: int, component: int, until_ps: int
 
 
 def compute_stage_ps(run: RunState, stage_id: int, payload_bytes: int, packets: int) -> int:
-    """Return the time that one stage needs for an skb, without contention."""
+    """Return how long one packet processing step takes for an skb, ignoring contention."""
     stage = run.stages[stage_id]
     if payload_bytes <= stage.free_up_to_bytes:
         return 0
@@ -179,7 +179,11 @@ def compute_hop_ps(run: RunState, hop: HopRow, payload_bytes: int, packets: int)
 def compute_contended_stage_ps(
     run: RunState, node_id: int, stage_id: int, cost_ps: int, other_cores: int
 ) -> int:
-    """Return a stage's time, slowed by other cores and by a full conntrack table."""
+    """Return the duration of a packet processing step, including the slowdown from contention.
+
+    `cost_ps` is the duration without contention. It grows with `other_cores`, the number of other
+    cores that are processing packets, and with the number of entries in the node's conntrack table.
+    """
     node, stage = run.nodes[node_id], run.stages[stage_id]
     entries = tracked_at(conntrack_state_at(run.flow_tables_address), node.conntrack_node_id).count
     return add_contention_ps(

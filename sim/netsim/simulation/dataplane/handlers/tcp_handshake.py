@@ -179,7 +179,11 @@ def send_syn(run: RunState, attempt_id: int, retry_count: int, cpu_wait_ps: int)
 
 
 def schedule_syn_retry(run: RunState, attempt_id: int, retry_count: int) -> None:
-    """Schedule the retransmission of a lost SYN with exponential backoff, or fail the attempt."""
+    """Schedule the retransmission of a lost SYN, with exponential backoff.
+
+    The request attempt fails instead if its SYN retries are used up or its connect timeout expires
+    first.
+    """
     attempt = run.attempts[attempt_id]
     conn = run.connections[attempt.connection_id]
     if conn.is_closed:
@@ -231,7 +235,10 @@ def is_peer_silent(run: RunState, conn: ConnectionRow, server_id: int) -> bool:
 
 
 def is_port_closed(run: RunState, attempt_id: int, conn: ConnectionRow, server: ServerRow) -> bool:
-    """Return whether the server's kernel refuses a connection, or its published port moved."""
+    """Return whether traffic to a server is refused because its port is closed.
+
+    That is the case if the server is not listening, or if its published port has moved.
+    """
     has_port_moved = (
         run.clients[conn.client_id].disconnect_flags & DisconnectFlag.PUBLISHED_PORT != 0
         and get_client(run, attempt_id).current_network_client_id == conn.client_id

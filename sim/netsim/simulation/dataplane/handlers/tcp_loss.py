@@ -45,7 +45,11 @@ def handle_ack(
     *,
     was_retransmitted: bool,
 ) -> None:
-    """Process an ACK: grow the window, detect earlier losses and send. `rtt_ps` may be `UNSET`."""
+    """Process a TCP ACK at the sender: update the congestion window, detect losses and send more.
+
+    The ACK covers `size_bytes` of data that was sent at `sent_at_ps`. `rtt_ps` is the measured
+    round-trip time, or `UNSET` if the ACK provides no measurement.
+    """
     update_window_on_ack(
         run, transfer_id, size_bytes, sent_at_ps, rtt_ps, was_retransmitted=was_retransmitted
     )
@@ -95,7 +99,11 @@ def handle_lost_ack(
 def record_lost_segment(
     run: RunState, transfer_id: int, size_bytes: int, transmission_id: int, sent_at_ps: int
 ) -> None:
-    """Record a dropped segment for later detection, or fail the attempt after `tcp_retries2`."""
+    """Record that a TCP segment was dropped, so that the sender later detects and retransmits it.
+
+    If the sender has already timed out `tcp_retries2` times in a row, the request attempt fails
+    instead.
+    """
     transfer = run.transfers[transfer_id]
     conn = run.connections[transfer.connection_id]
     if conn.is_closed:
@@ -152,7 +160,7 @@ def compute_probe_deadline_ps(run: RunState, transfer_id: int) -> int:
 
 
 def arm_retransmit_timer(run: RunState, transfer_id: int) -> None:
-    """Make sure that the timer fires no later than the next probe or retransmission timeout."""
+    """Set a TCP transfer's timer to fire by its next tail loss probe or retransmission timeout."""
     transfer = run.transfers[transfer_id]
     time_ps = max(
         run.now_ps + 1,

@@ -135,7 +135,10 @@ def get_mss_bytes(run: RunState, transfer_id: int) -> int:
 
 
 def get_batch_packets(run: RunState, transfer_id: int) -> int:
-    """Return how many packets of a bulk flow are handled together, or 0 for whole skbs."""
+    """Return how many packets a bulk flow's threads write or read in one step.
+
+    0 means that they handle a whole skb in each step.
+    """
     return (
         0
         if run.transfers[transfer_id].reader_thread_id == NO_ROW
@@ -144,7 +147,10 @@ def get_batch_packets(run: RunState, transfer_id: int) -> int:
 
 
 def start_transfer(run: RunState, transfer_id: int) -> None:
-    """Apply slow start after idle, then send as much as the window allows."""
+    """Start a TCP transfer by sending as much data as the congestion window allows.
+
+    If the connection has been idle, the window is reduced first (slow start after idle).
+    """
     transfer = run.transfers[transfer_id]
     conn = run.connections[transfer.connection_id]
     window = get_window(run, transfer_id)
@@ -238,7 +244,10 @@ def compute_max_skb_bytes(
 
 
 def fit_to_window(transfer: TcpTransfer, size_bytes: int, window_bytes: int, mss_bytes: int) -> int:
-    """Return how many bytes fit the window. One segment always fits if nothing is in flight."""
+    """Return how many of `size_bytes` a TCP sender may send now without exceeding `window_bytes`.
+
+    If no data is in flight, at least one segment is allowed.
+    """
     free_bytes = window_bytes - transfer.in_flight_bytes
     if size_bytes > free_bytes:
         size_bytes = min(
@@ -390,7 +399,10 @@ def update_window_on_ack(
     *,
     was_retransmitted: bool,
 ) -> None:
-    """Update the congestion window for acknowledged bytes that still count as in flight."""
+    """Update a TCP sender's congestion window after `size_bytes` have been acknowledged.
+
+    Call this before subtracting those bytes from the transfer's bytes in flight.
+    """
     transfer, window = run.transfers[transfer_id], get_window(run, transfer_id)
     mss_bytes = get_mss_bytes(run, transfer_id)
     if steps.needs_rate_samples(window):
@@ -411,7 +423,10 @@ def update_window_on_ack(
 def load_rate_snapshot(
     run: RunState, window: CongestionState, sent_at_ps: int, rtt_ps: int
 ) -> None:
-    """Restore the delivery counters from when an acknowledged skb was sent, for BBR."""
+    """Look up how much data had been delivered when a now acknowledged skb was sent.
+
+    The values are stored in `window`, where BBR uses them to estimate the delivery rate.
+    """
     window.prior_delivered = UNSET
     while (
         window.rate_snapshots.head != NO_ROW

@@ -24,7 +24,10 @@ def pause_transfer(run: RunState, transfer_id: int, until_ps: int) -> None:
 
 
 def resume_when_skb_reaches_nic(run: RunState, transfer_id: int, time_ps: int) -> None:
-    """Schedule the resumption of a transfer that was waiting for an skb to reach the NIC."""
+    """Let a transfer that TCP small queues (TSQ) has blocked resume at `time_ps`.
+
+    This does nothing unless the transfer was waiting for one of its skbs to reach the NIC.
+    """
     transfer = run.transfers[transfer_id]
     if transfer.is_waiting_for_nic:
         transfer.is_waiting_for_nic = 0
@@ -34,9 +37,10 @@ def resume_when_skb_reaches_nic(run: RunState, transfer_id: int, time_ps: int) -
 def is_throttled(
     run: RunState, transfer_id: int, window: CongestionState, size_bytes: int, mss_bytes: int
 ) -> bool:
-    """Return whether TSQ holds back the next skb, and if so, arrange for the transfer to resume.
+    """Return whether a transfer must wait because too much of its data is queued in its own host.
 
-    Retransmissions have twice the limit (`tcp_xmit_retransmit_queue`).
+    If it must, this function also arranges for the transfer to resume later. The limit is that of
+    TCP small queues (TSQ). Retransmissions have twice the limit (`tcp_xmit_retransmit_queue`).
     """
     transfer = run.transfers[transfer_id]
     while (
@@ -75,7 +79,7 @@ def record_nic_departure(run: RunState, skb_id: int, time_ps: int) -> None:
 
 
 def release_dropped_bytes(run: RunState, skb_id: int) -> None:
-    """Release the TSQ bytes of an skb that was dropped inside its sender's host."""
+    """Stop counting a dropped skb toward its sender's TCP small queues (TSQ) limit."""
     skb = run.skbs[skb_id]
     transfer_id = skb.owner_id
     run.transfers[transfer_id].tsq_queued_bytes -= skb.carried_or_acked_bytes

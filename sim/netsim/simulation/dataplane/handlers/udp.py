@@ -282,7 +282,7 @@ def start_send_syscall(run: RunState, attempt_id: int, thread_id: int, route_id:
 
 
 def emit_datagram(run: RunState, attempt_id: int, route_id: int) -> None:
-    """Put a datagram on its route, and continue with the socket's next one."""
+    """Send a UDP datagram into the network, and start to send its socket's next queued datagram."""
     attempt, socket = run.attempts[attempt_id], get_socket(run, attempt_id)
     attribute_cpu_wait(run, attempt_id)
     key = derive_key(attempt.entity_key, ChildKeyKind.SKB, 0)
@@ -301,7 +301,10 @@ def emit_datagram(run: RunState, attempt_id: int, route_id: int) -> None:
 
 
 def receive_datagram(run: RunState, skb_id: int) -> None:
-    """Put a datagram in its receiver's socket buffer, or fail it if that is closed or full."""
+    """Put an arriving UDP datagram in the receiver's socket buffer.
+
+    The datagram is lost if the receiver is unreachable, its port is closed or its buffer is full.
+    """
     attempt_id = run.skbs[skb_id].owner_id
     attempt = run.attempts[attempt_id]
     conn, route_set = run.connections[attempt.connection_id], run.route_sets[attempt.route_set_id]
