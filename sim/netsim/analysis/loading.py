@@ -90,9 +90,9 @@ def loads(
 def _merge_stack_files(
     tree: YamlNode, text: str, source: str, problems: list[Problem]
 ) -> IncludedStack | None:
-    """Merge the Docker stack files that a scenario includes into its parsed YAML tree.
+    """Merge the Docker stack files that a scenario includes into the scenario's YAML tree.
 
-    Return None if the scenario has neither stack files nor assumed inputs.
+    Return None if the scenario includes no stack file and marks none of its values as assumed.
     """
     if tree.get_child("stack") is None and "# assumed " not in text and "# guess " not in text:
         return None

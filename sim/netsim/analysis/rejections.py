@@ -15,7 +15,10 @@ def describe_invalid_scenario(error: ScenarioError) -> Message:
 
 
 def find_blocking_limit(scenario: Scenario) -> Message | None:
-    """Describe the first hard limit that prevents a simulation, or return None.
+    """Check whether a scenario exceeds a hard limit, such as a subnet size, and cannot be run.
+
+    Returns:
+        A message about the first such limit, or None if the scenario can be simulated.
 
     Raises:
         ScenarioError: The model cannot be built.

@@ -16,7 +16,10 @@ class AnalysisModel(BaseModel):
 
     @classmethod
     def wrap(cls, plain: AnalysisModel) -> Self:
-        """Return the same data as an instance of this subclass of its class."""
+        """Convert `plain` to an instance of this class, without validating its fields again.
+
+        This class must be a subclass of the class of `plain`.
+        """
         return cls.model_construct(**dict(plain))
 
 

@@ -78,7 +78,9 @@ class ProgressCallbacks:
 
 
 def resolve_advice_level(name: str | None) -> AdviceLevel:
-    """Return the advice level `name`, which defaults to `$NETSIM_ADVICE` and then to `quick`.
+    """Validate the name of an advice level, which sets how much effort goes into recommendations.
+
+    If no name is given, the environment variable `NETSIM_ADVICE` is used. The default is `quick`.
 
     Raises:
         EngineError: There is no such level.
@@ -181,7 +183,11 @@ def run(
 def _build_summary_unless_interrupted(
     completed: CompletedRun, level: AdviceLevel, on_trial: Callable[[int], None]
 ) -> tuple[Summary, bool]:
-    """Return the summary and whether its trials finished. Ctrl-C discards the trials."""
+    """Build the summary of a result, and return it with a flag that says whether it is complete.
+
+    The summary needs extra simulations. If the user interrupts them with Ctrl-C, the flag is False
+    and the summary is based only on the original runs.
+    """
     with catch_first_ctrl_c() as flag:
         summary = summarize(completed, level, flag.is_set, on_trial)
         is_complete = not flag.is_set()

@@ -181,7 +181,10 @@ def _compare_metrics(
 
 
 def _estimate_idle_cores(recording: SwarmRecording) -> dict[str, float]:
-    """Estimate the cores that one task uses without requests, by the service's name in Docker."""
+    """Estimate how many CPU cores one task of each service uses while it receives no requests.
+
+    The result is keyed by the Docker service name.
+    """
     idle_cores = {}
     for service in recording.swarm.services:
         containers = [item for item in recording.swarm.containers if item.service == service]
@@ -196,9 +199,9 @@ def _compare_cpu_usage(
     rps_by_service: Mapping[str, float],
     recording: SwarmRecording,
 ) -> Iterator[VerifiedMetric]:
-    """Compare the CPU usage that requests cause, by service and then by node.
+    """Compare the predicted and the measured CPU usage of each service and of each node.
 
-    The model has neither idle usage nor services without requests, so both are left out.
+    Only the CPU time spent on requests is compared, because idle usage is not simulated.
     """
     swarm, idle_cores = recording.swarm, _estimate_idle_cores(recording)
     scenario_names = strip_stack_prefixes(swarm, list(swarm.services))
@@ -243,7 +246,10 @@ def _compare_cpu_cores_used(
 def _compare_throughput_and_latency(
     scenario: Scenario, result: ResultData, recording: SwarmRecording
 ) -> Iterator[VerifiedMetric]:
-    """Compare the throughput of the external workloads and, if there is only one, its latency."""
+    """Compare the predicted and the measured throughput and latency of external clients.
+
+    Latency is compared only if the scenario has exactly one external workload.
+    """
     traffic = recording.traffic
     names = [name for name, load in scenario.load.items() if load.from_ == "outside"]
     if traffic is None or not names:
@@ -318,7 +324,11 @@ def _explain_mismatch_by_cpu_time(scenario: Scenario, row: VerifiedMetric) -> Me
 
 
 def _explain_mismatch_by_noise(row: VerifiedMetric, tolerance: float) -> Message | None:
-    """Attribute a mismatch to sampling noise if its confidence interval reaches the tolerance."""
+    """Return a message if sampling noise can explain why a prediction misses its measurement.
+
+    That is the case if part of the prediction's confidence interval is within `tolerance` of the
+    measured value. Otherwise, return None.
+    """
     if row.model_95 is None:
         return None
     low, high = (bound / row.measured - 1 if row.measured else 0.0 for bound in row.model_95)

@@ -203,7 +203,10 @@ def list_bugs_fixed_in_later_releases(docker: DockerSetup) -> Iterator[Message]:
 
 
 def _describe_value_by_node_group(value_by_group: Mapping[str, str]) -> Message:
-    """Describe a value that is usually the same on all node groups, naming groups if it is not."""
+    """Build a message that states the value of a setting, such as the Docker Engine release.
+
+    If the value differs between node groups, the message names the groups that have each value.
+    """
     groups_by_value: dict[str, list[str]] = {}
     for group, value in value_by_group.items():
         groups_by_value.setdefault(value, []).append(group)

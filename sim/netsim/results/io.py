@@ -173,9 +173,10 @@ def _read_json(file: Path) -> Any:
 
 
 def _fill_missing_message_text(node: dict[str, Any]) -> dict[str, Any]:
-    """Set the text of a loaded message to its code if the file gives no text.
+    """Make sure that a message in a loaded result file has a text, using its code as a fallback.
 
-    This prevents an untrusted result file from choosing a template to be rendered.
+    This prevents an untrusted file from choosing a template to be rendered. JSON objects that are
+    not messages are returned unchanged.
     """
     is_message = "code" in node and node.keys() <= {"code", "params", "text"}
     return node | {"text": node.get("text") or node["code"] or "-"} if is_message else node

@@ -105,7 +105,10 @@ class ResultData(ResultModel):
 
     @property
     def all_resources(self) -> ResourceColumns:
-        """The metrics of all resources, or of those in `result.json` if the CSV file is missing."""
+        """The metrics of every resource, such as a CPU or a link, by name.
+
+        If the result was loaded without `resources.csv`, only the busiest resources are available.
+        """
         if self._all_resources is None:
             return ResourceColumns(partial(to_columns, self.resource_metrics))
         return self._all_resources
@@ -211,7 +214,10 @@ def flatten_metrics(metrics: Mapping[str, Any], prefix: str = "") -> dict[str, A
 
 
 def build_data_frame(rows: dict[str, dict[str, Any]], index_name: str) -> pd.DataFrame:
-    """Build a DataFrame from rows by name. The columns are the union of the rows' keys."""
+    """Build a pandas DataFrame from a mapping of row labels to dictionaries of column values.
+
+    `index_name` becomes the name of the DataFrame's index.
+    """
     import pandas as pd
 
     return pd.DataFrame(list(rows.values()), index=pd.Index(list(rows), name=index_name))

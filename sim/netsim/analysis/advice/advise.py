@@ -111,7 +111,7 @@ def summarize(
     stop: Callable[[], bool],
     on_trial: Callable[[int], None] | None = None,
 ) -> Summary:
-    """Draw the conclusions from a scenario's runs, simulating variants of it as needed.
+    """Build the summary of a result: its maximum load, its bottleneck and recommended changes.
 
     Args:
         run: The original runs.
@@ -231,7 +231,7 @@ class _SummaryBuilder:
         return self.runner.simulate(scenario, self.run.engine, run_index)
 
     def _is_original_without_task_changes(self, scenario: Scenario) -> bool:
-        """Return whether this is the original scenario and no fault or operation changes tasks."""
+        """Return whether `scenario` is the unmodified scenario and its tasks never change."""
         return scenario is self.run.scenario and not scenario.has_task_changes
 
     def _analyze_steady_state(self, scenario: Scenario) -> _SteadyStateFindings:
@@ -273,7 +273,11 @@ class _SummaryBuilder:
     def _analyze_capacity(
         self, findings: _SteadyStateFindings, search: CapacitySearchResult
     ) -> _SteadyStateFindings:
-        """Find the bottleneck, the helpful changes and the effect of the assumed inputs."""
+        """Complete `findings` from the result of a search for the maximum load.
+
+        This identifies the bottleneck, tries changes that could relieve it, and measures how much
+        the maximum load depends on inputs that netsim had to assume.
+        """
         scenario, records = findings.scenario, self.run.records
         objectives, steady = select_load_objectives(scenario), to_steady_state(scenario)
         user_objectives = select_load_objectives(scenario, user_facing=True)
@@ -477,7 +481,11 @@ class _SummaryBuilder:
 
 
 def _choose_main_workload(scenario: Scenario, record: RunRecord) -> str | None:
-    """Return the first workload that has a threshold, or else the one with the most requests."""
+    """Choose the workload that the result's summary reports on.
+
+    This is the first workload that a threshold names. If no threshold names one, it is the workload
+    with the most requests. Return None if no workload sent any requests.
+    """
     rates = {name: measure_rps(record, name) for name in list_request_workloads(scenario)}
     named = [
         name
@@ -491,7 +499,10 @@ def _choose_main_workload(scenario: Scenario, record: RunRecord) -> str | None:
 
 
 def _has_only_users_without_think_time(scenario: Scenario) -> bool:
-    """Return whether all clients send as fast as they can, so that there is no load to scale."""
+    """Return whether every request workload consists of users who never pause between requests.
+
+    Such users send as fast as the system responds, so there is no request rate to increase.
+    """
     loads = (scenario.load[name] for name in list_request_workloads(scenario))
     return all(load.users is not None and not load.think_time.mean for load in loads)
 
@@ -512,7 +523,11 @@ def _classify_load_status(search: CapacitySearchResult, bottleneck: RootCause | 
 def _propose_changes(
     search: CapacitySearchResult, current_cause: RootCause | None, bottleneck: RootCause | None
 ) -> list[ScenarioChange]:
-    """Return the changes that could help, sized so that they can sustain the current load."""
+    """Propose scenario changes, such as more replicas, that could relieve the bottlenecks.
+
+    `current_cause` is what causes problems at the current load, and `bottleneck` is what limits the
+    maximum load. If the system is overloaded, the changes are sized to handle the current load.
+    """
     causes = filter(None, (current_cause, bottleneck))
     candidates = list({each.bottleneck.description: each.bottleneck for each in causes}.values())
 
@@ -528,7 +543,11 @@ def _propose_changes(
 
 
 def _list_capacity_caveats(scenario: Scenario) -> Iterator[Message]:
-    """Yield notes on when the reported capacity applies: at peak load, or before scaling."""
+    """Yield notes that qualify the reported maximum load.
+
+    A note says that the figure refers to the peak rate of a varying workload, or to the replica
+    count before a scaling operation.
+    """
     for name, peak_rps in get_peak_rates(scenario).items():
         rate = scenario.load[name].rate
         if rate and any(rps != peak_rps for _, rps in rate.points):

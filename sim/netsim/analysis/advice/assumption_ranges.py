@@ -112,7 +112,11 @@ def _is_failing_at_load(tester: LoadTester, scenario: Scenario | None, factor: f
 
 
 def _estimate_capacity(tester: LoadTester, scenario: Scenario | None, factor: float) -> float:
-    """Estimate the maximum load from the utilization in a few trials, starting at `factor`."""
+    """Roughly estimate a scenario's maximum load from the utilization in a few short simulations.
+
+    `factor` is the first load to simulate. Both it and the result are multiples of the current
+    load.
+    """
     if scenario is None:
         return factor
     estimate = None

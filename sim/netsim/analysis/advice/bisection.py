@@ -73,13 +73,20 @@ class SearchSpace(NamedTuple):
         return a < b if self.larger_is_worse else a > b
 
     def is_within_tolerance(self, a: float, b: float, tolerances: float = 1.0) -> bool:
-        """Return whether two points are adjacent integers or within a multiple of the tolerance."""
+        """Return whether two values are so close that the search need not look between them.
+
+        They may differ by `tolerances` times `relative_tolerance`. In a search over integers,
+        adjacent values are always close enough.
+        """
         if self.is_integer and abs(a - b) <= 1:
             return True
         return abs(math.log(b / a)) <= math.log1p(self.relative_tolerance * tolerances) * (1 + 1e-9)
 
     def interpolate(self, a: float, b: float, fraction: float) -> float:
-        """Interpolate geometrically from `a` to `b`. Integers stay strictly between the two."""
+        """Return the value that lies `fraction` of the way from `a` to `b` on a logarithmic scale.
+
+        In a search over integers, the result is an integer strictly between `a` and `b`.
+        """
         x = float(a * (b / a) ** fraction)
         if self.is_integer:
             return float(min(max(round(x), min(a, b) + 1), max(a, b) - 1))
@@ -121,7 +128,10 @@ class _BoundarySearch:
         return sorted(points, reverse=not self.space.larger_is_worse)
 
     def get_pass_fail_bracket(self) -> tuple[float | None, float | None]:
-        """Return the last passing point before the first failing point, and that failing point."""
+        """Return the passing value and the failing value that enclose the boundary most tightly.
+
+        Either is None if the search has not found such a value yet.
+        """
         failing = next(iter(self.list_points_with_status("fail")), None)
         passing = [
             x
@@ -131,7 +141,10 @@ class _BoundarySearch:
         return (passing[-1] if passing else None), failing
 
     def step_until_status(self, wanted: Status, x: float, max_points: int) -> None:
-        """Try values ever farther from `x` until one has the wanted status or the range ends."""
+        """Evaluate values ever farther from `x` until one has the status `wanted` (pass or fail).
+
+        Give up at the end of the search range, or once `max_points` values have been evaluated.
+        """
         is_upward = (wanted == "fail") == self.space.larger_is_worse
         steps = 0
         while not self.list_points_with_status(wanted) and len(self.samples) < max_points:
@@ -146,9 +159,10 @@ class _BoundarySearch:
             self.evaluate_once(x)
 
     def _step_past_predicted_boundary(self, x: float, steps: int, *, is_upward: bool) -> float:
-        """Return a value just beyond the pass/fail boundary that the trial at `x` predicted.
+        """Return the next value to try: just beyond where the result at `x` predicts the boundary.
 
-        If there is no usable prediction, return `x` itself.
+        `steps` is the number of steps already taken in this direction. If there is no usable
+        prediction, return `x` itself.
         """
         boundary = self.samples[x].predicted_boundary
         if boundary is None or self.space.is_integer or steps > MAX_PREDICTION_GUIDED_STEPS:
@@ -242,7 +256,7 @@ def find_pass_fail_boundary(
     *,
     check_monotonic: bool = True,
 ) -> SearchResult:
-    """Find the boundary between the passing and the failing points of a search space.
+    """Bisect a range of values, such as loads, to find where `evaluate` turns from pass to fail.
 
     Args:
         evaluate: Evaluates one point. It is called at most once for each.

@@ -36,8 +36,7 @@ class CapacitySearchResult:
 
     Attributes:
         max_load_factor: The maximum load with its 95% confidence interval. The value is 0 if every
-            load
-            failed. It is None if no load failed; `low` is then the highest load that was tried.
+            load failed. It is None if no load failed; `low` is then the highest load tried.
         duration_policy: The length of the trials.
         outcome_by_load_factor: The outcome of every trial, by load.
         calculated_bottleneck: The bottleneck, if it is a limit that takes minutes to reach.
@@ -50,7 +49,10 @@ class CapacitySearchResult:
 
     @property
     def sustained_load_factor(self) -> float:
-        """The maximum load or, if the search did not reach it, the highest load that passed."""
+        """The highest load that the system is known to sustain, as a multiple of the current load.
+
+        This is the estimated maximum load. If no load failed, it is the highest load that passed.
+        """
         return self.max_load_factor.value or self.max_load_factor.low or 0.0
 
     @property
@@ -94,14 +96,14 @@ class CapacitySearchResult:
 
 @dataclass(frozen=True, slots=True)
 class LoadTester:
-    """Simulates scenario variants at multiples of their load and judges them by `objectives`."""
+    """Simulates a scenario at a multiple of its load and checks the thresholds in `objectives`."""
 
     runner: TrialRunner
     objectives: Objectives
     duration_policy: TrialDurationPolicy
 
     def evaluate(self, scenario: Scenario, factor: float) -> TrialOutcome:
-        """Simulate and judge the scenario at `factor` times its load."""
+        """Simulate the scenario at `factor` times its load and check whether it sustains that."""
         variant = self.objectives.apply_to(self.duration_policy.scale_load(scenario, factor))
         return self.runner.evaluate(variant, self.objectives)
 
@@ -121,7 +123,7 @@ def find_capacity(
     current: Trial | None = None,
     max_utilization: float = 1.0,
 ) -> CapacitySearchResult | None:
-    """Search for the highest load at which a scenario meets the objectives.
+    """Search for the highest load at which a scenario meets the thresholds in `objectives`.
 
     Args:
         runner: Simulates the trials.
@@ -193,9 +195,10 @@ def find_capacity(
 def _cap_capacity_at_calculated_limit(
     search: CapacitySearchResult, limit: BottleneckCandidate
 ) -> CapacitySearchResult:
-    """Cap the maximum load at a limit that was calculated, such as port exhaustion.
+    """Lower the maximum load that a search found if the resource `limit` would run out sooner.
 
-    Such a limit takes minutes to reach, so the short simulated trials do not show it.
+    Some resources, such as ephemeral ports, take minutes to run out. Short simulations do not show
+    that, so their usage is calculated instead.
     """
     factor, found = 1 / limit.utilization, search.max_load_factor.value
     if (

@@ -61,7 +61,10 @@ class ScenarioChange(NamedTuple):
         return replace_values(scenario, self.values_by_key_path)
 
     def combine(self, other: ScenarioChange) -> ScenarioChange:
-        """Return both changes as one. If both set the same key, `other` wins."""
+        """Return a new change that applies both this change and `other`.
+
+        If both set the same scenario key, the value from `other` is used.
+        """
         is_superseded = self.values_by_key_path.keys() <= other.values_by_key_path.keys()
         return ScenarioChange(
             {**self.values_by_key_path, **other.values_by_key_path},

@@ -40,7 +40,9 @@ RECOVERY_OUTCOMES_WORST_FIRST = ("not_recovered", "degraded", None, "recovered")
 
 
 def find_harmful_events(scenario: Scenario, records: Sequence[RunRecord]) -> dict[Cause, int]:
-    """Find the faults and operations that the swarm did not recover from or that failed requests.
+    """Find the faults and operations that did harm, and the cause of the harm.
+
+    An event did harm if the swarm did not fully recover from it, or if many requests failed.
 
     Returns:
         For each distinct cause, the index of the first event that it explains.
@@ -112,7 +114,11 @@ class FaultExperiment:
     simulate: Callable[[Scenario, int], RunRecord | None]
 
     def find_remedy(self, cause: Cause, event_index: int, max_tries: int) -> Recommendation | None:
-        """Simulate up to `max_tries` fixes for a fault, and return the first that helps."""
+        """Simulate up to `max_tries` fixes for a fault, and recommend the first one that helps.
+
+        `event_index` is the position of the fault among the scenario's faults and operations, in
+        time order. Return None if no fix helps.
+        """
         propose = REMEDY_PROPOSERS_BY_CAUSE.get(cause.code)
         changes = list(propose(self.scenario, cause.where))[:max_tries] if propose else []
         tries = (self._try_remedy(change, cause, event_index) for change in changes)
@@ -168,7 +174,10 @@ class FaultExperiment:
         )
 
     def _run_variant(self, scenario: Scenario) -> FaultExperiment | None:
-        """Simulate the first run of another scenario. Return None if it is invalid or stopped."""
+        """Simulate one run of a modified scenario and return it as a new experiment.
+
+        Return None if the scenario is invalid or the simulation is interrupted.
+        """
         try:
             record = self.simulate(scenario, 0)
         except ScenarioError:
@@ -176,7 +185,10 @@ class FaultExperiment:
         return None if record is None else replace(self, scenario=scenario, records=[record])
 
     def _extend_to_run_count(self, runs: int) -> FaultExperiment:
-        """Return a copy with more runs simulated, up to `runs` in total unless interrupted."""
+        """Return a copy of this experiment after simulating more runs, to reach `runs` in total.
+
+        The copy has fewer runs if the simulation is interrupted.
+        """
         records = list(self.records)
         while len(records) < runs and (record := self.simulate(self.scenario, len(records))):
             records.append(record)

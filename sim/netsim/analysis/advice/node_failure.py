@@ -104,7 +104,11 @@ def simulate_node_failure(
 def _recommend_call_timeouts(
     scenario: Scenario, failed_requests: float, simulate: Callable[[Scenario], RunRecord | None]
 ) -> Recommendation | None:
-    """Recommend timeouts on calls if they prevent most of the failures in the same crash."""
+    """Simulate a node crash again with timeouts on service calls, and recommend them if they help.
+
+    `failed_requests` is the number of failures without the timeouts. Return None unless the
+    timeouts prevent most of those failures.
+    """
     for change in propose_call_timeouts(scenario):
         record = simulate(change.apply_to(scenario))
         remaining = (

@@ -75,8 +75,10 @@ class Objectives(NamedTuple):
     ) -> tuple[float | None, int | None]:
         """Find the threshold that is closest to failing, or that fails by the most.
 
-        Return the logarithm of its value-to-limit ratio, and its index. The first is positive for a
-        violated threshold. Both are None if no value is known.
+        Returns:
+            The threshold's distance from its limit, and its index. The distance is the logarithm of
+            a ratio, and is positive if the threshold is violated. Both are None if nothing was
+            measured.
         """
         distances = []
         for index, (threshold, estimate) in enumerate(zip(self.thresholds, estimates, strict=True)):
@@ -183,7 +185,11 @@ def _add_error_threshold(
 
 
 def _infer_threshold_prefix(text: str, scenario: Scenario, subject: str) -> str:
-    """Return the text that completes a short threshold: `users.latency.` for `p99 < 50ms`."""
+    """Return the prefix that expands an abbreviated threshold to its full form.
+
+    `subject` is the workload name. For the workload `users`, `p99 < 50ms` needs the prefix
+    `users.latency.`. A threshold that is already complete gets an empty prefix.
+    """
     first = text.strip().partition(".")[0].split("<")[0].split(">")[0].strip()
     if first in scenario.load:
         return ""

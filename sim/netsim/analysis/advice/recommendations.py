@@ -105,7 +105,11 @@ class CapacityExperiment:
     def _add_follow_up_changes(
         self, change: ScenarioChange, after: CapacitySearchResult
     ) -> SimulatedChange:
-        """Extend a change with fixes for the next bottlenecks until the current load passes."""
+        """Add further fixes to a change if it is not enough to sustain the current load.
+
+        Each added fix targets the bottleneck that remains. `after` is the search for the maximum
+        load with `change` alone applied.
+        """
         for _ in range(MAX_FOLLOW_UP_CHANGES):
             if (
                 after.sustained_load_factor >= 1

@@ -43,7 +43,10 @@ def propose_more_managers(scenario: Scenario, where: str) -> Iterator[ScenarioCh
 
 
 def propose_fewer_placement_constraints(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
-    """Propose removing a service's hostname constraints, or else all its placement constraints."""
+    """Propose removing placement constraints from the service named `where`.
+
+    If it has `node.hostname` constraints, only those are removed. Otherwise, all are removed.
+    """
     service = scenario.services.get(where)
     if service is None or not (constraints := service.placement.constraints):
         return
@@ -59,7 +62,10 @@ def propose_fewer_placement_constraints(scenario: Scenario, where: str) -> Itera
 
 
 def propose_room_for_pending_tasks(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
-    """Propose ways to fit pending tasks: `stop-first` order for updates, or one more node."""
+    """Propose changes that free up capacity for tasks that cannot be scheduled.
+
+    One change switches the service named `where` to `stop-first` updates. The other adds a node.
+    """
     service = scenario.services.get(where)
     if service is not None and service.update_config.order == "start-first":
         path = ("services", where, "update_config", "order")
@@ -91,7 +97,7 @@ def propose_higher_memory_limit(scenario: Scenario, where: str) -> Iterator[Scen
 
 
 def propose_larger_subnet(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
-    """Propose a subnet with twice, and then four times, as many addresses for a network."""
+    """Propose doubling, and then quadrupling, the subnet of the network named `where`."""
     network = scenario.networks.get(where)
     if network is None:
         return
@@ -204,7 +210,10 @@ def propose_fixes_for_stale_proxy_backends(
 def _propose_serving_after_sigterm(
     scenario: Scenario, service: str, period_s: int
 ) -> ScenarioChange:
-    """Let a service ignore SIGTERM for its whole grace period, in all versions of its image."""
+    """Propose that a service's tasks keep serving requests for `period_s` seconds after SIGTERM.
+
+    The change also covers the images that rolling updates deploy later.
+    """
     shutdown: PathTuple = ("services", service, "image", "shutdown_time")
     grace: PathTuple = ("services", service, "stop_grace_period")
     values: dict[PathTuple, Any] = {shutdown: None, grace: period_s * PS_PER_S}
@@ -220,7 +229,7 @@ def _propose_serving_after_sigterm(
 
 
 def propose_call_timeouts(scenario: Scenario, where: str = "") -> Iterator[ScenarioChange]:
-    """Add a timeout to every call between services that has none.
+    """Propose a timeout for every service-to-service call that does not have one.
 
     Without one, a call to a dead task blocks its worker until TCP gives up after about 15 minutes,
     and soon all workers are blocked.

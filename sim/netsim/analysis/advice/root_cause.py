@@ -95,7 +95,7 @@ def find_bottleneck(
 def find_bottleneck_by_lifting_limits(
     tester: LoadTester, scenario: Scenario, factor: float, before: TrialOutcome, max_candidates: int
 ) -> RootCause | None:
-    """Enlarge each suspected bottleneck in turn, and return the one that helps most, or None.
+    """Identify the bottleneck by simulating a failing load with one resource enlarged at a time.
 
     Args:
         tester: Judges trials by the user-facing thresholds.
@@ -103,6 +103,9 @@ def find_bottleneck_by_lifting_limits(
         factor: The load of the failed trial, as a multiple of the current load.
         before: The failed trial.
         max_candidates: The maximum number of candidates to test.
+
+    Returns:
+        The resource whose enlargement helped most, or None if no enlargement helped.
     """
     tested = []
     for candidate in (

@@ -33,7 +33,11 @@ MIN_TRIAL_EVENTS_FOR_LARGE_REQUESTS = 5e5
 
 
 def to_steady_state(scenario: Scenario) -> Scenario:
-    """Return a copy of the scenario at peak load and maximum autoscaling, without any events."""
+    """Return a copy of the scenario in which nothing changes over time.
+
+    Workloads run at their peak rate, autoscaled services have their maximum number of replicas, and
+    there are no faults or operations.
+    """
     load = {}
     for name, workload in scenario.load.items():
         update: dict[str, object] = {"start": 0}
@@ -85,7 +89,11 @@ def measure_rps(record: RunRecord, workload: str) -> float:
 
 
 def compute_load_rps(scenario: Scenario, records: Sequence[RunRecord]) -> float:
-    """Return the load in req/s: the configured peak rates, or measured rates for closed loops."""
+    """Return the total load of a scenario in requests per second.
+
+    A workload with a configured rate contributes its peak rate. A workload with a fixed number of
+    users contributes the rate that was measured in `records`.
+    """
     peaks = get_peak_rates(scenario)
     return sum(
         peaks[name] if name in peaks else fmean(measure_rps(record, name) for record in records)
@@ -95,7 +103,7 @@ def compute_load_rps(scenario: Scenario, records: Sequence[RunRecord]) -> float:
 
 @dataclass(frozen=True, slots=True)
 class TrialDurationPolicy:
-    """Chooses the duration of trial simulations so that each load gets about as many requests.
+    """Chooses how long to simulate each load so that all loads get a similar number of requests.
 
     Attributes:
         rps_by_workload: The request rates at the current load.
@@ -114,15 +122,19 @@ class TrialDurationPolicy:
 
     @classmethod
     def from_rates(cls, scenario: Scenario, min_requests: float) -> TrialDurationPolicy:
-        """Give trials as many requests as one run of the scenario, but at least `min_requests`."""
+        """Create a policy from the request rates that are configured in a scenario.
+
+        Each simulation gets as many requests as one run of the scenario, but at least
+        `min_requests`.
+        """
         rates = get_peak_rates(scenario)
         return cls(rates, max(min_requests, sum(rates.values()) * scenario.duration / PS_PER_S))
 
     @classmethod
     def from_record(cls, scenario: Scenario, record: RunRecord, runs: int) -> TrialDurationPolicy:
-        """Size trials so that each costs a fraction of the events of the original runs.
+        """Create a policy that keeps each extra simulation much cheaper than the original runs.
 
-        `record` is one of the original runs, and `runs` is their number.
+        `record` is one of the scenario's original runs, and `runs` is their number.
         """
         names = list_request_workloads(scenario)
         sent = sum(float(record.workloads[name].outcome_counts.sum()) for name in names)
@@ -149,9 +161,10 @@ class TrialDurationPolicy:
         return cls(rates, requests, MIN_REQUESTS_PER_WORKLOAD, min_duration_ps, max_factor)
 
     def scale_load(self, scenario: Scenario, factor: float) -> Scenario:
-        """Return the scenario with `factor` times its load and the duration of a trial.
+        """Return the scenario with its load multiplied by `factor` and its duration adjusted.
 
-        At factor 1 the duration is unchanged, so that the trial equals the scenario's first run.
+        If `factor` is 1, the scenario is returned unchanged, so that simulating it reproduces its
+        original first run.
         """
         if factor == 1:
             return scenario

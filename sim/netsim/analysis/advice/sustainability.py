@@ -221,7 +221,10 @@ def list_failing_workloads(outcome: TrialOutcome, objectives: Objectives) -> lis
 
 
 def _detect_overload(trial: Trial, workload: str, margin: float = 0.0) -> _OverloadEvidence | None:
-    """Detect overload that thresholds miss, because clients without a timeout never fail.
+    """Look for signs that a workload overloads the system, such as a growing request backlog.
+
+    Thresholds can miss an overload, because requests without a timeout wait instead of failing.
+    Return None if there is no sign of overload.
 
     Args:
         trial: The trial to examine.
@@ -269,9 +272,10 @@ def _detect_hardware_overload(trial: Trial, margin: float) -> _OverloadEvidence 
 
 
 def _detect_queue_growth(trial: Trial, workload: str) -> _OverloadEvidence | None:
-    """Detect a message queue that the workload publishes to and whose consumers cannot keep up.
+    """Check whether a workload publishes messages to a queue faster than they can be consumed.
 
-    A short trial has too few messages to show growth, so this compares mean rates instead.
+    A short simulation has too few messages to show growth, so this compares mean rates instead.
+    Return None if the consumers of every queue keep up.
     """
     scenario = trial.scenario
     if not scenario.queues:

@@ -38,16 +38,20 @@ class Trial(TrialMeasurements):
         return find_bottleneck_candidates(self)
 
     def find_saturated_resource(self, min_utilization: float) -> BottleneckCandidate | None:
-        """Return the busiest resource whose measured utilization reaches the minimum, or None."""
+        """Return the busiest resource if its measured utilization is at least `min_utilization`.
+
+        Return None if no resource is that busy.
+        """
         measured = (
             each for each in self.bottleneck_candidates if not each.has_calculated_utilization
         )
         return next((each for each in measured if each.utilization >= min_utilization), None)
 
     def find_bottlenecks_sized_for_overload(self, overload: float) -> list[BottleneckCandidate]:
-        """Return the bottleneck candidates, with their proposed fixes sized for an overload.
+        """Return the possible bottlenecks, each with fixes large enough to remove an overload.
 
-        `overload` is the current load divided by the maximum load.
+        `overload` is the current load divided by the maximum load. The proposed fixes, such as
+        adding CPU cores, are scaled up by this factor.
         """
         scaled = copy(self)
         scaled.load_to_capacity_ratio = overload
@@ -102,7 +106,10 @@ class Trial(TrialMeasurements):
 
 
 def _estimate_detrended_std(slices: npt.NDArray[np.float64]) -> float:
-    """Estimate the standard deviation around a piecewise linear trend from second differences."""
+    """Estimate the standard deviation of the noise in a time series, ignoring its trend.
+
+    `slices` has one value per time slice. Taking second differences removes a linear trend.
+    """
     return float(
         np.median(np.abs(np.diff(slices, 2))) / NORMAL_MEDIAN_ABSOLUTE_DEVIATION / math.sqrt(6)
     )

@@ -26,9 +26,9 @@ MAX_EVENTS_FOR_CHEAP_RERUN = 2.5e6
 
 
 def plan_run_counts_to_check(min_runs: int, max_runs: int) -> list[int]:
-    """Return the numbers of runs after which a trial's thresholds are checked.
+    """Return the run counts at which to pause a simulation and check its thresholds.
 
-    They grow geometrically from `min_runs` to `max_runs`.
+    The counts grow geometrically from `min_runs` to `max_runs`.
     """
     min_runs = min(min_runs, max_runs)
     ratio = (max_runs / min_runs) ** (1 / (MAX_CHECKS_PER_POINT - 1))
@@ -36,13 +36,13 @@ def plan_run_counts_to_check(min_runs: int, max_runs: int) -> list[int]:
 
 
 def is_cheap_to_repeat(records: Sequence[RunRecord]) -> bool:
-    """Return whether simulating the same runs for a variant takes only a few seconds."""
+    """Return whether repeating these runs with a modified scenario takes only a few seconds."""
     events = sum(record.events for record in records)
     return len(records) <= MAX_RUNS_FOR_CHEAP_RERUN and events <= MAX_EVENTS_FOR_CHEAP_RERUN
 
 
 class TrialRunner:
-    """A context manager that simulates trials. Results do not depend on the number of processes.
+    """A context manager that simulates variants of a scenario (trials) and counts their cost.
 
     Attributes:
         runs: The number of runs simulated so far.
@@ -85,7 +85,7 @@ class TrialRunner:
 
     @property
     def is_over_event_budget(self) -> bool:
-        """Whether the trials have used up `event_budget`."""
+        """Whether this runner has simulated more events in total than `event_budget` allows."""
         return self.events > self.event_budget
 
     def evaluate(self, scenario: Scenario, objectives: Objectives) -> TrialOutcome:

@@ -180,7 +180,11 @@ def _average_by_run(result: ResultData, paths: Sequence[str]) -> PerRunValues:
 def _run_significance_tests(
     pairs: Sequence[_MetricSamplePair], *, paired: bool
 ) -> Iterator[MetricChange]:
-    """Test a family of metrics, with Holm's correction for multiple comparisons."""
+    """Test whether each metric differs significantly between two results.
+
+    The p-values are adjusted for multiple comparisons with Holm's method. If `paired` is true, each
+    run of one result is compared with the same run of the other result.
+    """
     tests = []
     for pair in pairs:
         test = compare_means(pair.samples_a, pair.samples_b, paired=paired)
@@ -222,7 +226,10 @@ def _classify_metric_change(metric: MetricChange) -> ChangeVerdict:
 
 
 def is_minor_change(metric: MetricChange) -> bool:
-    """Return whether a metric hardly moved and is not one of the headline metrics."""
+    """Return whether the change in a metric is too small to be worth highlighting.
+
+    A change in p99 latency, errors, throughput or completion rate never counts as minor.
+    """
     is_small = metric.verdict == "unclear" and metric.effect_size < NOTABLE_RELATIVE_CHANGE
     return (is_small or metric.verdict == "same") and not metric.metric.endswith(
         HEADLINE_METRIC_SUFFIXES
@@ -230,9 +237,9 @@ def is_minor_change(metric: MetricChange) -> bool:
 
 
 def _get_change_sort_key(metric: MetricChange) -> tuple[bool, int, int, float, str]:
-    """Return the sort key of a metric change: workloads, failovers, then utilization.
+    """Return the key that orders the metrics in a comparison report.
 
-    Minor changes sort last.
+    Workload metrics come first, then failover times, then utilization. Minor changes come last.
     """
     section = {"failover": 1, "nodes": 2, "resources": 2}.get(metric.metric.partition(".")[0], 0)
     severity = get_args(ChangeVerdict).index(metric.verdict)

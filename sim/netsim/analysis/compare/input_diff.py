@@ -22,7 +22,7 @@ MAX_DOCKER_CHANGES_LISTED = 3
 
 
 def list_input_changes(a: ResultData, b: ResultData) -> tuple[InputChange, ...]:
-    """List the scenario keys that differ, followed by the options of the run that differ."""
+    """List the scenario settings and command-line options that differ between two results."""
     changes = _diff_values(_collect_inputs(a), _collect_inputs(b), ())
     return tuple(
         InputChange(path=format_key_path(path), a=_to_yaml_line(old), b=_to_yaml_line(new))
@@ -109,7 +109,10 @@ def list_docker_engine_changes(a: ResultData, b: ResultData) -> tuple[Message, .
 
 
 def _describe_value_by_node_group(value_by_group: Mapping[str, str]) -> Message:
-    """Describe a property that may differ between node groups."""
+    """Build a message that states the value of a setting, such as the Docker Engine release.
+
+    If the value differs between node groups, the message names the groups that have each value.
+    """
     groups = defaultdict(list)
     for group, value in value_by_group.items():
         groups[value].append(group)

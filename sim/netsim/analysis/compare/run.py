@@ -43,7 +43,7 @@ def compare(
     callbacks = progress or ProgressCallbacks()
 
     def simulate(scenario: Scenario, other: ResultData | Scenario, position: int) -> ResultData:
-        """Simulate with the other side's settings, so that the runs can be paired."""
+        """Simulate a scenario, by default with the seed, runs and engine of the result `other`."""
         template = other.manifest if isinstance(other, ResultData) else None
         on_progress = callbacks.on_progress
         return run(

@@ -172,7 +172,7 @@ class _Planner:
     notes: list[Message] = field(default_factory=list)
 
     def find_max_load(self, scenario: Scenario, name: str) -> PlanSummary:
-        """Search for the highest request rate or user count of a workload that passes."""
+        """Find the highest rate or user count of workload `name` that meets all thresholds."""
         workload, tolerance = scenario.load[name], self.options.tolerance
         steady_scenario, length = to_steady_state(scenario), None
         if workload.rate is not None:
@@ -218,7 +218,10 @@ class _Planner:
     def find_min_nodes(
         self, scenario: Scenario, group: str, reload: Callable[[dict[str, int]], Scenario]
     ) -> PlanSummary:
-        """Search for the smallest size of a node group that passes."""
+        """Find the smallest number of nodes in a node group that meets all thresholds.
+
+        `reload` loads the scenario again with the given overrides.
+        """
         current = scenario.nodes[group].count
 
         def evaluate(count: float) -> SearchSample:
@@ -252,7 +255,10 @@ class _Planner:
         )
 
     def check_redundancy(self, scenario: Scenario) -> PlanSummary:
-        """Evaluate the scenario as it is, with every set of `n_plus` nodes down."""
+        """Check whether the scenario still meets its thresholds when some of its nodes are down.
+
+        The number of failed nodes is `tolerated_node_failures`. The verdict is stored in `status`.
+        """
         self._evaluate_point(None, lambda: scenario)
         self.limiting_point = self.evaluated_points[0]
         self.status = self.limiting_point.status
@@ -261,7 +267,10 @@ class _Planner:
     def _bisect(
         self, evaluate: Callable[[float], SearchSample], space: SearchSpace, start: float
     ) -> SearchResult:
-        """Find the boundary between passing and failing points, and set the status."""
+        """Search for the load or node count at which the scenario starts to fail its thresholds.
+
+        This also updates the planner's `status`, `limiting_point` and `notes`.
+        """
         edge = find_pass_fail_boundary(evaluate, space, start, MAX_SEARCH_POINTS, self.runner.stop)
         self.non_monotonic_pairs = edge.non_monotonic_pairs
         self.limiting_point = next(
@@ -290,7 +299,11 @@ class _Planner:
     def _evaluate_point(
         self, at: float | None, build_variant: Callable[[], Scenario]
     ) -> TrialOutcome:
-        """Simulate one load or node count with each set of failed nodes, and record the worst."""
+        """Simulate the scenario at one load or node count, `at`, and record the outcome.
+
+        If the plan must tolerate node failures, each combination of failed nodes is simulated too,
+        and the worst outcome counts.
+        """
         try:
             scenario = build_variant()
         except ScenarioError as error:
@@ -388,7 +401,10 @@ def _estimate_price(
 
 
 def forecast_growth(summary: PlanSummary, rate: float, period: str) -> GrowthForecast:
-    """Return how many periods a load that grows by `rate` per period takes to hit the maximum."""
+    """Forecast how long a growing load takes to reach the maximum load that a plan found.
+
+    `rate` is the growth per `period`, such as 0.03 for 3% per month.
+    """
     value, low, high = (
         None
         if load is None or not summary.current

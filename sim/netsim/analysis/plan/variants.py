@@ -84,7 +84,10 @@ def explain_unrecoverable_node_loss(
 
 
 def renumber_nodes(scenario: Scenario, nodes_down: Collection[str]) -> dict[str, str]:
-    """Map the name of each remaining node to its name after `remove_nodes`."""
+    """Map the old name of each surviving node to its new name once `nodes_down` are removed.
+
+    For example, `worker-3` becomes `worker-2` if `worker-1` is removed.
+    """
     new_names: dict[str, str] = {}
     for group, spec in scenario.nodes.items():
         names = (f"{group}-{number}" for number in range(1, spec.count + 1))
@@ -94,7 +97,7 @@ def renumber_nodes(scenario: Scenario, nodes_down: Collection[str]) -> dict[str,
 
 
 def remove_nodes(scenario: Scenario, nodes_down: Collection[str]) -> Scenario:
-    """Return the scenario as it is after the swarm has rescheduled the tasks of these nodes.
+    """Return a copy of the scenario without the nodes in `nodes_down`.
 
     The remaining nodes of each group are renumbered, along with all references to them.
 

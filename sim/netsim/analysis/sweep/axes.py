@@ -26,11 +26,11 @@ class ListAxis:
     values: tuple[str, ...]
 
     def get_value(self, position: float) -> str:
-        """Return the value at a position from 0 (first) to 1 (last)."""
+        """Return the list item at `position`, which runs from 0 (first item) to 1 (last item)."""
         return self.values[min(int(position * len(self.values)), len(self.values) - 1)]
 
     def list_grid_values(self) -> tuple[str, ...]:
-        """Return the values that a grid design uses: all of them."""
+        """Return the values to simulate in a grid sweep, which are all items of the list."""
         return self.values
 
 
@@ -80,7 +80,7 @@ Axis = ListAxis | RangeAxis
 
 
 class AxisError(NetsimError, ValueError):
-    """An entry under `vary` is neither a valid list nor a valid range."""
+    """The values of a parameter in a sweep file's `vary` section are not a valid list or range."""
 
     def __init__(self, message: str, help: str | None = None) -> None:
         super().__init__(message)
@@ -137,7 +137,10 @@ def _parse_range_end(range_keys: Mapping[str, object], key: str) -> tuple[float,
 
 
 def get_axis_values_at(axes: Mapping[str, Axis], positions: Iterable[float]) -> dict[str, str]:
-    """Convert one position from 0 to 1 for each sweep parameter into that parameter's value."""
+    """Return the value of each sweep parameter at one sampled point, keyed by scenario path.
+
+    `positions` has one number for each parameter, from 0 (its first value) to 1 (its last value).
+    """
     return {
         path: axis.get_value(float(position))
         for (path, axis), position in zip(axes.items(), positions, strict=True)

@@ -87,9 +87,10 @@ class SweepConstraint:
             raise ConstraintError(f"expected a comparison, got {text.strip()}", 1)
 
     def is_satisfied_by(self, values: Mapping[str, str]) -> bool:
-        """Evaluate the condition for the values of one point, given as YAML text by path.
+        """Return whether one combination of sweep parameter values satisfies this constraint.
 
-        Division by zero and arithmetic on text make the condition false.
+        `values` maps each varied scenario path to its value as YAML text. Division by zero and
+        arithmetic on text make the constraint false.
         """
         try:
             return bool(self._evaluate(self._tree, values))

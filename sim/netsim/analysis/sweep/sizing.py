@@ -22,7 +22,7 @@ LOAD_DEFINING_WORKLOAD_KEYS = (
 
 
 def find_cheapest_points(sweep: SweepData) -> list[SweepPoint | None]:
-    """Find the cheapest passing point for each load.
+    """Find the cheapest configuration that meets the thresholds at each load in a sweep.
 
     The cost of a point is its price. Without prices, it is the value of the only varied path that
     does not set the load, such as a node count.

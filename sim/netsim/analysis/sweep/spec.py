@@ -64,7 +64,7 @@ class SweepSpec:
     warnings: tuple[Message, ...] = ()
 
     def list_points(self) -> list[dict[str, str]]:
-        """Return the points of the design that satisfy all constraints."""
+        """Return the combinations of parameter values to simulate, filtered by the constraints."""
         points = generate_points(self.axes, self.design, self.sample_count, self.seed)
         return [p for p in points if all(rule.is_satisfied_by(p) for rule in self.constraints)]
 
@@ -97,7 +97,11 @@ class _SweepReader:
         self._warnings: list[Message] = []
 
     def read(self, directory: Path) -> SweepSpec | None:
-        """Return the sweep, or None if the file is too incomplete to describe one."""
+        """Validate the sweep file and convert it to a `SweepSpec`.
+
+        The scenario path in the file is relative to `directory`. Return None if the file has no
+        `sweep` section or names no scenario.
+        """
         root = self._tree.to_python()
         if not isinstance(root, dict) or not isinstance(root.get("sweep"), dict):
             help = "a sweep file has the form sweep: {scenario: FILE, vary: {PATH: VALUES}}"
@@ -226,7 +230,7 @@ class _SweepReader:
         return constraints
 
     def _check_scenario(self, scenario: Path, axes: dict[str, Axis]) -> None:
-        """Validate the base scenario and, if it is valid, check that the varied keys exist."""
+        """Record a problem if the sweep's scenario is invalid or lacks a key to be varied."""
         try:
             self._warnings += load(scenario).warnings
         except ScenarioError as error:

@@ -89,9 +89,9 @@ class SweepHeatmap:
 
 @dataclass(frozen=True, slots=True)
 class ParetoCandidate:
-    """A sweep point in the trade-off between latency and price or throughput.
+    """One sweep point on a chart of latency against `x`, which is price or throughput.
 
-    It is optimal if no other point is better in one respect and at least as good in the other.
+    `is_optimal` is true if no other point is better on one axis and at least as good on the other.
     """
 
     point: SweepPoint
@@ -132,7 +132,10 @@ def _sort_distinct(values: Iterable[str]) -> list[str]:
 def _group_metric_by_parameters(
     sweep: SweepData, metric: str, *paths: str
 ) -> dict[tuple[str, ...], list[float]]:
-    """Group the known values of a metric by the values of the given paths."""
+    """Group the values of a metric across a sweep by the values of some sweep parameters.
+
+    `paths` names those parameters. Sweep points that lack the metric are skipped.
+    """
     groups = defaultdict(list)
     for point in sweep.points:
         if (number := point.get_number(metric)) is not None:
@@ -157,9 +160,10 @@ def summarize_metrics_by_parameter(sweep: SweepData) -> list[MetricByParameterVa
 
 
 def build_load_curves(sweep: SweepData) -> list[SweepLoadCurve]:
-    """Build a curve wherever at least three points differ only in the load of one workload.
+    """Build curves of latency against load from the results of a sweep.
 
-    A workload that would get more than `MAX_LOAD_CURVES` curves gets none.
+    A curve needs at least three sweep points that differ only in the load of one workload. A
+    workload is skipped if it would have more than `MAX_LOAD_CURVES` curves.
     """
     curves = []
     changing = [path for path in sweep.varied if len({p.values[path] for p in sweep.points}) > 1]

@@ -115,7 +115,7 @@ def _flatten_workload_metrics(prefix: str, workload: WorkloadMetrics) -> MetricV
 def flatten_estimates(
     prefix: str, fields: Mapping[str, object], *, with_reached: bool = False
 ) -> MetricValues:
-    """Turn each estimate among the fields into the metrics `NAME`, `NAME.low` and `NAME.high`.
+    """Flatten each `Estimate` in `fields` into three numbers: `NAME`, `NAME.low` and `NAME.high`.
 
     Args:
         prefix: The start of every metric's path.

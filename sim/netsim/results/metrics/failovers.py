@@ -80,7 +80,10 @@ def _compute_event_metrics(records: Sequence[RunRecord], index: int) -> Failover
 
 
 def _downsample_node_times(time_by_node_s: Mapping[str, float]) -> dict[str, float]:
-    """Keep at most `MAX_LISTED_NODES` evenly spaced entries, including the first and the last."""
+    """Reduce a mapping of node names to times to at most `MAX_LISTED_NODES` nodes.
+
+    The nodes that are kept are evenly spaced in the mapping, and include the first and the last.
+    """
     entries = list(time_by_node_s.items())
     step = max(1.0, (len(entries) - 1) / (MAX_LISTED_NODES - 1))
     return dict(entries[round(n * step)] for n in range(min(len(entries), MAX_LISTED_NODES)))
@@ -98,10 +101,10 @@ class _ClientImpact(NamedTuple):
 
 
 def _measure_client_impact(record: RunRecord, index: int) -> _ClientImpact:
-    """Measure the failures of the requests that started between an event and the next one.
+    """Measure the outage and the failed requests after the fault or operation at `index`.
 
-    The error budget weights time by the error rate: a minute in which half of the requests fail
-    counts as half a minute.
+    Requests count if they started before the next fault or operation. The error budget weights time
+    by the error rate: a minute in which half of the requests fail counts as half a minute.
     """
     start_ps, next_ps = get_event_window_ps(record, index)
     end_ps = record.duration_ps if next_ps is None else next_ps
@@ -119,10 +122,11 @@ def _measure_client_impact(record: RunRecord, index: int) -> _ClientImpact:
 def collect_worst_milestone_times_s(
     records: Sequence[RunRecord], milestone: str
 ) -> list[float | None]:
-    """Return, for each run, the longest time from a fault or operation to a recovery milestone.
+    """Return, for each run, the longest time from a fault or operation to a recovery step.
 
-    Only the events that reach the milestone in some run count: killing a task never makes a node
-    Down. A run in which such an event did not reach it gives None.
+    `milestone` names the step, such as `node_down_s`. Faults that never lead to this step in any
+    run are ignored. The value for a run is None if one of the remaining faults did not reach the
+    step.
     """
     relevant_faults = {
         event["fault"]

@@ -11,7 +11,7 @@ from netsim.results.schema.services import QueueMetrics
 
 
 def compute_queue_metrics(name: str, records: Sequence[RunRecord]) -> QueueMetrics:
-    """Average the counters of the queue `name` over the runs."""
+    """Compute the depth, waiting time and message counts of a message queue, averaged over runs."""
     runs = [record.queues[name] for record in records]
     waiting = [record.resources[name] for record in records]
     mean_waits_s = (run.wait_sum_ps / run.waits / PS_PER_S for run in waiting if run.waits)

@@ -33,7 +33,10 @@ MIN_HUNG_AGE_TO_LATENCY_RATIO = 10
 
 
 def get_event_window_ps(record: RunRecord, index: int) -> tuple[int, int | None]:
-    """Return when a fault or operation happened, and when the next one did (None if never)."""
+    """Return the time of the fault or operation at `index`, and the time of the next one.
+
+    The second time is None if no later fault or operation follows.
+    """
     times_ps = [round(float(event["at_s"] or 0) * PS_PER_S) for event in record.failovers[index:]]
     return times_ps[0], min((time for time in times_ps if time > times_ps[0]), default=None)
 
@@ -41,9 +44,10 @@ def get_event_window_ps(record: RunRecord, index: int) -> tuple[int, int | None]
 def merge_recovery_outcomes(
     outcomes: Sequence[RecoveryOutcome],
 ) -> tuple[RecoveryState | None, Cause | None]:
-    """Return the worst recovery state across the runs, and the most frequent cause of it.
+    """Combine the outcomes of one fault in several runs into one recovery state and one cause.
 
-    If not all runs have that cause, its message says how many do and lists the other causes.
+    The state is the worst of any run, and the cause is the most frequent one among the runs with
+    that state. If some runs do not have this cause, its message says how many runs do.
     """
     state = min(
         (run.state for run in outcomes), key=RECOVERY_STATES_WORST_FIRST.index, default=None
@@ -70,10 +74,10 @@ def merge_recovery_outcomes(
 
 
 def count_hung_requests(workload: WorkloadRecord, first_slice: int, end_slice: int | None) -> int:
-    """Count the requests of a range of time slices that will never get a response.
+    """Count the requests that were still waiting when the run ended and appear to be stuck.
 
-    The run ended before their clients gave up. They are recognized by a long wait, and by the fact
-    that most requests of some later slice did finish.
+    Only requests that started from time slice `first_slice` up to `end_slice` count. A request
+    appears stuck if it has waited a long time and most requests of some later slice have finished.
     """
     started, in_flight = workload.outcome_counts.sum(axis=1), workload.outcome_counts[:, -1]
     mostly_finished = np.flatnonzero(2 * in_flight < started)

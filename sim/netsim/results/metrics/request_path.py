@@ -43,7 +43,10 @@ def trace_request_paths(model: Model) -> list[RequestPath]:
 
 
 def _list_requests_to_trace(model: Model) -> Iterator[tuple[str, str, str, int]]:
-    """Yield the workload, source, target and size in bytes: workloads first, then their calls."""
+    """Yield each kind of request in the scenario as (workload, source, target, size in bytes).
+
+    The clients' requests come first, followed by the calls between services that they trigger.
+    """
     scenario = model.scenario
     for name, load in scenario.load.items():
         yield name, load.from_, load.to, load.request_and_response_bytes[0]

@@ -26,7 +26,7 @@ ValuesByColumn = dict[str, list[Any]]
 
 
 def to_columns(resources: Mapping[str, ResourceMetrics]) -> ValuesByColumn:
-    """Convert metrics by resource name into columns."""
+    """Convert the metrics of each resource into a table with one list of values per column."""
     columns: ValuesByColumn = {name: [] for name in RESOURCE_COLUMNS}
     for name, resource in resources.items():
         estimates = resource.utilization, resource.wait_s["mean"], resource.wait_s["p99"]

@@ -164,12 +164,18 @@ class ResourceStatistics(Mapping[str, ResourceMetrics]):
         return 0.0 if index is None else self._mean_utilization[index]
 
     def estimate_utilization(self, name: str) -> Estimate:
-        """Return a resource's utilization with its interval, or an empty estimate."""
+        """Return a resource's utilization with its confidence interval.
+
+        The estimate is empty if no resource has this name.
+        """
         index = self._index_by_name.get(name)
         return Estimate() if index is None else self._utilization[index]
 
     def count_drops(self, name: str) -> int:
-        """Return a resource's drops in all runs, or 0 if it does not exist."""
+        """Return how many packets or jobs a resource dropped, summed over all runs.
+
+        Return 0 if no resource has this name.
+        """
         index = self._index_by_name.get(name)
         return 0 if index is None else self._total_drops[index]
 
@@ -211,7 +217,7 @@ class ResourceStatistics(Mapping[str, ResourceMetrics]):
         return columns
 
     def group_missing_estimates_by_reason(self) -> Iterator[tuple[str, Estimate, int]]:
-        """Group the estimates that lack a value or an interval by their reason.
+        """Count the resources whose metrics lack a value or a confidence interval, by reason.
 
         Unused resources are left out.
 
@@ -234,14 +240,18 @@ class ResourceStatistics(Mapping[str, ResourceMetrics]):
                 yield "wait_s.p99", example, int(selected.sum())
 
     def _find_table_rows_of_resource(self, index: int) -> list[tuple[ResourceTable, int]]:
-        """Return the table and row of a resource for each run in which it existed."""
+        """Locate the resource at `index` in the `ResourceTable` of each run.
+
+        Return a (table, row number) pair for each run in which the resource existed.
+        """
         pairs = zip(self._tables, self._table_rows, strict=True)
         return [(table, rows[index]) for table, rows in pairs if rows[index] >= 0]
 
     def _merge_labels_across_runs(self, attribute: str) -> list[str]:
-        """Return the kind or the node of every resource, as `attribute` selects.
+        """Return a list with the kind of every resource, or with the node of every resource.
 
-        A resource that exists only in some runs takes its label from the first of those runs.
+        `attribute` is "kinds" or "nodes". A resource that exists only in some runs takes its value
+        from the first of those runs.
         """
         labels: list[str] = getattr(self._tables[0], attribute)
         later = (

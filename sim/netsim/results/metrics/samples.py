@@ -17,8 +17,9 @@ SAMPLE_SIGNIFICANT_DIGITS = 7
 def collect_samples(metrics: RunMetrics, max_resources: int) -> SamplesByMetric:
     """Return the per-run values of each metric, keyed by the metric's path in `result.json`.
 
-    Of the `max_resources` busiest resources, those that can be a bottleneck are included. The
-    utilization of a node's CPUs and NIC is stored under the node.
+    All workloads are included. A resource is included only if it is among the `max_resources`
+    busiest and is of a kind that can be a bottleneck. CPU and NIC utilization is stored under the
+    node's name.
     """
     resources = metrics.resources
     samples = {

@@ -13,7 +13,7 @@ from netsim.results.schema.services import AutoscalingMetrics, JobMetrics
 def compute_service_metrics(
     name: str, records: Sequence[RunRecord]
 ) -> JobMetrics | AutoscalingMetrics:
-    """Average the counters of the service `name` over the runs."""
+    """Compute the metrics of a job or an autoscaled service, averaged over the runs."""
     estimates = {
         counter: SampledEstimate.from_samples(
             [record.services[name][counter] for record in records],

@@ -67,7 +67,7 @@ def compute_workload_metrics(
 
 
 def compute_workload_samples(runs: Sequence[WorkloadRecord], duration_ps: int) -> SamplesByMetric:
-    """Return the value of each run for each metric of a workload.
+    """Compute a workload's metrics, such as throughput and latency, separately for each run.
 
     Args:
         runs: The workload's record from each run.
@@ -170,9 +170,10 @@ def _compute_metrics(
 
 
 def _split_into_batches(run: WorkloadRecord, duration_ps: int) -> list[slice]:
-    """Group a run's time slices into 20 to 39 equal batches for the method of batch means.
+    """Divide a run into 20 to 39 equal periods, to compute confidence intervals by batch means.
 
-    There are no batches if one of them would have too few requests.
+    Each period is a range of time slice indices. Return an empty list if the run is too short or
+    any period would have too few requests.
     """
     full_slices = min(len(run.histogram), duration_ps // run.slice_ps)
     size = full_slices // MIN_BATCHES_FOR_INTERVAL
@@ -187,7 +188,11 @@ def _split_into_batches(run: WorkloadRecord, duration_ps: int) -> list[slice]:
 def _estimate_percentile(
     name: str, runs: Sequence[WorkloadRecord], batches: Sequence[slice], samples: SamplesByMetric
 ) -> Estimate:
-    """Estimate the latency percentile `name`. `batches` is only used for a single run."""
+    """Estimate a latency percentile, such as `p99`, with its confidence interval.
+
+    With several runs, the interval comes from the per-run values in `samples`. With a single run,
+    it comes from `batches`, the equal periods into which that run is divided.
+    """
     quantile, values = LATENCY_QUANTILES[name], samples[f"latency_s.{name}"]
     fewest = min(filter(None, map(count_completed, runs)), default=0)
     needed = min_samples_for_quantile(quantile)

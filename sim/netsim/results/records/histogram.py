@@ -28,7 +28,11 @@ def get_bucket_midpoint(index: int) -> float:
 
 
 def compute_sparse_quantile(count_by_bucket: Mapping[int, int], quantile: float) -> float | None:
-    """Return the midpoint of the bucket that holds a quantile, or None for an empty histogram."""
+    """Estimate a quantile from a histogram that is given as counts by bucket index.
+
+    The result is the midpoint of the bucket that holds the quantile. It is None if the histogram is
+    empty.
+    """
     # Round up, but ignore floating-point noise beyond the sixth decimal.
     remaining = max(1, -(-int(quantile * sum(count_by_bucket.values()) * 1_000_000) // 1_000_000))
     for index in sorted(count_by_bucket):

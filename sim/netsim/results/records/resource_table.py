@@ -62,7 +62,10 @@ class ResourceTable(Mapping[str, ResourceRecord]):
 
     @classmethod
     def from_records(cls, resources: Mapping[str, ResourceRecord]) -> ResourceTable:
-        """Convert records by name into a table. A table is returned as it is."""
+        """Build a table from a mapping of resource names to their records.
+
+        If `resources` is already a `ResourceTable`, it is returned unchanged.
+        """
         if isinstance(resources, ResourceTable):
             return resources
         records = list(resources.values())
@@ -113,7 +116,7 @@ class ResourceTable(Mapping[str, ResourceRecord]):
         return dict(busy_by_machine)
 
     def get_wait_histogram(self, index: int) -> dict[int, int]:
-        """Return the number of waits by histogram bucket for the resource at `index`."""
+        """Return a histogram of the waiting times at resource `index`, as counts by bucket."""
         first, end = (bisect_left(self.wait_histograms[:, 0], key) for key in (index, index + 1))
         zero_waits = int(self.counts[-1, index])
         counts = {0: zero_waits} if zero_waits else {}

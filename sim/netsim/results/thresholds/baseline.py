@@ -40,7 +40,11 @@ class BaselineSamples(NamedTuple):
 def evaluate_relative_limit(
     threshold: Threshold, names: Sequence[str], samples: BaselineSamples, runs: int
 ) -> ThresholdResult:
-    """Evaluate a threshold on a metric's change from the baseline, for each name it matches."""
+    """Evaluate a threshold that limits how much a metric may change from a baseline result.
+
+    `names` are the workloads, nodes or resources that the threshold applies to. The worst of their
+    verdicts is returned.
+    """
     verdicts = []
     for name in names:
         path = _get_sample_path(threshold, name)
@@ -96,7 +100,11 @@ def _evaluate_change(
     *,
     negate: bool = False,
 ) -> ThresholdResult:
-    """Evaluate a relative change. `negate` makes a decrease count as positive."""
+    """Check whether a metric's relative change from the baseline stays within a threshold.
+
+    `match` names what was measured, such as a workload. Set `negate` if a decrease is the harmful
+    direction, as for throughput.
+    """
     relative = metric_change.relative
     if (
         relative.reason == REASON_ZERO_BASELINE

@@ -53,9 +53,10 @@ def build_verdict(
     match: str | None = None,
     more_runs: int | None = None,
 ) -> ThresholdResult:
-    """Create the result of a threshold whose status is already decided.
+    """Create the `ThresholdResult` for a threshold whose status is already decided.
 
-    `match` is the name that the estimate belongs to, if the threshold covers several.
+    If the threshold applies to several workloads, nodes or resources, `match` names the one that
+    `estimate` was measured on. `more_runs` is the number of extra runs needed for a clear verdict.
     """
     estimate = estimate or Estimate()
     uses_quantile = threshold.kind == "failover" or threshold.metric == "outage"
@@ -81,7 +82,11 @@ def build_verdict(
 def evaluate_estimate(
     threshold: Threshold, estimate: Estimate, runs: int, match: str | None = None
 ) -> ThresholdResult:
-    """Decide a threshold from an estimate over `runs` runs. If it is inconclusive, say why."""
+    """Decide whether a measured value passes or fails a threshold, using its confidence interval.
+
+    An inconclusive result includes the reason and, if possible, how many more runs would decide it.
+    `match` names the workload, node or resource that was measured.
+    """
     status = compare_with_limit(estimate, threshold.op, threshold.limit)
     if status != "inconclusive":
         return build_verdict(threshold, status, None, estimate=estimate, match=match)
@@ -98,9 +103,10 @@ def evaluate_estimate(
 def select_worst_verdict(
     threshold: Threshold, verdicts: Sequence[ThresholdResult]
 ) -> ThresholdResult:
-    """Return the worst of the verdicts on several metrics that must all meet one threshold.
+    """Return the worst verdict for a threshold that applies to several metrics.
 
-    Its `more_runs` is the number needed to decide all the inconclusive ones.
+    The `more_runs` field of the result is the number of extra runs needed to decide every
+    inconclusive verdict.
     """
     sign = -1 if threshold.op in ("<", "<=") else 1
     worst = min(
@@ -143,12 +149,16 @@ def estimate_additional_runs(estimate: Estimate, limit: float, runs: int) -> int
 
 
 def compare_with_limit(estimate: Estimate, op: str, limit: float) -> Status:
-    """Return `pass` if the entire interval meets the limit, and `fail` if none of it does.
+    """Compare the confidence interval of a measured value with a threshold's limit.
 
     Args:
         estimate: The measured value. Without an interval, the result is `inconclusive`.
         op: One of `<`, `<=`, `>` and `>=`.
         limit: The limit, in the unit of the estimate.
+
+    Returns:
+        `pass` if the entire interval meets the limit, `fail` if none of it does, and otherwise
+        `inconclusive`.
     """
     if estimate.value is None or estimate.low is None or estimate.high is None:
         return "inconclusive"

@@ -36,8 +36,7 @@ class BottleneckCandidate:
         values_that_lift_limit: Scenario values, by key path, that remove this limit and no other.
         proposed_changes: Realistic changes that raise the limit, the most promising first.
         has_calculated_utilization: Whether it takes minutes to run out, so that its utilization is
-            calculated
-            instead of measured.
+            calculated instead of measured.
         is_on_load_generator: Whether it belongs to the clients of a workload, not to the swarm.
     """
 
@@ -65,7 +64,7 @@ class BottleneckCandidate:
         return self.cause_code in ("backlog", "timeout", "dns", "mtu")
 
     def has_same_cause(self, other: BottleneckCandidate) -> bool:
-        """Return whether `other` is the same kind of limit on the same service, group or load."""
+        """Return whether both candidates have the same cause code (such as "cpu") and owner."""
         return (self.cause_code, self.owner_name) == (other.cause_code, other.owner_name)
 
     def find_same_resource(
@@ -95,8 +94,8 @@ class TrialMeasurements:
         skip_resource_intervals: Whether to skip the confidence intervals of resources, which saves
             time.
         load_to_capacity_ratio: The load divided by the maximum load, if that is above 1. A
-            saturated resource
-            does not show how much more of it is needed, so changes are scaled by this factor.
+            saturated resource does not show how much more of it is needed, so changes are scaled
+            by this factor.
     """
 
     scenario: Scenario

@@ -100,9 +100,11 @@ def _build_node_cpu_bottleneck(
 def _find_top_cpu_consumers(
     trial: TrialMeasurements, node: SwarmNode
 ) -> tuple[str | None, str | None]:
-    """Return a node's top CPU-using service for requests, and that for background threads.
+    """Return the names of the services that use the most CPU on a node.
 
-    The latter is None unless its background threads want more CPU than all requests together.
+    The first is the service that spends the most CPU time on requests, or None if none spends any.
+    The second is the service whose background threads demand the most CPU. It is None unless those
+    threads demand more than all requests on the node together.
     """
     request_cpus: dict[str, float] = {}
     background_cpus: dict[str, float] = {}
@@ -145,7 +147,11 @@ def _propose_background_cpu_limit(
 def _propose_node_scaling(
     scenario: Scenario, group: str, top_service: str | None, scale: float
 ) -> Iterator[ScenarioChange]:
-    """Propose larger nodes, then more replicas of the busiest service on enough nodes."""
+    """Propose ways to multiply the CPU capacity of a node group by `scale`.
+
+    The first proposal is more cores per node. The second is more replicas of `top_service`, the
+    service that uses the most CPU, with more nodes if they are needed.
+    """
     spec = scenario.nodes[group]
     cores = _scale_core_count(spec.cores, scale)
     if spec.machine is None and cores <= max(MAX_RECOMMENDED_CORES, 1.5 * spec.cores):
@@ -175,7 +181,10 @@ def _propose_node_scaling(
 
 
 def _scale_core_count(cores: int, scale: float) -> int:
-    """Multiply a CPU count by `scale`, at least 1.25, and round it up to a common machine size."""
+    """Multiply a number of CPU cores by `scale` and round up to an even number.
+
+    A `scale` below 1.25 is treated as 1.25.
+    """
     count = math.ceil(cores * max(scale, 1.25))
     return count + count % 2
 

@@ -148,9 +148,10 @@ def find_receive_queue_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlen
 def _measure_receive_cpu_utilization(
     trial: TrialMeasurements, node: SwarmNode, tasks: Sequence[Task]
 ) -> float:
-    """Return the utilization of the busiest CPU that serves a receive queue.
+    """Return the utilization of the busiest CPU that processes a node's NIC receive queues.
 
-    It is 1 if a queue overflowed, and 0 if the other CPUs are busy too or a task explains the load.
+    Return 1 if a receive queue dropped packets. Return 0 if packet processing is not the problem,
+    because the other CPUs are busy too or because one of `tasks` accounts for the CPU usage.
     """
     resources = trial.metrics.resources
     queues = (f"{node.name}/{node.nic.name}.rx{queue}" for queue in range(node.rx_queues))

@@ -55,7 +55,11 @@ def find_worker_pool_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlenec
 def _propose_more_workers(
     trial: TrialMeasurements, path: PathTuple, workers: int, scale: float
 ) -> Iterator[ScenarioChange]:
-    """Propose more workers in each task, then more replicas."""
+    """Propose two ways to give a service `scale` times as many workers in total.
+
+    The first is more workers per task, and the second is more replicas. `path` is the scenario key
+    of the current setting, `workers`.
+    """
     name = str(path[1])
     new = min(MAX_WORKERS_PER_TASK, math.ceil(workers * max(scale, 2.0)))
     step = message("change.workers", service=name, old=workers, new=new)
@@ -68,7 +72,10 @@ def _propose_more_workers(
 
 
 def find_listen_backlog_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
-    """Yield each service's listen backlog as a bottleneck candidate if one overflowed."""
+    """Yield a bottleneck candidate for the listen backlog of every service.
+
+    Nothing is yielded unless some request failed because a listen backlog was full.
+    """
     if not any(metrics.errors.get("backlog_full") for metrics in trial.metrics.workloads.values()):
         return
     for name, service in trial.scenario.services.items():
