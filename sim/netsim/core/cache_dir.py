@@ -7,7 +7,11 @@ import stat
 
 
 def get_cache_root() -> str:
-    """Return the `netsim` directory in `$NETSIM_CACHE_DIR` or in the user's cache directory."""
+    """Return the path of the directory in which netsim keeps all its cached files.
+
+    It is named `netsim` and lies in `$NETSIM_CACHE_DIR` if that variable is set. Otherwise it lies
+    in the user's cache directory.
+    """
     return os.path.join(
         os.environ.get("NETSIM_CACHE_DIR")
         or os.environ.get("XDG_CACHE_HOME")

@@ -36,7 +36,10 @@ def format_number(value: float | None, digits: int = 3) -> str:
 
 
 def _format_in_largest_unit(value: float | None, units: Sequence[tuple[float, str]]) -> str:
-    """Format a value in the largest unit that keeps it at or above 1 after rounding."""
+    """Format a quantity in the largest unit in which its rounded value is at least 1.
+
+    `units` lists the size and symbol of each unit, from the largest unit to the smallest.
+    """
     if value is None:
         return MISSING_VALUE_TEXT
     scale, unit = next((row for row in units if abs(value) >= 0.9995 * row[0]), units[-1])

@@ -113,12 +113,15 @@ class _UnitNotation(NamedTuple):
     suggested_units: tuple[str, ...]
 
     def suggest_units(self, number: object) -> str:
-        """Return the help line for a number that lacks its unit."""
+        """Return a hint for an error message that shows the number with suggested units added."""
         examples = " or ".join(f"{number}{unit}" for unit in self.suggested_units)
         return f"add a unit, as in {examples}"
 
     def require_string(self, value: object) -> str:
-        """Return the value without surrounding whitespace, if it is a string."""
+        """Check that a YAML value is a string, and return it without surrounding whitespace.
+
+        Any other value, such as a number without a unit, raises `UnitError`.
+        """
         if isinstance(value, str):
             return value.strip()
         if parse_number(value, expected=self.expected_description) < 0:
@@ -127,7 +130,7 @@ class _UnitNotation(NamedTuple):
         raise UnitError("UNIT", self.expected_description, help)
 
     def parse_to_base_unit(self, text: str) -> int:
-        """Convert a number with one unit to an integer number of the smallest unit."""
+        """Parse text such as `64KiB` and return the amount in the base unit, such as bytes."""
         match = _QUANTITY_PATTERN.fullmatch(text)
         if match is None or match[1] or match[3] not in self.multiplier_by_unit:
             raise self.build_parse_error(text)
@@ -136,13 +139,19 @@ class _UnitNotation(NamedTuple):
         )
 
     def round_rejecting_underflow(self, amount: Fraction) -> int:
-        """Round an amount in the smallest unit to an integer, rejecting one that would become 0."""
+        """Round an amount in the base unit, such as bytes or picoseconds, to an integer.
+
+        Raise `UnitError` if the amount is positive but so small that it would round to 0.
+        """
         if amount > 0 and round(amount) == 0:
             raise UnitError("OUT_OF_RANGE", f"at least 1{next(iter(self.multiplier_by_unit))}")
         return round(amount)
 
     def build_parse_error(self, text: str) -> UnitError:
-        """Return the error for an invalid string, with the likely intended spelling as help."""
+        """Create the `UnitError` for text that is not a valid quantity.
+
+        If the unit is missing or misspelled, the error includes a hint about what to write instead.
+        """
         if text.lower().lstrip("+-.") in ("nan", "inf", "infinity"):
             return UnitError("NOT_A_NUMBER", self.expected_description)
         match = _QUANTITY_PATTERN.fullmatch(text)
@@ -265,7 +274,10 @@ def parse_price(value: object) -> float:
 def parse_fraction(
     value: object, expected: str = "a number from 0 to 1 or a percentage such as 0.1%"
 ) -> float:
-    """Convert `0.001` or `0.1%` to a number from 0 to 1. Errors describe it as `expected`."""
+    """Convert a value such as `0.001` or `0.1%` to a number from 0 to 1.
+
+    `expected` describes the valid values in the error that is raised for invalid input.
+    """
     if not isinstance(value, str):
         fraction = parse_number(value, expected=expected)
     elif match := _PERCENT_PATTERN.fullmatch(value):
@@ -289,7 +301,10 @@ def parse_precision(value: object) -> float:
 def parse_number(
     value: object, *, low: float = -math.inf, high: float = math.inf, expected: str = "a number"
 ) -> float:
-    """Accept a finite number from `low` to `high`. Errors describe it as `expected`."""
+    """Check that a value is a finite number from `low` to `high`, and return it as a float.
+
+    `expected` describes the valid values in the error that is raised for invalid input.
+    """
     if isinstance(value, bool) or not isinstance(value, (int, float)):
         raise UnitError("WRONG_TYPE", expected)
     if not math.isfinite(value):
@@ -300,7 +315,10 @@ def parse_number(
 
 
 def parse_integer(value: object, *, low: int, high: int, noun: str = "an integer") -> int:
-    """Accept an integer from `low` to `high`. Errors describe it as `noun`."""
+    """Check that a value is an integer from `low` to `high`, and return it.
+
+    `noun` names the kind of value in the error that is raised for invalid input.
+    """
     expected = f"{noun} from {low} to {high}"
     if isinstance(value, float) and not math.isfinite(value):
         raise UnitError("NOT_A_NUMBER", expected)

@@ -32,9 +32,10 @@ def result_to_dict(result: ResultData) -> dict[str, Any]:
 
 
 def result_to_json(result: ResultData) -> str:
-    """Return the text of `result.json`. Equal runs give equal text, except for `wall_s`.
+    """Serialize a result as the text of `result.json`.
 
-    Each path, input and list of samples takes a single line, which keeps the file short.
+    Identical simulations give identical text, except for the elapsed time in `wall_s`. To keep the
+    file short, each entry under `paths`, `inputs` and `samples` takes a single line.
     """
     document = result_to_dict(result)
     paths = ",".join(f"\n  {_dump_json(path)}" for path in document.pop("paths"))
@@ -47,7 +48,11 @@ def result_to_json(result: ResultData) -> str:
 
 
 def save_result(result: ResultData, directory: str | os.PathLike[str]) -> list[str]:
-    """Write all files of a result. `netsim.Result.save` documents the details."""
+    """Write a result's JSON, CSV and HTML files to a directory, and return their paths.
+
+    `junit.xml` is also written if the scenario has thresholds. See `netsim.Result.save` for
+    details.
+    """
     # The renderers are slow to import, and most callers of this module only need JSON.
     from netsim.report.ci.junit import render_junit
     from netsim.report.html.run_page import render_run

@@ -86,7 +86,10 @@ class DriverContract:
         return NetworkSpec.model_validate({"driver": self.driver.name, **settings})
 
     def _stateful_methods(self) -> tuple[Callable[..., Stages], ...]:
-        """Return the driver's stage methods that take `is_new`."""
+        """Return the driver's methods whose packet stages can differ for a new connection.
+
+        These are the methods that have an `is_new` parameter.
+        """
         return (
             self.driver.vip_stages,
             self.driver.egress_stages,
@@ -96,7 +99,10 @@ class DriverContract:
         )
 
     def _stages_by_call(self, network: NetworkSpec) -> dict[str, Stages]:
-        """Call every stage method of the driver and return the results by call."""
+        """Call each method of the driver that lists packet stages, and return all the results.
+
+        Each key describes one call, such as `vip_stages(is_new=True)`.
+        """
         stateless = (
             self.driver.local_stages,
             self.driver.transmit_stages,
@@ -139,7 +145,10 @@ class DriverContract:
             assert set(network.options) <= self.driver.options
 
     def test_invalid_networks_are_rejected_with_key_and_message(self) -> None:
-        """Check that each entry of `refused` causes problems with a key, a code and a message."""
+        """Check that the driver rejects each of the invalid network settings in `refused`.
+
+        Each problem that it reports must have the offending key, an error code and a message.
+        """
         for settings in self.refused:
             problems = list(self.driver.validate(self._parse_network(settings)))
             assert problems, settings
@@ -149,7 +158,7 @@ class DriverContract:
                 assert problem.message, settings
 
     def test_properties_are_consistent(self) -> None:
-        """Check the driver's scope, addressing, load balancing and VLAN against each other."""
+        """Check that the driver's scope, addressing, load balancing and VLAN do not conflict."""
         driver = self.driver
         duplicates = "nodes that can reach each other would assign the same addresses"
         assert driver.scope != "swarm" or not driver.has_subnet_per_node, duplicates
@@ -180,7 +189,10 @@ class DriverContract:
             assert not any(map(self.driver.stage_bytes.get, self.driver.local_stages(network)))
 
     def test_underlay_mtu_matches_added_headers(self) -> None:
-        """Check that a packet on the wire is the container's MTU plus headers, except VLAN tags."""
+        """Check that the MTU between nodes equals the container's MTU plus the driver's headers.
+
+        VLAN tags do not count, and a few bytes of IPsec padding are allowed.
+        """
         for network in self._network_specs():
             stages = self.driver.transmit_stages(network)
             header_bytes = self._added_bytes(tuple(s for s in stages if not s.startswith("vlan.")))
@@ -235,7 +247,10 @@ class DriverContract:
                     assert not any(stage.endswith(".new") for stage in stages), call
 
     def test_vip_path_selects_one_backend(self) -> None:
-        """Check that IPVS selects a backend once if the driver has VIPs, and otherwise never."""
+        """Check that a new connection to a VIP passes IPVS backend selection exactly once.
+
+        If the driver has no load balancer, there must be no such selection.
+        """
         for network in self._network_specs():
             selections = self.driver.vip_stages(network, is_new=True).count("ipvs.new")
             assert selections == int(self.driver.has_load_balancer)
@@ -282,7 +297,7 @@ class DriverContract:
                         _assert_path_is_complete(path)
 
     def test_external_access_needs_default_route(self) -> None:
-        """Check in a scenario that exactly the containers with a default route reach outside."""
+        """Check that a container can reach external hosts if and only if it has a default route."""
         for model, network in self._build_models():
             has_route = self.driver.provides_gateway(network) or self.driver.needs_gwbridge(network)
             assert (model.tasks["client"].gateway_network is not None) == has_route
@@ -294,7 +309,10 @@ class DriverContract:
                 assert _unreachable_reason(model, "outside")
 
     def _build_models(self) -> Iterator[tuple[Model, NetworkSpec]]:
-        """Yield a model per network: "client" and "near" share a node, and "far" is on another."""
+        """Yield a small cluster model and its network spec for each entry of `networks`.
+
+        The cluster has three containers. "client" and "near" run on one node, and "far" on another.
+        """
         is_installed = self.driver.name in registry.available_drivers()
         with nullcontext() if is_installed else installed(self.driver):
             for settings in self.networks if self.attachable else ():

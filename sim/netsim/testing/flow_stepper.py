@@ -54,9 +54,11 @@ def _begin_connection(
 def _run_conntrack_step(
     memory: Ints, step: int, record_id: int, now_ps: int, option: int, nat_space: int
 ) -> int:
-    """Run the conntrack or IPVS operation that `step` selects on a flow or balancer record.
+    """Run one conntrack or IPVS operation, which the `_STEP_*` constant in `step` selects.
 
-    All operations share this one compiled function, which shortens the compilation.
+    `record_id` identifies the flow or load balancer to operate on. The meaning of `option` and of
+    the result depends on the operation. All operations share this one compiled function, which
+    shortens the compilation.
     """
     tables = conntrack_state_at(memory)
     if step == _STEP_CHOOSE_DESTINATION:
@@ -102,7 +104,11 @@ class FlowStepper(FlowTable):
         ports: tuple[int, int],
         now_ps: int,
     ) -> int:
-        """Open a connection. `ports` is the client's first ephemeral port and the port count."""
+        """Start a connection from a client to a server, and return the ID of its flow record.
+
+        `ports` holds the client's first ephemeral port and the number of such ports. A negative
+        result means that the connection could not be started.
+        """
         self.reserve_records(8)
         return int(
             _begin_connection(self.memory, client, server, source, balancer_id, *ports, now_ps)
@@ -118,11 +124,11 @@ class FlowStepper(FlowTable):
         return self._step(_STEP_TRACK_CONNECTION, flow_id, now_ps, namespaces, nat_space)
 
     def match_datagram(self, flow_id: int, now_ps: int) -> int:
-        """Look up the entries of a datagram and return the result code."""
+        """Look up a UDP datagram's flow in the connection tables, and return a result code."""
         return self._step(_STEP_MATCH_DATAGRAM, flow_id, now_ps)
 
     def track_datagram(self, flow_id: int, namespaces: int, nat_space: int, now_ps: int) -> int:
-        """Create the entries of a datagram and return the result code."""
+        """Create the conntrack entries for a UDP datagram's flow, and return a result code."""
         return self._step(_STEP_TRACK_DATAGRAM, flow_id, now_ps, namespaces, nat_space)
 
     def establish_connection(self, flow_id: int, now_ps: int) -> None:
@@ -130,7 +136,7 @@ class FlowStepper(FlowTable):
         self._step(_STEP_ESTABLISH_CONNECTION, flow_id, now_ps)
 
     def use_connection(self, flow_id: int, now_ps: int) -> bool:
-        """Send a request. Return False if IPVS has lost the connection."""
+        """Send a request on a connection, and return whether IPVS still knows the connection."""
         return bool(self._step(_STEP_SEND_REQUEST, flow_id, now_ps))
 
     def refuse_connection(self, flow_id: int, now_ps: int) -> None:
@@ -151,5 +157,9 @@ class FlowStepper(FlowTable):
         )
 
     def expire_entries(self, now_ps: int, balancer_id: int = -1) -> None:
-        """Process the timeouts that are due, and optionally a balancer's changes and templates."""
+        """Remove the conntrack and IPVS entries that have timed out by `now_ps`.
+
+        If `balancer_id` is given, also apply that load balancer's backend changes that are due, and
+        remove its expired persistence templates.
+        """
         self._step(_STEP_EXPIRE_ENTRIES, balancer_id, now_ps)

@@ -60,12 +60,12 @@ class ReplayResult:
 
     @property
     def is_identical(self) -> bool:
-        """Whether all choices and final counters match."""
+        """Whether netsim chose the same backends as the kernel and ended with the same counters."""
         return self.first_difference == ""
 
 
 def create_service(trace: Trace) -> SchedulerHarness:
-    """Create a trace's virtual service with its initial backends."""
+    """Create the simulated IPVS service that a kernel trace describes, with its first backends."""
     numbers = {number for number, _ in trace["dests"]} | {
         op[1] for op in trace["ops"] if op[0] == "add"
     }
@@ -106,7 +106,7 @@ class _PossibleKernelState:
 def _add_states_with_closes_processed(
     states: list[_PossibleKernelState],
 ) -> list[_PossibleKernelState]:
-    """Extend the states by those in which IPVS has seen some of the pending closes.
+    """Return the possible kernel states, plus those in which delayed FINs have reached IPVS.
 
     IPVS silently drops packets for a removed backend, including the client's FIN. TCP retransmits
     it after 0.2, 0.6, 1.4 s and so on, and it gets through once the backend is back (ip_vs_in in
@@ -220,7 +220,11 @@ def _apply_operation(state: _PossibleKernelState, trace: Trace, step: int, op: l
 def _apply_ipvsadm_command(
     service: SchedulerHarness, trace: Trace, step: int, op: list[Any]
 ) -> None:
-    """Apply an ipvsadm command. It has no effect if the backend is missing or already exists."""
+    """Apply a recorded ipvsadm command that adds or removes a backend, or changes its weight.
+
+    Adding a backend that already exists has no effect. Neither does changing or removing a backend
+    that does not exist.
+    """
     present = op[1] in service.counters()
     if op[0] == "weight":
         if present:

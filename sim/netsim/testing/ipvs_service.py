@@ -124,7 +124,7 @@ class SchedulerHarness:
         upper_threshold: int = 0,
         lower_threshold: int = 0,
     ) -> None:
-        """Add a backend. One that was removed earlier keeps its connection counters.
+        """Add a backend. If it was removed earlier, it gets its old connection counters back.
 
         Args:
             number: The caller's number for the backend.
@@ -191,7 +191,10 @@ class SchedulerHarness:
         return None if dest_id < 0 else int(dest_at(self.memory, dest_id).number)
 
     def bind(self, number: int, *, is_active: bool = True) -> None:
-        """Count a new connection. Since Linux 4.8, a TCP connection is active from its SYN on."""
+        """Add a new connection to the active or inactive connection count of backend `number`.
+
+        Since Linux 4.8, a TCP connection counts as active as soon as its SYN arrives.
+        """
         self._run_operation(_OP_BIND_CONNECTION, self._offsets[number], int(is_active))
 
     def set_active(self, number: int, *, is_active: bool) -> None:
@@ -203,7 +206,10 @@ class SchedulerHarness:
         self._run_operation(_OP_UNBIND_CONNECTION, self._offsets[number], int(is_active))
 
     def counters(self) -> dict[int, tuple[int, int, int]]:
-        """Return the weight and the active and inactive connections by backend, newest first."""
+        """Return the (weight, active connections, inactive connections) of each current backend.
+
+        The keys are the backend numbers, starting with the backend that was added last.
+        """
         counts = {}
         dest_id = virtual_service_at(self.memory, SERVICE_RECORD_OFFSET).destinations.head
         while dest_id >= 0:

@@ -45,7 +45,10 @@ def is_time_dependent_trace(trace: Mapping[str, Any]) -> bool:
 
 
 def parse_trace_address(pattern: str, **number: int) -> int:
-    """Fill a number into a trace's address pattern and return the address as an integer."""
+    """Insert a host number into a pattern such as `10.0.0.{dest}` to form an IPv4 address.
+
+    Return the address as an integer.
+    """
     return int(ipaddress.IPv4Address(pattern.format(**number)))
 
 
@@ -53,7 +56,11 @@ class TimedTraceReplayer:
     """One node with a single IPVS service and a clock, which executes the operations of a trace."""
 
     def __init__(self, trace: Mapping[str, Any], flags: int = 0, seed: int = 0) -> None:
-        """Set up the trace's service. `seed` determines the random choices of `drop_entry`."""
+        """Set up a node with the IPVS service that a recorded kernel trace describes.
+
+        `flags` are the scheduler's flags. `seed` determines which connections are dropped at random
+        if the `drop_entry` sysctl is enabled.
+        """
         sysctls = DEFAULT_SYSCTLS | trace.get("sysctls", {})
         added = [op[1] for op in trace["ops"] if op[0] == "add"]
         weights = dict(trace["dests"])
@@ -95,7 +102,10 @@ class TimedTraceReplayer:
         self.open_connections: dict[Any, int] = {}
 
     def run(self) -> Iterator[Any]:
-        """Execute the trace's operations and yield each result, or None if there is none."""
+        """Execute the trace's operations in order, and yield the result of each one.
+
+        An operation that has no result, such as closing a connection, yields None.
+        """
         times = self.trace.get("times")
         for step, op in enumerate(self.trace["ops"]):
             if times is not None:

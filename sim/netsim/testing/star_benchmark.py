@@ -43,7 +43,10 @@ class StarBenchmarkResult:
 
 
 class StarBenchmark:
-    """A prepared star benchmark. Create it first, and then time only `run`."""
+    """A benchmark in which each host sends datagrams to its neighbor through one switch.
+
+    The constructor does all the setup, so measure only the time that `run` takes.
+    """
 
     def __init__(
         self,

@@ -87,9 +87,11 @@ def _get_cache_path(function: FunctionType, key: str, directory: str) -> str:
 
 
 def load_cached_code(function: FunctionType, key: str, cache_dir: str | None) -> bytes | None:
-    """Return a function's object code from the wheel or the cache, or None if there is none.
+    """Load the compiled object code of a function from disk.
 
-    A damaged file counts as missing.
+    Code that was shipped with the package is tried first, and then `cache_dir`. `key` distinguishes
+    the versions of the function, such as those for different argument types. Return None if no file
+    exists or the file is damaged.
     """
     for directory in filter(None, (BUNDLED_CODE_DIR, cache_dir)):
         with suppress(OSError), open(_get_cache_path(function, key, directory), "rb") as file:

@@ -51,7 +51,7 @@ _ARRAY_TYPE_BY_DTYPE_AND_NDIM = {
 
 
 def _infer_type(value: Any) -> JitType:
-    """Return the JIT type of an array, a row or a named tuple."""
+    """Return the compiler's type for a NumPy array, a `Row` struct or a named tuple."""
     if isinstance(value, np.ndarray):
         array_type = _ARRAY_TYPE_BY_DTYPE_AND_NDIM.get((value.dtype.char, value.ndim))
         if array_type is None or not value.flags.c_contiguous:
@@ -73,7 +73,10 @@ def _infer_type(value: Any) -> JitType:
 
 
 def _infer_field_type(value: Any) -> JitType:
-    """Return the JIT type of a named tuple's field, which can also be an array of rows."""
+    """Return the compiler's type for a value that is stored in a field of a named tuple.
+
+    Unlike a direct argument, such a value can also be an array of `Row` structs.
+    """
     if isinstance(value, np.ndarray) and value.dtype.metadata and value.flags.c_contiguous:
         return jit_types.get_record_array_type(value.dtype.metadata["row"], value.ndim)
     return _infer_type(value)
@@ -91,7 +94,10 @@ class CompiledFunction:
         self._latest: Callable[..., Any] = lambda *args: TYPE_MISMATCH_SENTINEL
 
     def __call__(self, *args: Any, **kwargs: Any) -> Any:
-        """Call the most recent specialization, which checks the argument types itself."""
+        """Run the function as machine code, compiling it first if the argument types are new.
+
+        The version that was used last is tried first, because it checks the argument types quickly.
+        """
         if kwargs or self.__wrapped__.__kwdefaults__:
             bound = inspect.signature(self.__wrapped__).bind(*args, **kwargs)
             bound.apply_defaults()
@@ -136,7 +142,10 @@ vector_range = range
 
 
 def build_module_ir(function: TranslatedFunction, entry_ir: str) -> str:
-    """Return an LLVM module with the entry wrapper, the function and all its callees."""
+    """Return the IR of an LLVM module that contains a function and everything that it calls.
+
+    `entry_ir` is the IR of the wrapper through which the function is called from outside.
+    """
     functions: dict[str, TranslatedFunction] = {}
     declared: set[str] = set()
     pending = [function]
@@ -165,7 +174,7 @@ class CompileJob(NamedTuple):
 
     @property
     def cache_key(self) -> str:
-        """The text that identifies this job among those of the same module."""
+        """The key of this job in the code cache: the function name, wrapper and argument types."""
         type_names = " ".join(kind.name for kind in self.arg_types)
         return f"{self.function.__wrapped__.__qualname__} {self.emit_entry.__name__} {type_names}"
 
@@ -174,7 +183,7 @@ class CompileJob(NamedTuple):
         return load_cached_code(self.function.__wrapped__, self.cache_key, CODE_CACHE_DIR)
 
     def write_cache(self, object_code: bytes) -> None:
-        """Store the object code for later processes."""
+        """Save the compiled object code in the disk cache, so that later processes can reuse it."""
         store_cached_code(self.function.__wrapped__, self.cache_key, CODE_CACHE_DIR, object_code)
 
     def generate_ir(self) -> str:
@@ -271,10 +280,11 @@ def wraps_at_64_bits(function: Callable[..., Any]) -> Callable[..., Any]:
 
 
 class LazyUnit:
-    """Decorator for the code of an optional feature, which is compiled only if a run uses it.
+    """Decorator for a function that is compiled separately, and only if a simulation needs it.
 
-    Other compiled code calls the unit by its address with `call_at`, and so does not include it.
-    The decorated function takes a pointer to integers and three integers, and returns an integer.
+    It is meant for optional features. Other compiled code calls the function by its address with
+    `call_at`, and so does not include its code. The function must take a pointer to integers and
+    three integers, and return an integer.
     """
 
     #: The units whose address has been handed out.
@@ -311,10 +321,11 @@ def _emit_data_pointer(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
 
 
 def call_at(address: int, memory: Any, a: Any, b: Any, c: Any) -> Any:
-    """Call the `LazyUnit` or native function at an address, and return its integer result.
+    """Call the compiled function at a memory address, and return its integer result.
 
-    `memory` is a pointer or the root row, and the other arguments are integers. The compiler and
-    the interpreter each replace this stub.
+    The function, usually a `LazyUnit`, receives `memory` and the integers `a`, `b` and `c`.
+    `memory` points to the start of the shared int64 array. This Python body is only a stub, which
+    the compiler and the interpreter each replace.
     """
     raise NotImplementedError
 
@@ -341,7 +352,10 @@ def _emit_lowest_set_bit(body: ExpressionEmitter, args: list[IrValue]) -> IrValu
 
 
 def prefetch(row: Any, lines: int) -> None:
-    """Ask the CPU to load the first `lines` cache lines of a row. The address may be invalid."""
+    """Ask the CPU to load the first `lines` cache lines of a `Row` struct into its cache.
+
+    This is only a hint, so an invalid address is harmless. In interpreted code it does nothing.
+    """
 
 
 #: The maximum for one `prefetch`. LLVM removes the branches if the count is a constant.

@@ -176,7 +176,7 @@ class ExpressionEmitter:
         return self.cast(value, INT)
 
     def to_bool(self, value: IrValue) -> str:
-        """Return an `i1` operand that is true if the value is not zero."""
+        """Emit a test of whether a value is nonzero, and return the LLVM boolean (`i1`) operand."""
         if value.kind == BOOL:
             return value.text
         if value.kind == FLOAT:
@@ -190,7 +190,10 @@ class ExpressionEmitter:
     # Names
 
     def resolve_global(self, node: ast.expr) -> Any:
-        """Return the object that a global or dotted name refers to, or raise `LookupError`."""
+        """Return the Python object that a global name, such as `LIMIT` or `math.pi`, refers to.
+
+        Raise `LookupError` if the expression is not a global name, for example a local variable.
+        """
         if isinstance(node, ast.Name) and node.id not in self.local_names:
             return (
                 self.global_names[node.id]
@@ -314,7 +317,11 @@ class ExpressionEmitter:
         )
 
     def load_pointer_at(self, pointer: str, offset_bytes: int) -> str:
-        """Load the pointer at a byte offset in an immutable Python object."""
+        """Emit a load of the pointer that is stored `offset_bytes` into a Python object.
+
+        `pointer` is the address of the object. The stored pointer must never change. Return the
+        register that holds it.
+        """
         address = self.emit(f"getelementptr inbounds i8, ptr {pointer}, i64 {offset_bytes}")
         return self.emit(f"load ptr, ptr {address}, !invariant.load !0")
 
@@ -378,9 +385,10 @@ class ExpressionEmitter:
         return self.load(pointer)
 
     def match_table(self, node: ast.expr) -> tuple[IrValue, int, Any] | None:
-        """Recognize an expression that names a `Table` field, such as `run.skbs`.
+        """Check whether an expression refers to a `Table` field of a struct, such as `run.skbs`.
 
-        Return the row that owns the table, the offset of the table's header and the table's class.
+        If it does, return the struct, the offset of the field within it, and the table's class.
+        Otherwise return None.
         """
         if not isinstance(node, ast.Attribute) or not isinstance(node.value, ast.Name):
             return None
@@ -397,7 +405,11 @@ class ExpressionEmitter:
     def emit_table_item(
         self, root: IrValue, header_offset: int, table: Any, row_index: IrValue
     ) -> IrValue:
-        """Emit the IR for `table[index]`, which is a row or, in a `Table[int]`, an integer."""
+        """Emit the IR for `table[row_index]`, and return the resulting value.
+
+        `root` is the struct that has the table as a field, at `header_offset`. The result is a
+        pointer to the table's row. For a `Table[int]`, it is the integer itself.
+        """
         address = self.emit(f"getelementptr inbounds i64, ptr {root.text}, i64 {header_offset}")
         first, index = self.emit(f"load i64, ptr {address}"), self.to_int(row_index).text
         cell = self.emit(f"add i64 {first}, {self.emit(f'mul i64 {index}, {table.ITEM_WIDTH}')}")
@@ -407,7 +419,10 @@ class ExpressionEmitter:
         return self.load(result) if table.ITEM_TYPE is int else result
 
     def emit_element_pointer(self, value: IrValue, index: ast.expr) -> IrValue:
-        """Return a pointer to an element. Negative indices work for arrays but not for pointers."""
+        """Emit the IR that computes the address of `value[index]`, and return that pointer.
+
+        `value` is an array or a pointer. A negative index counts from the end only for an array.
+        """
         operands = (
             self.unpack_tuple(self.emit_expression(index))
             if isinstance(index, ast.Tuple)
@@ -463,7 +478,10 @@ class ExpressionEmitter:
         )
 
     def emit_binary_op(self, op: type, a: IrValue, b: IrValue) -> IrValue:
-        """Apply an arithmetic or bitwise operator, folding it if both operands are constants."""
+        """Emit the IR for an arithmetic or bitwise operation on `a` and `b`.
+
+        If both operands are constants, the result is computed at compile time instead.
+        """
         if a.known is not None and b.known is not None and UINT not in (a.kind, b.kind):
             return make_constant(_CONSTANT_FOLDING_OPERATORS[op](a.known, b.known))
         if op is ast.Pow:
@@ -561,7 +579,10 @@ class ExpressionEmitter:
 
 
 def register_intrinsic(*functions: Any) -> Callable[[IntrinsicEmitter], IntrinsicEmitter]:
-    """Return a decorator that registers an emitter to replace calls of these functions."""
+    """Return a decorator that tells the compiler how to translate calls of `functions`.
+
+    The decorated function emits the LLVM instructions that take the place of each such call.
+    """
 
     def register(emitter: IntrinsicEmitter) -> IntrinsicEmitter:
         for function in functions:
@@ -573,7 +594,7 @@ def register_intrinsic(*functions: Any) -> Callable[[IntrinsicEmitter], Intrinsi
 
 def _make_min_max_emitter(op: type) -> IntrinsicEmitter:
     def emitter(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
-        """As in Python, a later argument wins only if it is strictly smaller or larger."""
+        """Emit the IR for `min` or `max`. As in Python, the first of equal arguments wins."""
         best = args[0]
         for element in args[1:]:
             kind = jit_types.unify_types(best.kind, element.kind)

@@ -56,7 +56,10 @@ class Interpreter:
         }
 
     def __call__(self, value: Any) -> Any:
-        """Return the interpreted version of a function or netsim module, or else the value."""
+        """Return a version of a function or netsim module that runs as ordinary Python.
+
+        Any other kind of value is returned unchanged.
+        """
         if id(value) in self._replacements:
             return self._replacements[id(value)]
         if isinstance(value, ModuleType) and value.__name__.startswith("netsim."):
@@ -90,7 +93,11 @@ class Interpreter:
         return -id(unit)
 
     def _call_at(self, address: int, memory: memoryview, a: int, b: int, c: int) -> int:
-        """Call the function at an address: as Python for a placeholder address, else natively."""
+        """Call the function at an address, as the interpreter's replacement for `call_at`.
+
+        If the address belongs to a `LazyUnit`, its function runs as Python. Any other address is
+        called as machine code.
+        """
         unit = compiled.LazyUnit.by_address.get(int(address))
         if unit is not None:
             return int(self(unit.code)(memory, a, b, c) or 0)

@@ -39,7 +39,11 @@ def get_target_machine() -> Any:
 
 @cache
 def get_cpu_feature_level() -> str:
-    """Return `x86-64-v3` if this CPU supports it, or else "" for the architecture's baseline."""
+    """Return the name of the instruction set level to compile for on this CPU.
+
+    It is `x86-64-v3` if the CPU supports that level. Otherwise it is an empty string, which makes
+    LLVM use only the basic instructions of the architecture.
+    """
     features = llvm.get_host_cpu_features()
     v3_features = ("avx2", "bmi", "bmi2", "f16c", "fma", "lzcnt", "movbe")
     return "x86-64-v3" if all(features.get(name) for name in v3_features) else ""
@@ -86,7 +90,10 @@ _jit_library_id_counter = itertools.count()
 
 
 def partition_modules_across_cores(modules: Sequence[str]) -> list[list[int]]:
-    """Split the indices of IR modules into one group for each core, of similar total size."""
+    """Divide LLVM modules among the CPU cores, so that each core compiles a similar amount.
+
+    Return one list for each core that is used, with the indices of its modules.
+    """
     # Not imported at the top, because helper processes may not have netsim on their path.
     from netsim.core.process_pool import count_usable_cores
 

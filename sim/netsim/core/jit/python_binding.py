@@ -75,7 +75,11 @@ def make_builtin_function(address: int, args: Sequence[Any]) -> Callable[..., An
 
 
 def emit_python_entry(function: TranslatedFunction, arg_types: tuple[JitType, ...]) -> str:
-    """Return the IR of a `METH_FASTCALL` wrapper that checks, unboxes and boxes values."""
+    """Return the LLVM IR of a wrapper through which Python calls a compiled function.
+
+    The wrapper checks the argument types, converts the arguments to native values, and converts the
+    result to a Python object. It uses CPython's `METH_FASTCALL` calling convention.
+    """
     if function.return_type not in (*_CPYTHON_BOX_FUNCTION_BY_TYPE, VOID):
         raise CompileError(f"{function.name} cannot return {function.return_type.name} to Python")
     body = ExpressionEmitter({}, set())
@@ -131,7 +135,11 @@ def emit_python_entry(function: TranslatedFunction, arg_types: tuple[JitType, ..
 def _emit_argument_type_guard(
     body: ExpressionEmitter, conditions: Sequence[str], label: str
 ) -> None:
-    """Continue at a new label if all conditions hold. Otherwise return `TYPE_MISMATCH_SENTINEL`."""
+    """Emit a branch that rejects a call from Python unless all `conditions` are true.
+
+    For a rejected call, the generated code returns `TYPE_MISMATCH_SENTINEL`. Otherwise it continues
+    in a new block named `label`.
+    """
     all_true = "true"
     for obj in conditions:
         all_true = body.emit(f"and i1 {all_true}, {obj}")
@@ -139,7 +147,11 @@ def _emit_argument_type_guard(
 
 
 def _emit_array_checks(body: ExpressionEmitter, array: str, kind: jit_types.ArrayType) -> list[str]:
-    """Check the dtype character, the dimensions and the C-contiguous flag of a `PyArrayObject`."""
+    """Emit checks that a NumPy array argument has the expected type.
+
+    Return three LLVM booleans, which say whether the dtype matches, whether the number of
+    dimensions matches, and whether the array is C-contiguous.
+    """
     header_bytes = object.__basicsize__
     dtype = body.load_pointer_at(array, header_bytes + 40)
     dtype_char_pointer = body.emit(f"getelementptr i8, ptr {dtype}, i64 {header_bytes + 9}")

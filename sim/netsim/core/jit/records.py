@@ -98,9 +98,9 @@ class Row:
 
     @classmethod
     def one(cls, **fields: int) -> Self:
-        """Create a single row outside any table, with the given fields set and all others 0.
+        """Create a standalone instance of this struct, with the given fields set and all others 0.
 
-        To pass the row to compiled code, put it in a named tuple.
+        To pass the instance to compiled code, put it in a named tuple.
         """
         return cast(Self, cls.VIEW(**fields))
 
@@ -120,7 +120,10 @@ def list_table_fields(row_class: type[Row]) -> dict[str, tuple[int, Any]]:
 
 
 def _resolve_field_type(owner: type, annotation: Any) -> type[Row] | None:
-    """Return the row class that an annotation names, or None if it names `int`."""
+    """Return the `Row` subclass that the type annotation of a struct field refers to.
+
+    Return None for a plain `int` field. `owner` is the class that declares the field.
+    """
     field_type = (
         eval(annotation, vars(sys.modules[owner.__module__]))
         if isinstance(annotation, str) and annotation != "int"
@@ -194,7 +197,10 @@ def _make_table_class(item_type: Any) -> Any:
 
 
 class _TableFieldDescriptor:
-    """Creates the Python view of a table on first access, and caches it on the root row's view."""
+    """A descriptor through which Python code accesses a `Table` field of a struct.
+
+    It creates a ctypes view of the table on first access and caches it on the struct.
+    """
 
     def __init__(self, name: str, offset: int, kind: type[Row]) -> None:
         self.name, self.offset, self.kind = name, offset, kind
@@ -208,7 +214,10 @@ class _TableFieldDescriptor:
 
 
 def _emit_base_pointer(body: ExpressionEmitter, memory: IrValue) -> str:
-    """Return a pointer to the start of a row, an array, a pointer or an integer address."""
+    """Emit the IR that converts `memory` to a raw pointer, and return the pointer operand.
+
+    `memory` can be a struct, an array, a pointer or an integer address.
+    """
     if memory.kind == INT:
         return body.emit(f"inttoptr i64 {memory.text} to ptr")
     if isinstance(memory.kind, jit_types.ArrayType):
@@ -234,7 +243,11 @@ def _make_cached_view_factory(kind: type[ctypes.Structure]) -> Callable[[int], A
 
 
 def _make_number_view_factory(ctype: Any, format_code: str, llvm_type: str) -> Callable[[int], Any]:
-    """Return a function that maps an address to an unbounded view of numbers of one type."""
+    """Return a function that views the memory at an address as an array of numbers.
+
+    The view has no known end. `ctype`, `format_code` and `llvm_type` name the same element type for
+    ctypes, `memoryview` and LLVM.
+    """
     views: dict[int, memoryview] = {}
 
     def get_view(address: int) -> memoryview:
@@ -276,10 +289,10 @@ def get_address(memory: Any) -> int:
 
 
 def make_root_accessor(row_class: type[_RowT]) -> Callable[[RowMemory], _RowT]:
-    """Return a function that views the start of an array, row or address as a row of this class.
+    """Return a function that interprets the start of a memory block as a `row_class` struct.
 
-    The function also works in compiled code. In Python, it discards cached views of table rows if
-    the tables have moved.
+    The function takes an array, a struct or an address, and also works in compiled code. In Python,
+    it discards its cached views of the struct's tables if those tables have moved.
     """
     row_kind: Any = row_class
     view_at = _make_cached_view_factory(row_class.VIEW)
@@ -306,9 +319,10 @@ def make_root_accessor(row_class: type[_RowT]) -> Callable[[RowMemory], _RowT]:
 def make_row_accessor(
     row_class: type[_RowT], first: int = 0, width: int = 1
 ) -> Callable[[RowMemory, int], _RowT]:
-    """Return a function `(memory, index)` that views part of an array as a row of this class.
+    """Return a function `(memory, index)` that accesses a `row_class` struct in an int64 array.
 
-    The row starts at cell `first + width * index`. The function also works in compiled code.
+    The struct starts at array element `first + width * index`. The function also works in compiled
+    code.
     """
     row_kind: Any = row_class
     view_at = _make_cached_view_factory(row_class.VIEW)

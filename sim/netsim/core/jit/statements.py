@@ -56,7 +56,11 @@ class _VariableTypeWidenedError(Exception):
 
 
 def get_python_source_function(value: Any) -> FunctionType | None:
-    """Return the Python function behind a function or entry point, or None for anything else."""
+    """Return the plain Python function whose source code the compiler should translate.
+
+    `value` can be a function or its `@entry_point` wrapper. Return None for any other value, and
+    for intrinsics, for which the compiler has built-in translations.
+    """
     function = getattr(value, "__wrapped__", value)
     return (
         function
@@ -67,7 +71,10 @@ def get_python_source_function(value: Any) -> FunctionType | None:
 
 @cache
 def _parse_functions(file: str) -> dict[int, ast.FunctionDef]:
-    """Return a file's functions, by the line of their `def` and of their first decorator."""
+    """Parse a source file and return the syntax tree of each function, keyed by line number.
+
+    A decorated function is listed under both its `def` line and the line of its first decorator.
+    """
     functions = {}
     for node in ast.walk(ast.parse(Path(file).read_text(encoding="utf-8"))):
         if isinstance(node, ast.FunctionDef):
@@ -114,7 +121,10 @@ def translate_function(
 def _bind_arguments(
     function: FunctionType, args: list[IrValue], keyword_args: dict[str, IrValue]
 ) -> list[IrValue]:
-    """Return one value for each parameter, in order, with defaults filled in."""
+    """Match the arguments of a call to a function's parameters, and return them in order.
+
+    A parameter that the call omits gets its default value.
+    """
     try:
         bound = inspect.signature(function).bind(*args, **keyword_args)
     except TypeError as error:
@@ -222,13 +232,19 @@ class FunctionEmitter(ExpressionEmitter):
         self.is_terminated = True
 
     def jump(self, label: str) -> None:
-        """Jump to a label, unless the current block has already ended."""
+        """Emit an unconditional jump to a label.
+
+        Nothing is emitted if the current basic block already ends with a jump or a return.
+        """
         if not self.is_terminated:
             self.reachable_labels.add(label)
             self.terminate_block(f"br label %{label}")
 
     def start_block(self, label: str) -> None:
-        """Start the block with this label. If nothing jumps to it, its code is skipped."""
+        """Start a new basic block with the given label.
+
+        If no jump leads to the label, the block is unreachable and no code is emitted for it.
+        """
         self.jump(label)
         if label in self.reachable_labels:
             self.lines.append(f"{label}:")
@@ -310,7 +326,11 @@ class FunctionEmitter(ExpressionEmitter):
     def merge_values(
         self, incoming: Sequence[tuple[IrValue, str, list[str]]], end_label: str
     ) -> IrValue:
-        """Start a merge block and combine the incoming values with a `phi` instruction."""
+        """Start the block where a conditional expression's branches join, and return the result.
+
+        `incoming` holds the result of `jump_with_value` for each branch. An LLVM `phi` instruction
+        selects the value of the branch that was taken.
+        """
         self.start_block(end_label)
         kind = incoming[0][0].kind
         for value, _, _ in incoming[1:]:
@@ -402,7 +422,10 @@ class FunctionEmitter(ExpressionEmitter):
             self.assign_target(node.target, self.emit_expression(node.value))
 
     def assign_target(self, target: ast.expr, value: IrValue) -> None:
-        """Assign a value to a variable, a field, an element or a tuple of them."""
+        """Emit the IR that assigns a value to the left side of an assignment.
+
+        The target can be a variable, a struct field, an array element or a tuple of such targets.
+        """
         if isinstance(target, ast.Name):
             self.assign_local(target.id, value)
         elif isinstance(target, ast.Tuple):

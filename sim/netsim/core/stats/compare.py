@@ -115,7 +115,7 @@ def _estimate_difference(
 
 
 def adjust_p_values_holm(p_values: Sequence[float]) -> list[float]:
-    """Adjust p-values for multiple testing, keeping their order.
+    """Correct p-values for multiple testing, and return them in their original order.
 
     This is Holm's step-down method (Scandinavian Journal of Statistics 6, 1979).
     """

@@ -32,7 +32,10 @@ COLUMN_SUFFIX_BY_ESTIMATE_FIELD = {"value": "", "low": "_low", "high": "_high"}
 
 
 def round_for_output(value: float | None) -> float | None:
-    """Round to 12 significant digits to hide floating-point noise. Infinity becomes None."""
+    """Round a number to 12 significant digits to hide floating-point noise.
+
+    Return None if the value is None, infinite or NaN.
+    """
     return None if value is None or not math.isfinite(value) else float(f"{value:.12g}")
 
 
@@ -59,7 +62,10 @@ class Estimate:
     )
 
     def clip(self, minimum: float, maximum: float = math.inf) -> Estimate:
-        """Limit the interval to the possible range, such as 0 to 1 for a fraction."""
+        """Return a copy whose confidence interval is limited to the range `minimum` to `maximum`.
+
+        For example, the bounds of a fraction must lie between 0 and 1.
+        """
 
         def cut(bound: float | None) -> float | None:
             return None if bound is None else min(max(bound, minimum), maximum)
@@ -67,7 +73,11 @@ class Estimate:
         return Estimate(self.value, cut(self.low), cut(self.high), self.reason)
 
     def map_decreasing(self, function: Callable[[float], float]) -> Estimate:
-        """Apply a strictly decreasing function to the value and the bounds, which swap places."""
+        """Return the estimate that results from applying a strictly decreasing function.
+
+        The function is applied to the value and to both bounds. Because it is decreasing, the old
+        upper bound gives the new lower bound, and vice versa.
+        """
         value, low, high = (
             None if x is None else function(x) for x in (self.value, self.high, self.low)
         )
@@ -126,7 +136,11 @@ def estimate_by_batch_means(value: float | None, batches: Sequence[float | None]
 
 
 def _decorrelate_batches(batches: Sequence[float]) -> list[float] | None:
-    """Return the batches, merged if they are autocorrelated, or None if that does not help."""
+    """Return batch means that are independent enough to compute a confidence interval.
+
+    If the given batch means are autocorrelated, neighboring ones are averaged into longer batches.
+    Return None if the longer batches are still autocorrelated.
+    """
     if not is_autocorrelated(batches):
         return list(batches)
     merged = [
@@ -137,7 +151,7 @@ def _decorrelate_batches(batches: Sequence[float]) -> list[float] | None:
 
 
 def list_batch_groups_to_merge(batch_count: int) -> list[slice]:
-    """Return how to merge consecutive batches into `MERGED_BATCH_COUNT` equal groups.
+    """Return slices that divide a list of batches into `MERGED_BATCH_COUNT` equal groups.
 
     If the batches do not divide evenly, the earliest ones are left out.
     """

@@ -100,9 +100,10 @@ def _standard_error_of_difference(series: Sequence[float], cut: int) -> float:
 
 
 def _is_consistent_across_replications(replications: Sequence[Sequence[float]], cut: int) -> bool:
-    """Return whether a t-test across replications confirms that the mean shifts at `cut`.
+    """Return whether the mean of a time series differs before and after the index `cut`.
 
-    Replications are independent, so autocorrelation within a run cannot distort this test.
+    This is a t-test with one difference from each replication. Replications are independent, so
+    autocorrelation within a run cannot distort the test.
     """
     gaps = [
         math.fsum(series[:cut]) / cut - math.fsum(series[cut:]) / (len(series) - cut)

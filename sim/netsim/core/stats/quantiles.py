@@ -36,7 +36,10 @@ HistogramCountMatrix = npt.NDArray[np.integer]
 
 
 def min_samples_for_quantile(p: float) -> int:
-    """Return the sample size below which the p-quantile is just the maximum: 1,000 for p99.9."""
+    """Return the minimum number of samples needed to estimate the p-quantile.
+
+    For example, p99.9 needs 1,000 samples. With fewer, the estimate is just the largest sample.
+    """
     return 1 if p >= 1 else math.ceil(1 / (1 - p) - 1e-6)
 
 
@@ -91,7 +94,12 @@ def find_quantile_interval_levels(
 
 
 def _effective_sample_size(batches: HistogramCountMatrix, p: float) -> float | None:
-    """Return the equivalent number of independent requests, or None if batches are correlated."""
+    """Return how many independent requests would estimate the p-quantile as well as this run.
+
+    Consecutive requests are correlated, so they carry less information than independent ones.
+    `batches` has one histogram of requests for each consecutive part of the run. Return None if
+    these parts are too strongly correlated for an estimate.
+    """
     counts = batches.sum(axis=1)
     n = int(counts.sum())
     cumulative = np.cumsum(batches.sum(axis=0))
@@ -113,7 +121,10 @@ def _effective_sample_size(batches: HistogramCountMatrix, p: float) -> float | N
 
 
 def _merge_batches(excess: Sequence[float]) -> list[float]:
-    """Sum consecutive batches into `MERGED_BATCH_COUNT`. The first one absorbs the remainder."""
+    """Shorten a list of per-batch values to `MERGED_BATCH_COUNT` sums of consecutive values.
+
+    If the list does not divide evenly, the first sum includes the extra values.
+    """
     size = len(excess) // MERGED_BATCH_COUNT
     first = len(excess) - size * MERGED_BATCH_COUNT
     sums = [math.fsum(excess[k : k + size]) for k in range(first, len(excess), size)]

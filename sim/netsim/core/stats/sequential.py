@@ -23,7 +23,10 @@ PerRunValuesByMetric = Mapping[str, Sequence[float | None]]
 
 
 def relative_half_width(samples: Sequence[float | None]) -> float | None:
-    """Return the interval's half-width divided by the mean, or None if that is undefined."""
+    """Return the half-width of the samples' 95% confidence interval as a fraction of the mean.
+
+    Return None if there are fewer than two samples or if their mean is 0.
+    """
     estimate = estimate_mean(samples)
     if (
         estimate.value is None
@@ -36,7 +39,11 @@ def relative_half_width(samples: Sequence[float | None]) -> float | None:
 
 
 def find_least_precise_metric(samples: PerRunValuesByMetric) -> tuple[str, float] | None:
-    """Return the name and relative half-width of the least precise metric, if there is one."""
+    """Find the metric whose confidence interval is widest relative to its mean.
+
+    Return the metric's name and the half-width of its interval as a fraction of the mean. Return
+    None if that fraction cannot be computed for any metric.
+    """
     half_widths = {
         path: half_width
         for path, values in samples.items()

@@ -47,7 +47,10 @@ class EstimateArray:
     reason: MissingReasonCodeArray
 
     def clip(self, minimum: float, maximum: float = math.inf) -> EstimateArray:
-        """Limit the intervals to the possible range, such as 0 to 1 for a fraction."""
+        """Return a copy whose confidence intervals are limited to `minimum` to `maximum`.
+
+        For example, the bounds of a fraction must lie between 0 and 1.
+        """
         low, high = np.clip(self.low, minimum, maximum), np.clip(self.high, minimum, maximum)
         return EstimateArray(self.value, low, high, self.reason)
 
@@ -61,7 +64,10 @@ class EstimateArray:
         )
 
     def select_field(self, field: str, columns: list[int]) -> list[float | None]:
-        """Return `value`, `low` or `high` for the selected columns, with None in place of NaN."""
+        """Return one field of the estimates at the indices in `columns`, as a list.
+
+        `field` is "value", "low" or "high". A missing number is returned as None.
+        """
         numbers = getattr(self, field)[columns]
         objects = numbers.astype(object)
         objects[np.isnan(numbers)] = None
@@ -73,7 +79,10 @@ def _nan_to_none(value: float) -> float | None:
 
 
 def make_unknown_estimates(count: int, reason: Message | None = None) -> EstimateArray:
-    """Return this many estimates that have neither a value nor an interval."""
+    """Return an array of `count` empty estimates, which have no value and no interval.
+
+    `reason` is the explanation of why they are missing.
+    """
     missing = np.full(count, np.nan)
     return EstimateArray(
         missing, missing, missing, np.full(count, MISSING_ESTIMATE_REASONS.index(reason), np.int8)
@@ -94,7 +103,11 @@ def _compensated_sum(rows: Floats) -> Floats:
 
 
 def estimate_column_means(samples: Floats) -> EstimateArray:
-    """Apply `estimate_mean` to each column. Rows are replications, and NaN means missing."""
+    """Estimate the mean and its confidence interval for each column of a matrix.
+
+    Each column of `samples` is a metric, and each row is a replication. NaN marks a missing sample.
+    This is the vectorized form of `estimate_mean`.
+    """
     known = np.isfinite(samples)
     counts = known.sum(axis=0)
     estimates = make_unknown_estimates(samples.shape[1], REASON_NO_DATA)
@@ -114,7 +127,12 @@ def estimate_column_means(samples: Floats) -> EstimateArray:
 
 
 def estimate_columns_by_batch_means(values: Floats, batches: Floats) -> EstimateArray:
-    """Apply `estimate_by_batch_means` to each column. Rows are batches, with none missing."""
+    """Compute confidence intervals for many metrics of one run, by the method of batch means.
+
+    `values` holds each metric over the whole run. `batches` has a column for each metric and a row
+    for each consecutive part of the run, and must have no missing values. This is the vectorized
+    form of `estimate_by_batch_means`.
+    """
     estimates = make_unknown_estimates(len(values), REASON_TOO_FEW_BATCHES)
     estimates.value = values.copy()
     if len(batches) < MIN_BATCHES_FOR_INTERVAL:

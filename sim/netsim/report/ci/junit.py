@@ -17,7 +17,10 @@ _INVALID_XML_CHARACTER_PATTERN = re.compile(
 
 
 def render_junit(result: ResultData) -> str:
-    """Return a JUnit XML report. An inconclusive threshold is a skipped test."""
+    """Return a JUnit XML report with one test case for each threshold of a result.
+
+    A threshold whose outcome is inconclusive is reported as a skipped test.
+    """
     result = with_hostnames(result)
     counts = Counter(threshold.status for threshold in result.thresholds)
     suite = ElementTree.Element(

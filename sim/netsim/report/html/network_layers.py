@@ -78,7 +78,11 @@ def find_layer(stage: str) -> NetworkLayer:
 
 
 def sum_latency_by_component(seconds_by_stage: Mapping[str, Estimate]) -> dict[str, float]:
-    """Return the seconds in the application, in queues and in the network, largest first."""
+    """Add up the latency of a request's stages into broad components, such as "Waiting for CPU".
+
+    Return the seconds by component name, largest first. All stages in the cluster's network count
+    as one component.
+    """
     return _sum_by_label(
         (_NON_NETWORK_LATENCY_COMPONENTS.get(stage, "Swarm network"), seconds)
         for stage, seconds in seconds_by_stage.items()
@@ -86,7 +90,10 @@ def sum_latency_by_component(seconds_by_stage: Mapping[str, Estimate]) -> dict[s
 
 
 def sum_latency_by_network_layer(seconds_by_stage: Mapping[str, Estimate]) -> dict[str, float]:
-    """Return the seconds in each layer of the cluster's network, largest first."""
+    """Add up the latency of a request's network stages by layer, such as VXLAN or NAT.
+
+    Return the seconds by layer name, largest first.
+    """
     return _sum_by_label(
         (find_layer(stage).label, seconds)
         for stage, seconds in seconds_by_stage.items()
@@ -103,7 +110,10 @@ def _sum_by_label(labeled_seconds: Iterable[tuple[str, Estimate]]) -> dict[str, 
 
 
 def group_hops_by_node(stages: Iterable[PathStage]) -> list[tuple[str, list[PathHop]]]:
-    """Return the nodes that a packet crosses, in order, each with its hops."""
+    """Group the stages of a packet's path by the nodes that the packet crosses, in order.
+
+    Within a node, consecutive stages of the same network layer are merged into one `PathHop`.
+    """
     return [
         (
             node,

@@ -1,4 +1,4 @@
-"""The report of `netsim plan`: the answer, and each threshold at the points that were searched."""
+"""The HTML report of `netsim plan`, with a chart for each threshold."""
 
 from __future__ import annotations
 
@@ -25,9 +25,10 @@ def render_plan(plan: PlanData) -> str:
 
 
 def build_threshold_chart(plan: PlanData, threshold_index: int) -> Figure:
-    """Plot a threshold's metric against the load or node count, with its limit and the answer.
+    """Plot a threshold's metric at each load or node count that a capacity plan simulated.
 
-    The figure is empty if the metric is zero or unknown at every point.
+    Lines mark the threshold's limit and the maximum load or minimum node count that was found. The
+    figure is empty if the metric is always zero or unknown.
     """
     readings = [
         (point.at, point.thresholds[threshold_index])

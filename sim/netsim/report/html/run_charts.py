@@ -63,7 +63,10 @@ def select_workloads_to_chart(result: ResultData) -> dict[str, WorkloadMetrics]:
 
 
 def build_load_curve(result: ResultData) -> Figure:
-    """Plot latency against load, and mark the threshold, the current load and the maximum."""
+    """Plot the p50 and p99 latency against the request rate.
+
+    Lines mark the p99 threshold, the current load and the highest load that the cluster sustains.
+    """
     summary = result.summary
     points = [point for point in summary.curve if point.p50_s]
     if len(points) < 2:
@@ -148,7 +151,10 @@ def build_node_failure_chart(result: ResultData) -> Figure:
 
 
 def _add_request_rates(figure: Figure, rates: list[tuple[float, float, float]]) -> Figure:
-    """Add stacked areas for rows of (time, successful req/s, failed req/s)."""
+    """Add the successful and failed request rates over time to a figure, as stacked areas.
+
+    Each item of `rates` is (time in seconds, successful req/s, failed req/s).
+    """
     successful = _sum_by_time((t_s, completed_per_s) for t_s, completed_per_s, _ in rates)
     failed = _sum_by_time((t_s, failed_per_s) for t_s, _, failed_per_s in rates)
     _add_stacked_area(figure, "Failed", failed, charts.RED)
@@ -217,7 +223,11 @@ def build_latency_over_time(result: ResultData) -> Figure:
 def _create_time_figure(
     result: ResultData, unit: str, title: str = "", values: Iterable[float | None] = ()
 ) -> Figure:
-    """Create a figure over the measured period, with a numbered line at each fault or operation."""
+    """Create an empty chart whose x axis is the simulated time of a run.
+
+    A vertical line marks each fault or operation. `unit`, `title` and `values` configure the y
+    axis, as in `charts.build_axis`.
+    """
     figure = charts.create_figure(
         xaxis=charts.build_axis("s", "Time")
         | {"range": [0, result.setup.duration_s], "tickformat": ",~g"},
@@ -263,7 +273,10 @@ def build_network_breakdown(workload: WorkloadMetrics) -> Figure:
 
 
 def build_latency_distribution(workloads: Mapping[str, WorkloadMetrics]) -> Figure:
-    """Plot the fraction of requests that are slower than each latency, with a line per label."""
+    """Plot the tail of the latency distribution: the fraction of requests above each latency.
+
+    Each entry of `workloads` gets one line, which is labeled with its key.
+    """
     histograms = {name: workload.latency_histogram for name, workload in workloads.items()}
     edges_s = [edge for histogram in histograms.values() for edge in histogram.high_s]
     figure = charts.create_figure(

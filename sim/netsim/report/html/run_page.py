@@ -56,7 +56,7 @@ def render_run(result: ResultData) -> str:
 
 
 def _build_figures(result: ResultData) -> Iterator[tuple[str, Figure]]:
-    """Yield the figures by the names that the templates use."""
+    """Yield each chart of a run's HTML report, with the name by which the templates refer to it."""
     names = ["curve", "node_failure", "failover", "distribution", "resources", "heatmap"]
     if has_changes_over_time(result):
         names += ["throughput", "errors", "latency"]
@@ -69,7 +69,10 @@ def _build_figures(result: ResultData) -> Iterator[tuple[str, Figure]]:
 
 
 def has_changes_over_time(result: ResultData) -> bool:
-    """Return whether charts over time would show more than a steady state."""
+    """Return whether a run varies enough over time for time series charts to be useful.
+
+    Examples are runs with faults, errors, an overload or a changing request rate.
+    """
     if all(workload.speed_bps for workload in result.workload_metrics.values()):
         return False  # Request rates say nothing about bulk transfers.
     is_overloaded = result.summary.load_status == "overloaded"

@@ -18,7 +18,10 @@ class ServiceMapBox(NamedTuple):
 
 
 class ServiceMap(NamedTuple):
-    """The boxes of the map, the calls as (caller, callee) pairs, and the size of the grid."""
+    """The layout of a diagram that shows which workloads and services call which services.
+
+    Each workload or service is a box on a grid. `calls` holds the (caller, callee) pairs.
+    """
 
     boxes: list[ServiceMapBox]
     calls: list[tuple[ServiceMapBox, ServiceMapBox]]
@@ -52,7 +55,11 @@ def lay_out_service_map(setup: Setup) -> ServiceMap:
 def _assign_columns(
     graph: dict[_ServiceMapBoxKey, list[_ServiceMapBoxKey]],
 ) -> dict[int, list[_ServiceMapBoxKey]]:
-    """Group the boxes by the longest chain of calls that leads to them, ignoring cycles."""
+    """Assign each workload and service of a call graph to a column of the service diagram.
+
+    The column number is the length of the longest chain of calls that leads to the service,
+    ignoring cycles. Return the members of each column by column number.
+    """
     depths: dict[_ServiceMapBoxKey, int] = {}
 
     def visit(key: _ServiceMapBoxKey, callers: tuple[_ServiceMapBoxKey, ...]) -> None:

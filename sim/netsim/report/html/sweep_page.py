@@ -1,4 +1,4 @@
-"""The report of `netsim sweep`: a row per point, and how the metrics depend on the parameters."""
+"""The HTML report of `netsim sweep`, which shows how metrics depend on the varied parameters."""
 
 from __future__ import annotations
 
@@ -136,7 +136,10 @@ def _build_heatmap(heatmap: summaries.SweepHeatmap) -> Figure:
 
 
 def _build_response_chart(response: summaries.MetricByParameterValue) -> Figure:
-    """Plot the mean at each value of a parameter, with the range across the other parameters."""
+    """Plot a bar with the mean of a metric for each value of one swept parameter.
+
+    Error bars show the metric's minimum and maximum over all values of the other parameters.
+    """
     unit = summaries.get_metric_unit(response.metric)
     figure = charts.create_figure(
         220, xaxis_type="category", yaxis=charts.build_axis(unit, "req/s" if unit == "/s" else "")

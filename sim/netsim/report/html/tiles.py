@@ -26,7 +26,10 @@ _TILE_TONE_BY_LOAD_STATUS = {"near_capacity": "warning", "overloaded": "bad", "f
 
 
 class StatTile(NamedTuple):
-    """A headline number. `tone` is a threshold status or a `Tone`, and colors the value."""
+    """A box at the top of the HTML report that shows one important number.
+
+    `tone` selects the color of the value. It is a threshold status such as "pass", or a `Tone`.
+    """
 
     label: str
     value: str
@@ -35,7 +38,11 @@ class StatTile(NamedTuple):
 
 
 def rank_workloads(result: ResultData) -> dict[str, WorkloadMetrics]:
-    """Return the workloads by name: the main one first, then by their number of requests."""
+    """Return the metrics of each workload by name, in order of importance.
+
+    The workload that the result's summary is about comes first. The others follow in descending
+    order of the number of requests that they sent.
+    """
     ranked = sorted(
         result.workload_metrics.items(),
         key=lambda item: (item[0] != result.summary.workload, -item[1].sent),
@@ -44,7 +51,10 @@ def rank_workloads(result: ResultData) -> dict[str, WorkloadMetrics]:
 
 
 def find_threshold(result: ResultData, metric: str) -> ThresholdResult | None:
-    """Return the first absolute threshold on a metric such as `users.latency.p99`, if any."""
+    """Return the first threshold that sets a fixed limit on a metric like `users.latency.p99`.
+
+    Thresholds that are relative to a baseline are ignored. Return None if no threshold matches.
+    """
     matching = (each for each in result.thresholds if fnmatchcase(metric, each.metric))
     return next((each for each in matching if not each.relative), None)
 

@@ -19,10 +19,11 @@ IDLE_UTILIZATION_THRESHOLD = 0.01
 
 
 class ServiceRow(NamedTuple):
-    """A service, the nodes that run its tasks, and the worker pool of its busiest task.
+    """A row of the report's service table: a service's settings, nodes and worker utilization.
 
-    `nodes` is empty if the scenario has no load. `workers` is None in that case, and if the
-    number of concurrent requests is unlimited.
+    `nodes` names the nodes that run the service's tasks. `workers` holds the metrics of the worker
+    pool of its busiest task, and is None if the number of concurrent requests is unlimited. If the
+    scenario has no load, `nodes` is empty and `workers` is None.
     """
 
     setup: ServiceSetup
@@ -53,7 +54,7 @@ def format_resource_label(name: str) -> str:
 
 
 def list_services(result: ResultData) -> dict[str, ServiceRow]:
-    """Return the row of each service by name, in the order of the scenario."""
+    """Build the rows of the report's service table, keyed by service name in scenario order."""
     pools = _group_worker_pools(result)
     rows = {}
     for service in result.setup.services:
@@ -65,7 +66,7 @@ def list_services(result: ResultData) -> dict[str, ServiceRow]:
 
 
 def list_nodes(result: ResultData) -> list[NodeUtilizationRow]:
-    """Return the row of each node, from the highest CPU utilization to the lowest."""
+    """Build the rows of the report's node table, sorted by descending CPU utilization."""
     tasks_by_node: dict[str, Counter[str]] = defaultdict(Counter)
     for service, node_by_pool in _group_worker_pools(result).items():
         for node in node_by_pool.values():
@@ -80,7 +81,10 @@ def list_nodes(result: ResultData) -> list[NodeUtilizationRow]:
 
 
 def _group_worker_pools(result: ResultData) -> dict[str, dict[str, str]]:
-    """Return, for each service or container, the node of each worker pool, busiest pool first."""
+    """Group the worker pools of all tasks by the service or container that they belong to.
+
+    Each group maps a pool's resource name to the node that it is on. The busiest pool comes first.
+    """
     services = {service.name for service in result.setup.services}
     pools: dict[str, dict[str, str]] = defaultdict(dict)
     for name, kind, node in result.all_resources.iter_rows("resource", "kind", "node"):

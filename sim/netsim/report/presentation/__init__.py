@@ -1,6 +1,6 @@
-"""Words the result of a run once, so that the terminal, Markdown and HTML say the same thing.
+"""Describes the result of a run in English, for the terminal, Markdown and HTML reports alike.
 
-`present` returns a `RunView`, which `view` defines. The other modules each word one part of it:
+`present` returns a `RunView`, which `view` defines. The other modules each write one part of it:
 `verdict`, `capacity`, `events`, `recommendations` and `findings`. `phrases` has shared helpers.
 """
 

@@ -1,4 +1,4 @@
-"""Words the maximum load, the bottleneck and the assumptions that they depend on."""
+"""Report text about the cluster's maximum load, its bottleneck and the assumed inputs."""
 
 from __future__ import annotations
 
@@ -36,7 +36,11 @@ def _quote_all(names: Sequence[str]) -> str:
 
 
 def describe_max_load(result: ResultData) -> KeyFigure | None:
-    """Return the maximum load with its headroom and uncertainty, or None without requests."""
+    """Describe the highest request rate that the cluster can sustain, for display in a report.
+
+    The description includes the uncertainty and the headroom above the current load. Return None if
+    the scenario sends no requests.
+    """
     summary, command = result.summary, result.manifest.command
     if summary.load_rps is None:
         return None
@@ -93,7 +97,11 @@ def describe_bottleneck(result: ResultData) -> KeyFigure | None:
 
 
 def list_capacity_notes(result: ResultData) -> Iterator[str]:
-    """Yield sentences that explain an overload or say what the maximum load refers to."""
+    """Yield the explanatory sentences for the capacity section of a report.
+
+    They say why the cluster is overloaded, what happens above the highest load that it can sustain,
+    and which workloads the request rates include.
+    """
     summary, capacity = result.summary, result.summary.capacity
     reason = summary.overload_reason
     # Without faults, the tables of thresholds and workloads already show these two reasons.
@@ -121,7 +129,11 @@ def list_capacity_notes(result: ResultData) -> Iterator[str]:
 
 
 def _describe_excess_load(capacity: Capacity) -> str | None:
-    """Return a clause that says what happens above the maximum load, if that is known."""
+    """Describe what goes wrong when the load exceeds the cluster's capacity.
+
+    The text is part of a sentence, such as "the ports run out and new connections fail". Return
+    None if the effect is not known.
+    """
     limit = capacity.limit
     if limit is None:
         code = capacity.cause.message.code if capacity.cause else ""
@@ -135,7 +147,7 @@ def _describe_excess_load(capacity: Capacity) -> str | None:
 
 
 def describe_assumption(assumed: AssumedInput) -> AssumptionRow:
-    """Return the table row of an assumed input."""
+    """Build the report's table row for an input whose value netsim had to assume."""
     labels = {
         "cpu_time": f"{assumed.name} CPU time",
         "cores": "CPUs per node" if assumed.name == "node" else f"CPUs per {assumed.name} node",
@@ -157,7 +169,10 @@ def describe_assumption(assumed: AssumedInput) -> AssumptionRow:
 
 
 def describe_next_step(summary: Summary) -> str:
-    """Return advice on replacing the assumed input that affects the result most, or "" if none."""
+    """Return advice to replace the most influential assumed input with its real value.
+
+    Return an empty string if no assumed input has a known effect on the cluster's capacity.
+    """
     for assumed in summary.assumptions[:1]:
         if assumed.at_low_per_s and assumed.at_high_per_s:
             low, high = sorted((assumed.at_low_per_s, assumed.at_high_per_s))

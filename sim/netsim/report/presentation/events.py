@@ -1,4 +1,4 @@
-"""Words the impact of faults, operations and the simulated node failure."""
+"""Report text about the impact of faults, operations and the simulated node failure."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def format_event(event: FailoverMetrics) -> str:
 
 
 def format_outcome(outcome: RecoveryState | None, recovered_s: float | None) -> str:
-    """Return how an event ended, such as `recovered after 19 s`."""
+    """Describe whether the swarm recovered from a fault, such as `recovered after 19 s`."""
     if outcome == "recovered" and recovered_s is not None:
         return f"recovered after {format_seconds(recovered_s)}"
     return TEXT_AND_TONE_BY_RECOVERY_STATE[outcome][0]
@@ -45,7 +45,11 @@ def format_outcome(outcome: RecoveryState | None, recovered_s: float | None) -> 
 def _describe_recovery(
     outcome: RecoveryState | None, recovered_s: float | None, replaced_s: float | None
 ) -> str:
-    """Return how an event ended. If the recovery waited for new tasks, say so."""
+    """Describe whether and when the swarm recovered from a fault or operation.
+
+    `replaced_s` is the time until the replacement tasks were running. If the recovery ended at
+    about that time, the text reads like `all tasks running after 19 s`.
+    """
     is_last = recovered_s and replaced_s and recovered_s - replaced_s <= _MAX_CONVERGENCE_DELAY_S
     if outcome == "recovered" and is_last:
         return f"all tasks running after {format_seconds(recovered_s)}"
@@ -53,9 +57,10 @@ def _describe_recovery(
 
 
 def explain_missing_node_failure(result: ResultData) -> str:
-    """Return why no node failure was simulated.
+    """Return a sentence that explains why netsim did not simulate a node failure automatically.
 
-    The string is empty if one was simulated, or if the run had no capacity search either.
+    Return an empty string if a node failure was simulated. The string is also empty if the capacity
+    search was skipped.
     """
     summary = result.summary
     has_crash = any(event.kind in ("crash", "reboot") for event in result.failovers)

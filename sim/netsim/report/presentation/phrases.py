@@ -17,7 +17,10 @@ def format_rps_range(low: float, high: float, digits: int = 3) -> str:
 
 
 def format_max_load(rps: Estimate, digits: int = 3) -> str:
-    """Format the maximum load in req/s, or a bound if the capacity search did not find it."""
+    """Format the highest request rate that the cluster can sustain, such as `288 req/s`.
+
+    If the capacity search found only a bound, the text starts with "more than" or "less than".
+    """
     if rps.value is not None:
         return format_rps(rps.value, digits)
     if rps.low is not None:

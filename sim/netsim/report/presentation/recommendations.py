@@ -1,4 +1,4 @@
-"""Words recommendations: what to change, its simulated effect and how to apply it."""
+"""Report text for recommendations: what to change, its simulated effect and how to apply it."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Words the thresholds and the overall verdict."""
+"""Report text for the results of the thresholds and for the overall verdict of a run."""
 
 from __future__ import annotations
 
@@ -39,7 +39,10 @@ _MEANING_BY_FAILOVER_METRIC = {
 
 
 def describe_metric(threshold: ThresholdResult) -> str:
-    """Return a plain label for a `failover.*` metric, or an empty string for other metrics."""
+    """Explain a threshold's `failover.*` metric, such as "time until a new leader is elected".
+
+    Return an empty string for any other metric.
+    """
     group, *names = threshold.metric.split(".")
     meaning = _MEANING_BY_FAILOVER_METRIC.get(names[0]) if group == "failover" and names else None
     return f"time until {meaning}" if meaning else ""
@@ -69,7 +72,12 @@ def describe_measurement(threshold: ThresholdResult) -> str:
 
 
 def explain_throughput_gap(result: ResultData, name: str) -> str:
-    """Return a note if a threshold shows another throughput than a workload's success rate."""
+    """Return a note that explains why a report shows two different throughputs for a workload.
+
+    The workload table counts successful requests by their start time, but a throughput threshold
+    counts them by their end time. Return an empty string if the workload `name` has no such
+    threshold, or if the two rates agree within 1%.
+    """
     workload = result.workload_metrics[name]
     succeeded_per_s = workload.completed / (result.manifest.runs * result.setup.duration_s)
     is_shown = any(fnmatchcase(f"{name}.throughput", each.metric) for each in result.thresholds)
@@ -80,7 +88,11 @@ def explain_throughput_gap(result: ResultData, name: str) -> str:
 
 
 def describe_verdict(result: ResultData) -> Verdict:
-    """Return the verdict that matches the exit code, with the most important warning."""
+    """Return the overall verdict of a run, such as PASS or FAIL, with a short explanation.
+
+    The verdict agrees with the command's exit code. The explanation includes the most important
+    warning, if there is one.
+    """
     if result.interrupted:
         runs = format_count(result.manifest.runs, "complete run")
         return Verdict("INTERRUPTED", f"The figures are based on {runs}.", "warning")

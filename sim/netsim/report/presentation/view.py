@@ -1,4 +1,4 @@
-"""The worded content of a run's report, independent of the output format."""
+"""Data classes that hold the text of a run's report, independent of the output format."""
 
 from __future__ import annotations
 
@@ -24,7 +24,10 @@ class Verdict(NamedTuple):
 
 
 class KeyFigure(NamedTuple):
-    """A headline number, such as "Max load", "288 req/s" and "20% headroom". Detail is optional."""
+    """A prominent number in a report, with its label and an optional detail.
+
+    For example, the label is "Max load", the value "288 req/s" and the detail "20% headroom".
+    """
 
     label: str
     value: str
@@ -32,7 +35,10 @@ class KeyFigure(NamedTuple):
 
 
 class ThresholdRow(NamedTuple):
-    """A threshold with its status word, the measured value and, if needed, a plain label."""
+    """A row of the report's threshold table, with a status such as PASS and the measured value.
+
+    `label` explains the metric in plain words. It is empty if the metric needs no explanation.
+    """
 
     status: str
     threshold: str
@@ -61,7 +67,9 @@ class EventRow(NamedTuple):
 
 
 class EventsView(NamedTuple):
-    """The scenario's faults and operations or, if it has none, the simulated node failure.
+    """The section of a report that shows the impact of faults and operations.
+
+    If the scenario has none, the section shows the node failure that netsim simulates by itself.
 
     Attributes:
         title: "Node failure" or "Faults and operations".
@@ -79,7 +87,10 @@ class EventsView(NamedTuple):
 
 
 class RecommendationEffect(NamedTuple):
-    """One figure before and after a recommended change."""
+    """The formatted value of one metric before and after a recommended change.
+
+    `is_trade_off` is true if the change makes this metric worse.
+    """
 
     label: str
     before: str
@@ -88,12 +99,12 @@ class RecommendationEffect(NamedTuple):
 
     @property
     def caption(self) -> str:
-        """The text before the two values, which points out a figure that gets worse."""
+        """The label to print, prefixed with "Trade-off:" if the metric gets worse."""
         return f"Trade-off: {self.label}" if self.is_trade_off else f"{self.label}:"
 
 
 class RecommendationView(NamedTuple):
-    """A simulated change.
+    """The report text for a recommended change to the scenario and its simulated effects.
 
     Attributes:
         title: An imperative sentence.
@@ -111,7 +122,7 @@ class RecommendationView(NamedTuple):
 
 
 class AssumptionRow(NamedTuple):
-    """An input that the stack file does not give.
+    """A table row for a value that netsim assumed because the stack file does not specify it.
 
     Attributes:
         input: What it is, such as "web CPU time".
@@ -159,7 +170,7 @@ class RunView(NamedTuple):
         thresholds: The thresholds in scenario order.
         current_load: The load in req/s. None if there are no requests.
         max_load: The maximum load with its headroom. None if there are no requests.
-        bottleneck: The resource that determines it, with its utilization. None if it is unknown.
+        bottleneck: The resource that limits the load, with its utilization. None if it is unknown.
         capacity_notes: Sentences that qualify the maximum load or explain an overload.
         events: Faults and operations, or the node failure. None if neither was simulated.
         node_failure_note: Why no node failure was simulated, or an empty string.

@@ -106,7 +106,10 @@ def describe_header(comparison: ComparisonData) -> str:
 
 
 def describe_verdict(comparison: ComparisonData) -> tuple[str, str]:
-    """Return FAIL if there is a regression and otherwise PASS, with one or two sentences."""
+    """Return the verdict of a comparison and a short explanation of it.
+
+    The verdict is FAIL if any metric regressed, and PASS otherwise.
+    """
     if worse := comparison.regressions:
         names = format_list(map(label_metric, worse), limit=2)
         return "FAIL", f"{format_count(len(worse), 'regression')}: {names}."
@@ -119,7 +122,11 @@ def describe_verdict(comparison: ComparisonData) -> tuple[str, str]:
 
 
 def list_notes(comparison: ComparisonData) -> list[str]:
-    """Return the caveats, and the findings about stack files that appeared or disappeared."""
+    """Return the notes to show below a comparison of two results.
+
+    They include caveats about the comparison, and each stack file problem that only one of the two
+    results has.
+    """
     old, new = ({finding.detail for finding in side.findings} for side in comparison.results)
     return [
         *map(render, comparison.notes),
@@ -138,7 +145,11 @@ def label_metric(change: MetricChange) -> str:
 
 
 def build_table(comparison: ComparisonData, *, verbose: bool = False) -> FormattedTable:
-    """Tabulate the main changes or, if `verbose`, all changes with their confidence intervals."""
+    """Build a table of the metrics of two compared results, with the change in each metric.
+
+    By default, only the main changes are listed. With `verbose`, all changes are listed with their
+    confidence intervals.
+    """
     rows = list(_compare_summaries(comparison))
     for change in _select_changes(comparison, verbose=verbose):
         relative, note = change.relative, _NOTE_BY_VERDICT.get(change.verdict, "")
@@ -178,7 +189,10 @@ def _judge_row(change: MetricChange) -> str:
 
 
 def _compare_summaries(comparison: ComparisonData) -> Iterator[tuple[str, ...]]:
-    """Yield rows for the maximum load and a node failure, which only saved results contain."""
+    """Yield table rows that compare the capacity and the node failure impact of two results.
+
+    A row is left out unless both results contain its value. Only saved results can contain them.
+    """
     summaries = [result.summary for result in comparison.results]
     max_loads = [s.capacity.rps.value if s.capacity else None for s in summaries]
     failed = [round(s.node_failure.failed_requests) if s.node_failure else None for s in summaries]

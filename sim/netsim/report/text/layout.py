@@ -63,7 +63,10 @@ def format_table(
 
 
 def format_section(title: str, *blocks: str) -> str:
-    """Put a heading above the non-empty blocks. Return an empty string if there are none."""
+    """Join a title and the non-empty blocks of text below it into one section of output.
+
+    If all blocks are empty, return an empty string without the title.
+    """
     return "\n".join([title, *filter(None, blocks)]) if any(blocks) else ""
 
 

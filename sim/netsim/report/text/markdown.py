@@ -22,7 +22,10 @@ _ICON_BY_TONE = {"good": "✅", "warning": "⚠️", "bad": "❌", "neutral": "�
 
 
 def render_run_markdown(result: ResultData) -> str:
-    """Render a result with the content of the terminal output, but with the verdict first."""
+    """Render the result of a run as Markdown.
+
+    The content is the same as in the terminal output, but the verdict comes first.
+    """
     result = with_hostnames(result)
     view = present(result)
     word, sentence, tone = view.verdict

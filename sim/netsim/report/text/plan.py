@@ -33,7 +33,10 @@ MIN_BOTTLENECK_UTILIZATION = 0.7
 def render_plan_text(
     plan: PlanData, report_path: str | None = None, *, verbose: bool = False
 ) -> str:
-    """Render a plan for the terminal. `verbose` adds every evaluated point."""
+    """Render the result of `netsim plan` for the terminal.
+
+    `verbose` adds a table of every load or node count that was simulated.
+    """
     explicit_count = len(plan.thresholds) - plan.implicit_thresholds
     thresholds = (
         f"  {text}" + (" (implicit)" if index >= explicit_count else "")
@@ -60,7 +63,7 @@ def render_plan_text(
 
 
 def format_amount(plan: PlanData, value: float | None) -> str:
-    """Format a load or node count in the unit of the plan's search."""
+    """Format a value of the quantity that a capacity plan varies: req/s, users or nodes."""
     if value is None:
         return MISSING_VALUE_TEXT
     unit = plan.summary.unit
@@ -68,7 +71,7 @@ def format_amount(plan: PlanData, value: float | None) -> str:
 
 
 def describe_header(plan: PlanData) -> str:
-    """State the question that the plan answers."""
+    """Return the first line of a plan's output, which names the scenario and the search goal."""
     question = plan.question
     if question.max_load is not None:
         subject = f"maximum load of workload {question.max_load}"
@@ -85,7 +88,10 @@ def _describe_redundancy(plan: PlanData) -> str:
 
 
 def describe_verdict(plan: PlanData) -> tuple[str, str]:
-    """Return PASS, FAIL, INCONCLUSIVE or INTERRUPTED, and the answer in one sentence."""
+    """Return the verdict of a capacity plan and a sentence that states what the search found.
+
+    The verdict is PASS, FAIL, INCONCLUSIVE or INTERRUPTED.
+    """
     summary, is_load = plan.summary, plan.question.max_load is not None
     subject = ("Max load" if is_load else "Minimum") + _describe_redundancy(plan)
     if plan.status == "found":
@@ -178,7 +184,8 @@ def build_table(plan: PlanData) -> FormattedTable:
 def _explain_point(plan: PlanData, point: PlanPoint) -> tuple[str, str]:
     """Explain why one simulated load or node count passed or failed.
 
-    Returns the reason or the worst threshold, and the measured value.
+    Return the text of the threshold that did worst and the value that was measured for it. If
+    `point.reason` is set, return that reason and an empty string instead.
     """
     threshold = point.worst_threshold
     if point.reason is not None:

@@ -69,7 +69,11 @@ SectionContentBlock = str | TextTable | ShellText | ListEntry
 
 
 class TextSection(NamedTuple):
-    """A heading, an optional qualifier for it, and the content. Strings are paragraphs."""
+    """A section of a text report, with a title and blocks of content.
+
+    `scope` is shown in parentheses after the title, unless it is empty. A block that is a plain
+    string is a paragraph.
+    """
 
     title: str
     scope: str
@@ -144,7 +148,10 @@ def build_sections(result: ResultData, view: RunView, *, verbose: bool) -> list[
 
 
 def _can_omit_workload_table(workload: WorkloadMetrics) -> bool:
-    """Return whether a workload needs no table: no request failed and it has no URL routes."""
+    """Return whether a workload is simple enough to leave its table out of the report.
+
+    This is the case if no request failed, almost all finished, and it has at most one URL route.
+    """
     return not (workload.failed or _has_unfinished_requests(workload) or len(workload.routes) > 1)
 
 
@@ -162,7 +169,11 @@ def _truncate_table(
     right: Collection[int] = (),
     hidden: int = 0,
 ) -> list[SectionContentBlock]:
-    """Return a table of the first `limit` rows, followed by a count of the others."""
+    """Return a table of the first `limit` rows, and a line that says how many were left out.
+
+    `hidden` is the number of rows that the caller has already left out. `right` holds the indexes
+    of the right-aligned columns.
+    """
     hidden += len(rows) - len(rows[:limit])
     blocks: list[SectionContentBlock] = [TextTable(header, rows[:limit], right)] if rows else []
     return [*blocks, f"{hidden} more not shown (-v lists all)."] if hidden else blocks
@@ -229,7 +240,10 @@ def _list_workloads(result: ResultData, limit: int | None) -> Iterator[SectionCo
 
 
 def list_service_tables(result: ResultData) -> Iterator[SectionContentBlock]:
-    """Yield a table each for the jobs, autoscaled services and queues that a result has."""
+    """Yield up to three tables, with the results of jobs, autoscaled services and message queues.
+
+    A table is left out if it would have no rows.
+    """
     jobs, scaled = [], []
     for name, service in result.services.items():
         if isinstance(service, JobMetrics):

@@ -36,7 +36,10 @@ _LABEL_BY_POINT_STATUS = {"invalid": "INVALID", "limit": "OVER LIMIT", "error": 
 def render_sweep_text(
     sweep: SweepData, report_path: str | None = None, *, verbose: bool = False
 ) -> str:
-    """Render a sweep for the terminal. `verbose` adds metrics and lifts the limit on rows."""
+    """Render the result of a parameter sweep for the terminal.
+
+    With `verbose`, the table has more metrics and lists every parameter combination.
+    """
     columns, rows = build_table(sweep, verbose=verbose)
     # The points of a sensitivity analysis are only samples for its ranking.
     shown = rows if verbose else rows[: 0 if sweep.sensitivity else MAX_TABLE_ROWS_SHOWN]
@@ -71,7 +74,11 @@ def describe_header(sweep: SweepData) -> str:
 
 
 def describe_verdict(sweep: SweepData) -> tuple[str, str]:
-    """Return DONE, FAIL (no point could be simulated) or INTERRUPTED, and the conclusion."""
+    """Return the verdict of a parameter sweep and a short summary of its results.
+
+    The verdict is normally DONE. It is FAIL if no parameter combination could be simulated, and
+    INTERRUPTED if the sweep was stopped early.
+    """
     total = format_count(len(sweep.points), "point")
     if sweep.interrupted:
         finished = sum(point.status != "not run" for point in sweep.points)
@@ -102,7 +109,10 @@ def _format_values(values: Mapping[str, str]) -> str:
 
 
 def build_table(sweep: SweepData, *, verbose: bool = False) -> FormattedTable:
-    """Tabulate the points with their varied values, main metrics and results."""
+    """Build a table with a row for each parameter combination of a sweep.
+
+    A row shows the parameter values, the main metrics and whether the thresholds were met.
+    """
     titles = _choose_metric_columns(sweep, verbose=verbose)
     cheapest = {point.point for point in find_cheapest_points(sweep) if point}
     rows = [
@@ -126,7 +136,7 @@ def build_table(sweep: SweepData, *, verbose: bool = False) -> FormattedTable:
 
 
 def _choose_metric_columns(sweep: SweepData, *, verbose: bool) -> dict[str, str]:
-    """Return the column title of each metric to show."""
+    """Choose the metrics for a sweep's table, and return their column titles by metric name."""
     known = [
         name
         for name in sweep.metric_names
@@ -155,7 +165,10 @@ def _describe_point(point: SweepPoint, *, verbose: bool) -> str:
 
 
 def build_sensitivity_table(ranking: SensitivityRanking) -> FormattedTable:
-    """Tabulate the effect of each varied path, with its 95% confidence interval."""
+    """Build a table of how strongly each swept parameter affects the analyzed metric.
+
+    Each effect is shown with its 95% confidence interval.
+    """
     if ranking.method == "morris":
         return FormattedTable(
             ("Input", "Change over its range (mu*)", "Interactions (sigma)"),

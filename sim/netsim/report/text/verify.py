@@ -37,7 +37,11 @@ def render_verification_text(
 
 
 def describe_header(verification: VerificationData) -> str:
-    """Name the scenario, the recording and the load that was simulated."""
+    """Return the first line of the output of `netsim verify`.
+
+    It names the scenario, the recorded measurements that it is compared with, and the simulated
+    load.
+    """
     details = format_count(verification.runs, "run")
     if verification.load_factor is not None:
         factor = format_number(verification.load_factor)
@@ -46,7 +50,7 @@ def describe_header(verification: VerificationData) -> str:
 
 
 def describe_verdict(verification: VerificationData) -> tuple[str, str]:
-    """Return PASS or FAIL, and a sentence that counts the mismatches."""
+    """Return PASS or FAIL, and a sentence on how many predictions match the measurements."""
     judged = sum(row.judged for row in verification.rows)
     total, tolerance = format_count(judged, "metric"), format_percent(verification.tolerance)
     if verification.mismatches:
