@@ -214,7 +214,10 @@ def _place_tasks(
 
 
 def _find_default_route_network(networks: tuple[str, ...], scenario: Scenario) -> str | None:
-    """Return the network that provides a task's default route (docker0 if it has no networks)."""
+    """Return which of a task's networks provides its default route, or None if none does.
+
+    A task without networks uses Docker's default bridge.
+    """
     if not networks:
         return DEFAULT_BRIDGE_NAME
     known = {**PREDEFINED_NETWORKS, **scenario.networks}

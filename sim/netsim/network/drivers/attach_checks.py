@@ -51,7 +51,7 @@ def _iter_attached_network_lists(scenario: Scenario) -> Iterator[tuple[PathTuple
 def _check_attachable(
     collector: ProblemCollector, path: PathTuple, name: str, *, is_service: bool
 ) -> None:
-    """Check that a service, or else a standalone container, may attach to a network."""
+    """Report a problem if a service or standalone container may not attach to a network."""
     scenario = collector.scenario
     network = scenario.networks.get(name) or PREDEFINED_NETWORKS[name]
     driver = find_driver(scenario, name)
@@ -165,7 +165,10 @@ def _disconnect_time_ps(scenario: Scenario, container: str, network: str, after_
 def _explain_invalid_address(
     scenario: Scenario, name: str, address: IPv4Address
 ) -> tuple[str, str] | None:
-    """Return the message and help line if a static address cannot be used on a network."""
+    """Return an error message and a hint if a static IP address is invalid on a network.
+
+    Returns None if the address is valid.
+    """
     network = scenario.networks.get(name)
     if network is None or network.subnet is None:
         return (

@@ -156,15 +156,15 @@ class Driver(Protocol):
         return None
 
     def local_stages(self, network: NetworkSpec) -> Stages:
-        """Return the stages between two endpoints on the same node."""
+        """Return the packet processing steps between two containers on the same node."""
         return ()
 
     def transmit_stages(self, network: NetworkSpec) -> Stages:
-        """Return the stages from an endpoint to the NIC, for a peer on another node."""
+        """Return the processing steps from a container to the NIC, for traffic between nodes."""
         return ()
 
     def receive_stages(self, network: NetworkSpec) -> Stages:
-        """Return the stages from the NIC to an endpoint, for a peer on another node."""
+        """Return the processing steps from the NIC to a container, for traffic between nodes."""
         return ()
 
     def vip_stages(self, network: NetworkSpec, *, is_new: bool) -> Stages:
@@ -172,19 +172,22 @@ class Driver(Protocol):
         return ()
 
     def vip_reply_stages(self, network: NetworkSpec) -> Stages:
-        """Return the stages that undo the load balancing of a reply on the client's node."""
+        """Return the processing steps for a reply from a service's virtual IP (VIP).
+
+        These steps run on the client's node and undo the load balancer's address translation.
+        """
         return ()
 
     def egress_stages(self, network: NetworkSpec, *, is_new: bool) -> Stages:
-        """Return the stages from an endpoint to the NIC, for a destination outside the network."""
+        """Return the processing steps from a container to the NIC, for external traffic."""
         return ()
 
     def egress_reply_stages(self, network: NetworkSpec) -> Stages:
-        """Return the stages from the NIC to an endpoint, for a reply to egress traffic."""
+        """Return the processing steps from the NIC to a container, for an external reply."""
         return ()
 
     def published_port_stages(self, network: NetworkSpec, *, is_new: bool) -> Stages:
-        """Return the stages from the NIC to an endpoint, for a request from outside the network."""
+        """Return the processing steps from the NIC to a container, through a published port."""
         return ()
 
     def published_port_reply_stages(self, network: NetworkSpec) -> Stages:
@@ -192,9 +195,9 @@ class Driver(Protocol):
         return ()
 
     def to_host_stages(self, network: NetworkSpec, *, is_new: bool) -> Stages:
-        """Return the stages from an endpoint to a process on its own node."""
+        """Return the processing steps from a container to a process on the same node."""
         return ()
 
     def from_host_stages(self, network: NetworkSpec, *, is_new: bool) -> Stages:
-        """Return the stages from a process on a node to an endpoint on that node."""
+        """Return the processing steps from a process on a node to a container on that node."""
         return ()

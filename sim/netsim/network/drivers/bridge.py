@@ -135,7 +135,10 @@ class BridgeDriver(Driver):
         return (conntrack_stage(is_new=is_new), "bridge", "veth")
 
     def _nat_stages(self, network: NetworkSpec, stage: str) -> Stages:
-        """Return the given NAT stage, or no stage if the network's options disable it."""
+        """Return a tuple with the name of a NAT processing step, if the network performs it.
+
+        The tuple is empty if the network's options disable that kind of NAT.
+        """
         has_nat = get_bridge_gateway_mode(network) != "routed" and (
             stage != "nat.snat" or is_option_enabled(network, MASQUERADE_OPTION, default=True)
         )

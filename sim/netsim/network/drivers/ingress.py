@@ -18,12 +18,18 @@ class IngressDriver(OverlayDriver):
     name = "ingress"
 
     def sandbox_stages(self, network: NetworkSpec, *, is_new: bool) -> Stages:
-        """Return the stages from the entry node's NIC through IPVS in the ingress sandbox."""
+        """Return the processing steps that load-balance a request entering the routing mesh.
+
+        They lead from the receiving node's NIC through IPVS in that node's ingress sandbox.
+        """
         to_sandbox = (conntrack_stage(is_new=is_new), "nat.dnat", "ip.forward", "bridge", "veth")
         return (*to_sandbox, *self.ipvs_stages(network, is_new=is_new))
 
     def sandbox_reply_stages(self, network: NetworkSpec) -> Stages:
-        """Return a reply's stages from the ingress overlay to the entry node's IP stack."""
+        """Return the processing steps that a reply passes as it leaves the routing mesh.
+
+        They run on the node that received the request, and undo its address translation.
+        """
         return (
             *self.ipvs_reply_stages(network),
             "veth",
@@ -34,9 +40,9 @@ class IngressDriver(OverlayDriver):
         )
 
     def redirect_stages(self, *, is_new: bool) -> Stages:
-        """Return the stages in the task's namespace that map the published to the target port."""
+        """Return the processing steps that redirect a published port to the container's port."""
         return (conntrack_stage(is_new=is_new), "nat.redirect")
 
     def redirect_reply_stages(self) -> Stages:
-        """Return the stages in the task's namespace that undo the port redirect for a reply."""
+        """Return the processing steps that restore the published port number in a reply."""
         return ("conntrack.hit", "nat.redirect")

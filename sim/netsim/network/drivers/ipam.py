@@ -51,7 +51,7 @@ class AddressPool:
     Attributes:
         first: The lowest host address.
         last: The highest host address.
-        free_count: The address of addresses that are not allocated.
+        free_count: The number of addresses that are not allocated.
     """
 
     __slots__ = ("first", "last", "free_count", "next_candidate", "serial", "taken")
@@ -106,7 +106,10 @@ class AddressPool:
         return list(block)
 
     def _next_free(self, address: int) -> int:
-        """Return the first free address from `address` on. It can lie beyond the subnet."""
+        """Return the lowest unallocated address that is greater than or equal to `address`.
+
+        The result can lie beyond the end of the subnet.
+        """
         while address in self.taken:
             address += 1
         return address

@@ -85,9 +85,10 @@ class OverlayDriver(Driver):
 
     @override
     def mtu(self, network: NetworkSpec, nic_mtu_bytes: int) -> int:
-        """Return the configured MTU, or else the underlay MTU minus the tunnel overhead.
+        """Return the MTU inside a container on an overlay network, in bytes.
 
-        Docker assumes an underlay MTU of 1500 unless the MTU option is set (`maxMTU` in
+        If the network does not set `mtu`, this is the MTU between nodes minus the tunnel headers.
+        Docker assumes 1500 bytes between nodes unless the MTU driver option is set (`maxMTU` in
         drivers/overlay/encryption.go).
         """
         if network.mtu is not None:

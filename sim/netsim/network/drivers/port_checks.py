@@ -39,9 +39,9 @@ def check_published_ports(collector: ProblemCollector) -> None:
 def _check_host_mode_port(
     collector: ProblemCollector, path: PathTuple, networks: tuple[str, ...], port: PublishedPortSpec
 ) -> None:
-    """Check that the network of the default route can forward a port.
+    """Report a host-mode published port that the container's networks cannot forward.
 
-    Docker publishes ports only on that network (`updateExternalConnectivity` in
+    Docker publishes ports only on the network of the default route (`updateExternalConnectivity` in
     daemon/libnetwork/sandbox.go), and it ignores port mappings on host, macvlan and ipvlan.
     """
     scenario = collector.scenario

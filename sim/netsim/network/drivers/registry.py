@@ -130,7 +130,10 @@ def list_drivers_including_predefined() -> list[Driver]:
 
 @cache
 def header_bytes_by_stage() -> dict[str, int]:
-    """Return the bytes that each driver stage adds to a packet (negative: removes)."""
+    """Return the header bytes that each driver processing step adds to a packet, by step name.
+
+    A negative value means that the step removes a header.
+    """
     return {
         stage: count
         for driver in list_drivers_including_predefined()

@@ -112,7 +112,10 @@ class SubinterfaceDriver(Driver):
 
 
 def uses_dummy_parent(network: NetworkSpec) -> bool:
-    """Return whether a network uses a dummy interface, because it is internal or has no parent."""
+    """Return whether a macvlan or ipvlan network is attached to no physical NIC.
+
+    Docker uses a dummy interface if the network is internal or names no parent interface.
+    """
     return network.internal or network.parent is None
 
 

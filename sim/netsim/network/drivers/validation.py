@@ -45,7 +45,10 @@ DRIVER_SPECIFIC_KEYS = ("encrypted", "attachable", "ingress", "parent", "icc")
 
 
 class DriverFacts:
-    """Gives scenario validation access to the network drivers (`NetworkDriverChecker`)."""
+    """Answers the scenario validator's questions about network drivers and runs their checks.
+
+    It implements the `NetworkDriverChecker` protocol.
+    """
 
     def __init__(self, collector: ProblemCollector) -> None:
         """Check the collector's scenario and report problems to the collector."""
@@ -154,7 +157,10 @@ def _help_for_unknown_option(key: str, driver: Driver) -> str | None:
 def _check_subnet(
     collector: ProblemCollector, name: str, subnet: IPv4Network, driver: Driver
 ) -> None:
-    """Check a subnet's size, and that a node-local one avoids docker0 and docker_gwbridge."""
+    """Report a subnet that is too small or that overlaps one of Docker's built-in bridges.
+
+    Only node-local networks can conflict with those bridges, docker0 and docker_gwbridge.
+    """
     path, scenario = ("networks", name, "subnet"), collector.scenario
     if subnet.prefixlen > _lowest_docker_engine_setting(scenario, "smallest_subnet"):
         help = "use a /30 or larger; a /31 needs Docker Engine 23.0 or later (swarm.engine)"
@@ -182,7 +188,10 @@ def _check_single_ingress(collector: ProblemCollector) -> None:
 
 
 def _check_parent_interfaces(collector: ProblemCollector) -> None:
-    """Check that each parent interface exists and that its networks can share it."""
+    """Check the parent interfaces (host NICs) of macvlan and ipvlan networks.
+
+    Reports an interface that no node has, and networks that cannot share the same interface.
+    """
     scenario = collector.scenario
     nics = sorted({group.nic.name for group in scenario.nodes.values()})
     first_user: dict[str, str] = {}

@@ -54,7 +54,11 @@ def check_subnet_address_usage(model: Model) -> Iterator[Limit]:
 
 @limit_rule
 def check_addresses_during_updates(model: Model) -> Iterator[Limit]:
-    """Count the extra address that a start-first update needs for each task in a batch."""
+    """Check that each subnet has enough IP addresses for a start-first rolling update.
+
+    Such an update runs old and new tasks side by side, so each task in a batch needs an extra
+    address.
+    """
     for deployed_network in model.networks.values():
         extra = {
             name: spec.update_config.parallelism or len(model.services[name])
@@ -180,7 +184,10 @@ def check_addresses_after_faults(model: Model) -> Iterator[Limit]:
 def suggest_subnet(
     model: Model, deployed_network: DeployedNetwork, address_count: int
 ) -> Message | None:
-    """Suggest a prefix length that fits the addresses, or return None if they already fit."""
+    """Suggest a larger subnet for a network that needs `address_count` IP addresses.
+
+    Returns None if the current subnet is large enough.
+    """
     if address_count <= usable_address_count(deployed_network.subnet):
         return None
     prefix_length = 32 - (address_count + 1).bit_length()

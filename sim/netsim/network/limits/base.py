@@ -141,7 +141,10 @@ def endpoint_key_path(model: Model, endpoint: str) -> PathTuple:
 
 
 def network_key_path(model: Model, network: str) -> PathTuple:
-    """Return the scenario key that defines a network, or that first uses a built-in network."""
+    """Return the path in the scenario file at which a network is defined.
+
+    A built-in network has no definition, so the path of something that uses it is returned.
+    """
     scenario = model.scenario
     if network in scenario.networks:
         return ("networks", network)

@@ -176,7 +176,11 @@ def find_exhausted_connection_table(model: Model) -> Limit | None:
 
 @limit_rule
 def check_conntrack(model: Model) -> Iterator[Limit]:
-    """Compare the connections tracked in an entry node's ingress sandbox with nf_conntrack_max."""
+    """Check that the routing mesh's connections fit in a node's conntrack table.
+
+    The connections are counted per node that receives external traffic, and compared with
+    nf_conntrack_max.
+    """
     nodes = active_ingress_nodes(model)
     hold_s = load_conntrack_timeouts_ps()["time_wait"] / PS_PER_S
     entries = {
@@ -209,7 +213,7 @@ def check_conntrack(model: Model) -> Iterator[Limit]:
 
 @limit_rule
 def check_snat_ports(model: Model) -> Iterator[Limit]:
-    """Count the SNAT source ports that an entry node needs for its connections to one task."""
+    """Check that the routing mesh has enough source NAT ports for connections to each task."""
     nodes = active_ingress_nodes(model)
     hold_s = load_conntrack_timeouts_ps()["time_wait"] / PS_PER_S
     for demand in estimate_connection_demands(model):
@@ -244,7 +248,10 @@ def check_snat_ports(model: Model) -> Iterator[Limit]:
 
 @limit_rule
 def check_client_ports(model: Model) -> Iterator[Limit]:
-    """Count a client's ephemeral ports to one destination, open or in TIME_WAIT."""
+    """Check that each client has enough ephemeral ports for its connections to a destination.
+
+    A port is in use while its connection is open or in TIME_WAIT.
+    """
     hold_s = load_conntrack_timeouts_ps()["client_time_wait"] / PS_PER_S
     for demand in estimate_connection_demands(model):
         keep_alive = demand.keep_alive_count / demand.client_count
@@ -276,7 +283,10 @@ def check_client_ports(model: Model) -> Iterator[Limit]:
 
 @limit_rule
 def check_masquerade_ports(model: Model) -> Iterator[Limit]:
-    """Count the source ports that a node's containers share for one masqueraded destination."""
+    """Check that a node has enough source NAT ports for its containers' outbound connections.
+
+    All containers on a node share one range of ports for each destination.
+    """
     hold_s = load_conntrack_timeouts_ps()["time_wait"] / PS_PER_S
     ports: dict[tuple[str, str], float] = defaultdict(float)
     key_paths: dict[tuple[str, str], PathTuple] = {}

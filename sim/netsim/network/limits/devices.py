@@ -46,7 +46,10 @@ def _count_endpoints(model: Model) -> dict[str, Counter[str]]:
 
 @limit_rule
 def check_bridge_ports(model: Model) -> Iterator[Limit]:
-    """Count the ports of each bridge: one per endpoint, plus one for an overlay's VXLAN device."""
+    """Check that no Linux bridge needs more ports than the kernel allows.
+
+    Each attached container needs one port, and an overlay's VXLAN device needs another.
+    """
     for name, by_node in _count_endpoints(model).items():
         driver = model.networks[name].driver
         if not driver.has_parent:
@@ -100,11 +103,11 @@ def check_encrypted_gso(model: Model) -> Iterator[Limit]:
 
 @limit_rule
 def check_arp_flooding(model: Model) -> Iterator[Limit]:
-    """Find bridges that have more ports than one CPU's backlog can hold ARP requests for.
+    """Find bridges with so many containers that an ARP broadcast does not reach them all.
 
-    A bridge copies a broadcast to all ports at once. The copies that overflow the backlog are
-    always those for the oldest ports (br_flood in net/bridge/br_forward.c, enqueue_to_backlog in
-    net/core/dev.c, moby#44973).
+    A bridge copies a broadcast to all ports at once, and the copies can overflow the CPU's packet
+    backlog. The lost copies are always those for the oldest ports (br_flood in
+    net/bridge/br_forward.c, enqueue_to_backlog in net/core/dev.c, moby#44973).
     """
     for name, by_node in _count_endpoints(model).items():
         node, count = by_node.most_common(1)[0]
@@ -123,7 +126,10 @@ def check_arp_flooding(model: Model) -> Iterator[Limit]:
 
 @limit_rule
 def check_vxlan_tables(model: Model) -> Iterator[Limit]:
-    """Count the neighbor and FDB entries that overlay nodes keep, one per remote endpoint."""
+    """Check the size of the neighbor and forwarding (FDB) tables that overlay networks need.
+
+    A node keeps one entry in each table for every endpoint on another node.
+    """
     fdb_entries: Counter[str] = Counter()
     for name, by_node in _count_endpoints(model).items():
         if model.networks[name].driver.scope == "swarm":

@@ -12,11 +12,12 @@ from netsim.network.model.entities import Model
 
 @limit_rule
 def check_heartbeat_starvation(model: Model) -> Iterator[Limit]:
-    """Find the node of each group whose CPUs are most overloaded by background threads.
+    """Report nodes whose CPUs are so busy that dockerd might miss its Swarm heartbeats.
 
-    Public reports blame saturated CPUs for missed heartbeats (moby#43508, moby#48145), and a node
-    that misses three loses all its tasks. A real dockerd kept sending heartbeats next to 60 busy
-    threads (docs/validation.md), and the simulated one does too. So this is only a risk.
+    Only the busiest node of each node group is reported. Public reports blame saturated CPUs for
+    missed heartbeats (moby#43508, moby#48145), and a node that misses three loses all its tasks. A
+    real dockerd kept sending heartbeats next to 60 busy threads (docs/validation.md), and the
+    simulated one does too. So this is only a risk.
     """
     if model.scenario.cluster_store is not None:
         return

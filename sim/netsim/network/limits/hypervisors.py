@@ -14,7 +14,10 @@ BPS_PER_GBPS = 1e9
 
 @limit_rule
 def check_overcommit(model: Model) -> Iterator[Limit]:
-    """Compare the vCPUs and virtual NIC rates (Gbit/s) of a hypervisor's guests with its own."""
+    """Check whether a hypervisor's VMs have more vCPUs or NIC bandwidth than it provides.
+
+    Bandwidths are reported in Gbit/s.
+    """
     for name, spec in model.scenario.hypervisors.items():
         guests = [node for node in model.nodes.values() if node.is_guest and node.machine == name]
         vcpus = sum(node.cores for node in guests)

@@ -17,7 +17,11 @@ ASSUMED_CONNECTION_POOL_SIZE = 10
 
 
 def _max_connections(spec: ServiceSpec | ContainerSpec) -> int | None:
-    """Return the configured limit, or else the program's default, or None if neither is known."""
+    """Return how many connections a service's or container's server program accepts.
+
+    The scenario's `work.connections` takes precedence over the program's known default. Returns
+    None if neither is available.
+    """
     if spec.work.connections is not None:
         return spec.work.connections
     name = spec.software or find_preset_for_image(spec.image.name)
@@ -31,7 +35,7 @@ def _max_connections(spec: ServiceSpec | ContainerSpec) -> int | None:
 
 @limit_rule
 def check_max_connections(model: Model) -> Iterator[Limit]:
-    """Compare the pooled connections of all callers with the number that one task accepts."""
+    """Check that each server task accepts enough connections for its callers' connection pools."""
     scenario = model.scenario
     for server, spec in scenario.endpoints.items():
         maximum, tasks = _max_connections(spec), len(model.tasks_of(server))

@@ -39,7 +39,10 @@ def check_container_memory(model: Model) -> Iterator[Limit]:
 
 @limit_rule
 def check_node_memory(model: Model) -> Iterator[Limit]:
-    """Compare the memory that idle tasks use with the node's, on each group's fullest node."""
+    """Check that the tasks on a node fit in its memory when they are idle.
+
+    Only the fullest node of each node group is reported.
+    """
     usage_bytes: Counter[str] = Counter()
     for task in model.tasks.values():
         usage_bytes[task.node.name] += task.spec.memory.base

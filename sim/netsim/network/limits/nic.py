@@ -49,7 +49,11 @@ class NicTraffic:
 def _iter_request_traffic(
     model: Model,
 ) -> Iterator[tuple[TrafficFractionByNode, TrafficFractionByNode, float, tuple[int, int]]]:
-    """Yield the clients, servers, req/s and (request, response) bytes of each workload and call."""
+    """Yield a description of the traffic of each workload and each call between services.
+
+    Each item holds the share of the clients on each node, the share of the servers on each node,
+    the request rate in req/s, and the request and response sizes in bytes.
+    """
     scenario, entry_nodes = model.scenario, active_ingress_nodes(model)
     ingress = {node: 1 / len(entry_nodes) for node in entry_nodes}
     for load in scenario.load.values():

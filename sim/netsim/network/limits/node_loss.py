@@ -44,7 +44,10 @@ def find_irreplaceable_nodes(model: Model) -> dict[str, list[str]]:
 
 @limit_rule
 def check_rescheduling(model: Model) -> Iterator[Limit]:
-    """Report tasks that would stay pending after a node failure, once per distinct outcome."""
+    """Report tasks that no other node could take over if their node failed.
+
+    Nodes whose failure would have the same effect are reported together.
+    """
     nodes_by_outcome: dict[StrandedTasks, list[str]] = defaultdict(list)
     for nodes, tasks in _find_stranded_tasks(model):
         nodes_by_outcome[tasks] += [node.name for node in nodes]
@@ -135,7 +138,11 @@ def _group_equivalent_nodes(model: Model) -> list[list[SwarmNode]]:
 
 
 def _find_stranded_tasks(model: Model) -> Iterator[tuple[list[SwarmNode], StrandedTasks]]:
-    """For each group of equivalent nodes, yield the tasks that fit nowhere if one node fails."""
+    """Yield the tasks that no other node could take over if their node failed.
+
+    Nodes that differ only in name are checked once. Each item pairs such a group of nodes with the
+    affected tasks of one service.
+    """
     placement = {
         name: Counter(task.node.name for task in tasks) for name, tasks in model.services.items()
     }

@@ -18,7 +18,10 @@ SWARM_RESERVED_PORTS = {(2377, "tcp"): "control", (7946, "tcp"): "gossip", (7946
 
 @limit_rule
 def check_port_conflicts(model: Model) -> Iterator[Limit]:
-    """Find ports that are published twice on a node, and count the ports of the fullest node."""
+    """Find ports that are published twice on the same node.
+
+    Also reports the number of published ports on the node that has the most.
+    """
     owners: dict[tuple[str, int, str], PublishedPort] = {}
     for port in model.ports:
         tasks = model.tasks_of(port.endpoint)

@@ -72,7 +72,7 @@ def check_managers_per_failure_domain(model: Model) -> Iterator[Limit]:
 
 @limit_rule
 def check_replicas_per_failure_domain(model: Model) -> Iterator[Limit]:
-    """Check that each service has at least one replica outside its most used rack and site."""
+    """Check that no service has all of its replicas in a single rack or a single site."""
     for kind, domain_of in _iter_fabric_failure_domains(model):
         if len({domain_of(model, node) for node in model.nodes.values()}) < 2:
             continue
@@ -102,7 +102,10 @@ def check_replicas_per_failure_domain(model: Model) -> Iterator[Limit]:
 def _iter_fabric_failure_domains(
     model: Model,
 ) -> Iterator[tuple[str, Callable[[Model, SwarmNode], str]]]:
-    """Yield each kind of failure domain in the fabric, with a function that locates a node."""
+    """Yield "rack" and "site", if the network has them, each with a lookup function.
+
+    The function returns the name of the rack or site that a node is in.
+    """
     if model.fabric.leaf_spine is not None:
         yield "rack", rack_of
     if model.fabric.wan is not None:

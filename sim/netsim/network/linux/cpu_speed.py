@@ -62,7 +62,11 @@ def compute_smt_throughput(utilization: float, threads: int, speed: float) -> fl
 
 
 def _compute_utilization(load: float, threads: int, speed: float) -> float:
-    """Return the average fraction of threads that are busy under a sustainable load."""
+    """Return the average fraction of hardware threads that are busy at a given load.
+
+    `load` is in CPU seconds of work per second. `speed` is the relative speed of a thread while the
+    other thread of its core is busy.
+    """
     weight, total, busy = 1.0, 1.0, 0.0
     for count in range(1, threads + 1):
         rate = (
@@ -108,12 +112,15 @@ def _scale_cost_to_speed(cost: StageCost, speed: float) -> StageCost:
 
 @cache
 def load_cross_socket_copy_factor() -> float:
-    """Return the factor by which a copy is slower on a socket other than the NIC's."""
+    """Return how many times slower a data copy is on a CPU socket that does not have the NIC."""
     return float(load_data_table("processors.yaml")["remote_copy"]["value"])
 
 
 def scale_to_cpu_socket_count(profile: HostProfile, sockets: int) -> HostProfile:
-    """Return a host profile with the average copy cost of a multi-socket machine."""
+    """Return a host profile whose data copy costs are adjusted for the number of CPU sockets.
+
+    Copies are slower on sockets that the NIC is not attached to, so the average cost rises.
+    """
     if sockets == 1:
         return profile
     factor = 1 + (load_cross_socket_copy_factor() - 1) * (sockets - 1) / sockets

@@ -22,10 +22,10 @@ def load_napi_poll_budget() -> int:
 
 
 def hash_flow_to_interleave_slot(flow_hash: int) -> int:
-    """Map a flow to one of the slots that count how many flows a transmitter interleaves.
+    """Map a flow to a hash bucket that is used to count the flows sharing a transmitter.
 
-    The slot comes from hash bits that RSS and RPS do not use, so it is independent of the receiving
-    CPU.
+    The bucket comes from hash bits that RSS and RPS do not use, so it is independent of the
+    receiving CPU.
     """
     return (flow_hash >> 24) % INTERLEAVED_FLOW_HASH_SLOTS
 

@@ -195,7 +195,10 @@ class _ProfileParser:
     def check_mapping(
         self, value: object, path: tuple[str, ...], valid_keys: Collection[str]
     ) -> TypeGuard[dict[str, Any]]:
-        """Report unknown keys, and return whether the value is a mapping at all."""
+        """Return whether a YAML value is a mapping, and report a problem if it is not.
+
+        Each key that is not in `valid_keys` is also reported.
+        """
         if not isinstance(value, dict):
             self.report_mismatch(path, "WRONG_TYPE", "a mapping", value)
             return False

@@ -16,7 +16,10 @@ list_node_at = make_row_accessor(ListNode)
 
 
 def insert_after(tables: RowMemory, queue: QueueEnds, before_id: int, row_id: int) -> None:
-    """Insert a record after another one, or at the head if `before_id` is `NO_ROW`."""
+    """Insert the record `row_id` into a linked list, after the record `before_id`.
+
+    If `before_id` is `NO_ROW`, the record becomes the head of the list.
+    """
     row = list_node_at(tables, row_id)
     row.prev = before_id
     if before_id != NO_ROW:

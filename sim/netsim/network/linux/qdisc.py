@@ -33,5 +33,5 @@ def get_nic_ring_backlog_skbs() -> int:
 
 
 def select_flow_queue(flow_hash: int, queue_count: int) -> int:
-    """Return the queue for a 31-bit flow hash, given the number of queues."""
+    """Return the index of the fair-queueing queue that a flow's hash selects."""
     return (flow_hash >> 4) % queue_count

@@ -37,6 +37,10 @@ def compute_skb_bytes(offset_bytes: int, write_bytes: int, max_bytes: int, mss: 
 def starts_split_end_of_write(
     offset_bytes: int, write_bytes: int, max_bytes: int, mss: int
 ) -> bool:
-    """Return whether the skb at an offset is the first of two that end a write."""
+    """Return whether TCP splits the rest of a write, from `offset_bytes` on, into two buffers.
+
+    This happens if the rest is smaller than a full buffer (`max_bytes`) and consists of full
+    segments plus a partial one. The partial segment is sent in its own buffer.
+    """
     remaining_bytes = write_bytes - offset_bytes % write_bytes if write_bytes > 0 else max_bytes
     return mss < remaining_bytes < max_bytes and remaining_bytes % mss > 0

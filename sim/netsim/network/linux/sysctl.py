@@ -97,28 +97,28 @@ def load_conntrack_entry_bytes() -> int:
 
 
 def drops_syn_on_port_reuse(version: float) -> bool:
-    """Return whether conn_reuse_mode 1 drops a SYN that matches an old IPVS entry.
+    """Return whether a kernel version's IPVS drops a SYN that reuses a recent source port.
 
-    The client then waits 1 s. Since Linux 5.9 (f0a5e4d7a594), the new connection is scheduled at
-    once.
+    This applies with conn_reuse_mode 1, and the client then waits 1 s. Since Linux 5.9
+    (f0a5e4d7a594), the new connection is scheduled at once.
     """
     return parse_kernel_version(version) < (5, 9)
 
 
 def rejects_late_packets(version: float) -> bool:
-    """Return whether conntrack marks a packet as invalid if it is over a window late.
+    """Return whether a kernel version's conntrack treats very late TCP packets as invalid.
 
-    Such packets pass since Linux 6.1 ("netfilter: conntrack: ignore overly delayed tcp packets",
-    6e250dcbff1d).
+    A packet is very late if it is more than one TCP window behind. Such packets pass since Linux
+    6.1 ("netfilter: conntrack: ignore overly delayed tcp packets", 6e250dcbff1d).
     """
     return parse_kernel_version(version) < (6, 1)
 
 
 def keeps_orphaned_ipvs_entries(version: float) -> bool:
-    """Return whether an IPVS entry outlives its destination until a packet hits it.
+    """Return whether a kernel version keeps IPVS connection entries of a removed backend.
 
-    This applies with expire_nodest_conn, and the packet is dropped. Since Linux 5.9 (04231e52d355),
-    all such entries expire one jiffy after the destination is removed.
+    With expire_nodest_conn, older kernels keep an entry until its next packet, which they drop.
+    Since Linux 5.9 (04231e52d355), all such entries expire one jiffy after the backend is removed.
     """
     return parse_kernel_version(version) < (5, 9)
 

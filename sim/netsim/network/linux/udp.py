@@ -44,5 +44,8 @@ def can_buffer_accept(buffered_bytes: int, truesize: int, buffer_bytes: int, mus
 
 
 def count_buffer_capacity(buffer_bytes: int, truesize: int, must_fit: int) -> int:
-    """Return the maximum number of equally sized datagrams in a receive buffer."""
+    """Return how many datagrams of `truesize` bytes of memory a UDP receive buffer can hold.
+
+    `must_fit` is 0 for kernels that let the last datagram exceed the buffer size, and otherwise 1.
+    """
     return max(1, buffer_bytes // truesize + 1 - must_fit)

@@ -93,7 +93,10 @@ def create_networks_with_subnets(
 
 
 def ingress_network_name(scenario: Scenario) -> str:
-    """Return the name of the scenario's own ingress network, or else of Docker's default one."""
+    """Return the name of the network that the routing mesh uses.
+
+    This is Docker's default ingress network, unless the scenario defines its own.
+    """
     return next(
         (name for name, network in scenario.networks.items() if network.ingress),
         INGRESS_NETWORK_NAME,
@@ -123,7 +126,7 @@ def create_address_pool(
 
 
 class _SubnetAllocator:
-    """Allocates the addresses of one subnet and counts the requests in its `DeployedNetwork`."""
+    """Allocates IP addresses from one subnet, and records how many were requested in total."""
 
     def __init__(
         self, deployed_network: DeployedNetwork, members: Iterable[Task], node: str = ""

@@ -39,7 +39,10 @@ CachedValue = TypeVar("CachedValue")
 
 
 def parallel_link_names(base_name: str, count: int) -> tuple[str, ...]:
-    """Return the resource names of parallel links: numbered from 1, unless there is only one."""
+    """Return the names of `count` parallel links, formed by appending 1, 2, ... to `base_name`.
+
+    A single link is named `base_name`, without a number.
+    """
     return (base_name,) if count == 1 else tuple(f"{base_name}{k}" for k in range(1, count + 1))
 
 
@@ -106,7 +109,10 @@ class SwarmNode:
 
     @property
     def tx_resource(self) -> str:
-        """The resource name of the NIC's transmit queue, without a bond's link number."""
+        """The name of the NIC's transmit queue in the simulation, such as `worker-1/eth0.tx`.
+
+        The links of a bonded NIC append their number to this name.
+        """
         return nic_tx_resource(self.name, self.nic)
 
     @property
@@ -131,12 +137,18 @@ class SwarmNode:
 
     @property
     def cpu_resource(self) -> str:
-        """The resource name of the machine's CPUs. The guests of a hypervisor share it."""
+        """The name of the node's CPUs in the simulation, such as `worker-1/cpu`.
+
+        Virtual machines on the same hypervisor share one name, because they share its CPUs.
+        """
         return f"{self.machine}/cpu"
 
     @property
     def switch_resource(self) -> str:
-        """The resource name of the switch port to the node, without a bond's link number."""
+        """The name of the switch port that leads to this node, such as `switch/worker-1`.
+
+        The links of a bonded NIC append their number to this name.
+        """
         return f"switch/{self.name}" if self.nic.bond is None else f"switch/{self.name}/"
 
 
@@ -172,7 +184,7 @@ class Task:
 
 
 def count_endpoints(tasks: Iterable[Task]) -> dict[str, Counter[str]]:
-    """Count the tasks that have an address, by network and node, in order of first appearance."""
+    """Count the tasks that have an IP address on each network, by network and node name."""
     combinations = Counter((task.node.name, *task.addresses) for task in tasks)
     counts: dict[str, Counter[str]] = defaultdict(Counter)
     for (node, *networks), count in combinations.items():

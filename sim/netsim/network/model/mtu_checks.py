@@ -75,9 +75,9 @@ def fragmented_packets(model: Model) -> Iterator[LargestPacket]:
 
 
 def _iter_distinct_sending_nodes(model: Model) -> Iterator[tuple[DeployedNetwork, list[SwarmNode]]]:
-    """Yield (network, node) pairs for the networks that send packets between nodes.
+    """Yield each network that sends packets between nodes, with a list of its nodes.
 
-    Nodes with the same NIC settings behave alike, so only one of them is yielded per network.
+    Nodes with the same NIC settings behave alike, so the list includes only one of them.
     """
     for name, deployed_network in model.networks.items():
         nodes = list(map(model.nodes.__getitem__, model.endpoint_counts.get(name, ())))
@@ -119,7 +119,10 @@ def largest_packets(model: Model) -> Iterator[LargestPacket]:
 
 
 def check_packet_sizes(model: Model, problems: ModelProblems) -> None:
-    """Report oversize packets, unless the scenario tolerates them and simulates the drops."""
+    """Report networks whose packets exceed the MTU of a NIC or switch between nodes.
+
+    Nothing is reported if the scenario ignores limits. The simulation then drops such packets.
+    """
     for packet in largest_packets(model):
         if packet.is_oversize and not model.scenario.ignores_limits:
             name, node = packet.network.name, packet.node
@@ -146,7 +149,10 @@ def check_packet_sizes(model: Model, problems: ModelProblems) -> None:
 
 
 def largest_fitting_mtu(packet: LargestPacket) -> int:
-    """Return the largest MTU for the packet's network, in bytes, at which its packets fit."""
+    """Return the largest MTU, in bytes, that a network can use without oversize packets.
+
+    `packet` describes the network's largest packet and the node whose MTU it must fit.
+    """
     driver = packet.network.driver
     network = packet.network.spec
     max_bytes = packet.node.effective_mtu_bytes

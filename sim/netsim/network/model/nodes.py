@@ -94,7 +94,10 @@ def _as_virtual_nic(nic: NicSpec) -> NicSpec:
 def _load_group_profile(
     name: str, base_dir: str, group: str, problems: ModelProblems
 ) -> HostProfile | None:
-    """Load a node group's host profile, or report its problems and return None."""
+    """Load the host profile (CPU costs and kernel settings) that a node group names.
+
+    If it cannot be loaded, the errors are added to `problems` and None is returned.
+    """
     try:
         return load_profile(name, base_dir)
     except ScenarioError as error:

@@ -20,7 +20,10 @@ class InitialTaskPlacer(NodeRanking):
         self.problems = problems
 
     def place_service(self, name: str, service: ServiceSpec) -> list[SwarmNode]:
-        """Return the node of each task in slot order, stopping at the first that does not fit."""
+        """Choose a node for each task of a service, and return the nodes in task order.
+
+        If a task fits on no node, a problem is reported and the remaining tasks are not placed.
+        """
         eligible = self.eligible_nodes(service)
         tasks_by_node: Counter[str] = Counter()
         rejecting_nodes = None

@@ -84,7 +84,10 @@ class NodeRanking:
         return [node for node in nodes if self.filter_reason(node, service, tasks_by_node) is None]
 
     def _fits_anywhere(self, service: ServiceSpec) -> bool:
-        """Return whether the service has no reservation, host-mode port or per-node maximum."""
+        """Return whether a service's tasks can be placed without checking a node's capacity.
+
+        This is true if the service has no reservation, host-mode port or per-node replica limit.
+        """
         return not any(self._requirements(service)) and not service.placement.max_replicas_per_node
 
     def filter_reason(
@@ -220,10 +223,10 @@ class NodeRanking:
         self.task_counts[node.name] += count
 
     def reserve_resources(self, node: SwarmNode, service: ServiceSpec, count: int) -> None:
-        """Reserve CPU, memory and host-mode ports for `count` tasks, or release them if negative.
+        """Reserve CPU, memory and host-mode ports on a node for `count` tasks of a service.
 
-        A task holds these until it has stopped (addTask and removeTask in swarmkit's
-        manager/scheduler/nodeinfo.go).
+        A negative count releases them. A task holds its reservations until it has stopped (addTask
+        and removeTask in swarmkit's manager/scheduler/nodeinfo.go).
         """
         cpus, memory, ports = self._requirements(service)
         self.reserved_nano_cpus[node.name] += count * cpus

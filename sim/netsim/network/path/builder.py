@@ -59,7 +59,10 @@ class VmToVmSegmentation(Enum):
 
 
 class PathBuilder:
-    """Accumulates the stages of one path. The public methods return the builder for chaining."""
+    """Builds the list of processing steps (stages) that a packet passes between two endpoints.
+
+    The public methods that add stages return the builder, so that calls can be chained.
+    """
 
     def __init__(
         self,
@@ -191,7 +194,10 @@ class PathBuilder:
         return self.stages[-1].stage != "vhost" or self.stages[-2].stage != "nic.xmit"
 
     def _add_rps(self, node: SwarmNode, context: StageContext) -> None:
-        """Add the RPS stages, which follow GRO (see netif_receive_skb_list_internal)."""
+        """Add the steps of Receive Packet Steering (RPS), if the node has it enabled.
+
+        RPS hands a received packet to another CPU after GRO (netif_receive_skb_list_internal).
+        """
         if not node.uses_rps:
             return
         for name in ("rps", "rps.backlog"):
@@ -269,7 +275,11 @@ class PathBuilder:
         )
 
     def _stage_cost(self, node: SwarmNode, name: str, *, is_destination: bool) -> StageCost:
-        """Return a stage's cost, adjusted for LRO, segmentation and reading on another CPU."""
+        """Return the CPU cost of a packet processing step on a node, as it applies to this path.
+
+        The host profile's cost is adjusted for large receive offload (LRO), for buffers that were
+        split into packets, and for data that the application reads on another CPU.
+        """
         cost = node.profile.cost("lro" if self.uses_lro and name == "nic.rx" else name)
         if self.uses_lro and name == "tcp.recv":
             # LRO fills complete pages, so there is no page fragment to free per packet.
@@ -292,11 +302,11 @@ class PathBuilder:
         return cost
 
     def _adjust_for_virtual_switch(self, cost: StageCost, node: SwarmNode, name: str) -> StageCost:
-        """Adjust a cost for traffic between two guests of one hypervisor, which passes no wire.
+        """Adjust a processing step's CPU cost for traffic between two VMs on one hypervisor.
 
-        The receiver gets a GSO skb in one piece (VIRTIO_NET_F_GUEST_TSO4). If the sender's kernel
-        has segmented it, vhost handles each packet separately, because only the guest merges
-        packets.
+        The receiver gets a large buffer (GSO skb) in one piece (VIRTIO_NET_F_GUEST_TSO4). If the
+        sender's kernel has segmented it, vhost handles each packet separately, because only the
+        guest merges packets.
         """
         if (
             self.guest_delivery is VmToVmSegmentation.UNSEGMENTED
@@ -322,13 +332,16 @@ class PathBuilder:
         self._add_segmentation(node, context)
 
     def _stages_on_this_node(self) -> list[PacketStage]:
-        """Return the stages since the last link, newest first."""
+        """Return the steps added since the packet last crossed a network link, newest first."""
         return list(
             takewhile(lambda stage: stage.context != StageContext.LINK, reversed(self.stages))
         )
 
     def _add_segmentation(self, node: SwarmNode, context: StageContext) -> None:
-        """Add the stage that splits a GSO skb into wire packets, unless that has happened."""
+        """Add the step that splits a large TCP buffer (GSO skb) into packets.
+
+        Nothing is added for UDP, or if the buffer has already been split.
+        """
         if self.udp:
             return
         if self.is_segmented or "gso.segment" in {
@@ -359,7 +372,10 @@ class PathBuilder:
         return header_bytes - ETHERNET_OVERHEAD_BYTES
 
     def send(self, node: SwarmNode, *names: str) -> PathBuilder:
-        """Add the send system call, and the given stages, which run in the sender's thread."""
+        """Add the steps of sending: the send system call, followed by the steps in `names`.
+
+        All of them run in the sending application's thread.
+        """
         socket = (
             (SOCKET_CREATION_STAGE,)
             if self.creates_socket and node.profile.cost(SOCKET_CREATION_STAGE).has_cost
@@ -370,15 +386,19 @@ class PathBuilder:
         )
 
     def receive(self, node: SwarmNode, *names: str) -> PathBuilder:
-        """Add the given softirq stages, delivery to the socket, and the TCP acknowledgment."""
+        """Add the kernel's steps for receiving a packet on its destination node.
+
+        These are the steps in `names`, then delivery to the socket and the TCP acknowledgment.
+        """
         self.add_cpu_stages(node, StageContext.SOFTIRQ, *names, "ip.recv", is_destination=True)
         return self._add_ack(node, names)
 
     def _add_ack(self, node: SwarmNode, names: tuple[str, ...]) -> PathBuilder:
-        """Add the cost of an ACK, which passes the receive stages in the opposite direction.
+        """Add the CPU cost of sending a TCP acknowledgment (ACK) for received data.
 
-        TCP acknowledges every second segment, or a merged skb immediately, on the CPU that received
-        it (RFC 9293, 3.8.6.3; __tcp_ack_snd_check in net/ipv4/tcp_input.c).
+        The ACK passes the receive steps in `names` in the opposite direction. TCP acknowledges
+        every second segment, or a merged skb immediately, on the CPU that received it (RFC 9293,
+        3.8.6.3; __tcp_ack_snd_check in net/ipv4/tcp_input.c).
         """
         cost = node.profile.cost(TCP_ACK_STAGE)
         if self.udp or not cost.has_cost:
@@ -415,7 +435,7 @@ class PathBuilder:
     def add_delay(
         self, location: str, name: str, delay_ps: int, header_bytes: int = 0
     ) -> PathBuilder:
-        """Add a delay that uses no resource."""
+        """Add a fixed delay, such as wire latency, that occupies no CPU or link."""
         self.stages.append(
             PacketStage(
                 name, location, StageContext.DELAY, None, delay_ps, bytes_added=header_bytes
@@ -451,9 +471,10 @@ class PathBuilder:
         )
 
     def _apply_tcp_small_queues(self, node: SwarmNode) -> None:
-        """Apply TCP Small Queues if the skb still belongs to its socket when it reaches the NIC.
+        """Limit the bytes that a TCP flow can queue on its own host (TCP Small Queues).
 
-        It does across veths, bridges and tunnels (since Linux 4.19, commit 9c4c325252c5), but not
+        The limit applies only if the packet still belongs to its socket when it reaches the NIC. It
+        does across veths, bridges and tunnels (since Linux 4.19, commit 9c4c325252c5), but not
         after IP receive processing (skb_orphan in ip_rcv_core, net/ipv4/ip_input.c).
         """
         is_in_send_call = self.stages[0].stage == "tcp.send" and all(
@@ -473,7 +494,7 @@ class PathBuilder:
         return self
 
     def cross_network(self, source: SwarmNode, target: SwarmNode) -> PathBuilder:
-        """Add everything between the NICs of two nodes."""
+        """Add the path from one node's NIC, through the switches, to another node's NIC."""
         return self.leave_node(source).cross_fabric(source, target).enter_node(target)
 
     def cross_fabric(self, source: SwarmNode | None, target: SwarmNode | None) -> PathBuilder:
@@ -570,10 +591,10 @@ def is_node_forwarding_packets(model: Model, node: SwarmNode) -> bool:
 
 
 def _insert_follow_up_stages(node: SwarmNode, names: tuple[str, ...]) -> list[str]:
-    """Return the stage names with the extra stages inserted that this node runs after them.
+    """Return a list of packet processing steps, extended with the steps that they trigger.
 
-    `data/stages.yaml` defines these with `after`. An example is the hypervisor's vhost processing,
-    which follows a virtual machine's NIC stages.
+    `data/stages.yaml` defines such extra steps with `after`. An example is the hypervisor's vhost
+    processing, which follows a virtual machine's NIC steps.
     """
     follow_ups = {
         stage: after

@@ -121,7 +121,7 @@ def _resolve_reachability(
 def _resolve_node_port(
     model: Model, src: str, name: str, port: str, node: str, requested_network: str | None
 ) -> Reachability:
-    """Resolve a published port at the address of a specific node."""
+    """Work out how a source reaches a published port at the address of a specific node."""
     published, tasks = _find_published_port(model, name, port), model.tasks_of(name)
     local = [task for task in tasks if task.node.name == node]
     if published is None or (published.mode == "host" and not local):
@@ -211,7 +211,10 @@ def _resolve_from_outside(
 
 
 def uses_node_address(model: Model, reachability: Reachability) -> bool:
-    """Return whether clients connect to a node's address, which sends RST if nothing listens."""
+    """Return whether clients connect to a node's IP address rather than a container's.
+
+    In that case, the node refuses the connection with a TCP reset if nothing listens on the port.
+    """
     publishes = (
         reachability.network != HOST_NETWORK_NAME
         and model.networks[reachability.network].driver.publishes_ports
@@ -267,7 +270,7 @@ def _is_vlan_routed(model: Model, deployed_network: DeployedNetwork) -> bool:
 
 
 def _tasks_named(model: Model, name: str) -> list[Task]:
-    """Return the task or container with this name, or else the tasks of this service."""
+    """Return the tasks that a name refers to: one task, one container or all of a service."""
     return [model.tasks[name]] if name in model.tasks else model.tasks_of(name)
 
 
@@ -401,7 +404,7 @@ def _find_bridge_to_own_node(model: Model, source: Task) -> str | None:
 def _resolve_host_network_task(
     model: Model, source: Task, name: str, tasks: list[Task], requested_network: str | None
 ) -> Reachability:
-    """Resolve a task on the host network, which is reached at its node's address."""
+    """Work out how a container reaches a task on the host network, at that task's node address."""
     if len(tasks) > 1:
         raise UnreachableError(
             f"{name} uses the host network on {len(tasks)} nodes and so has no single address; "
@@ -415,7 +418,10 @@ def _resolve_host_network_task(
 def _resolve_through_shared_network(
     model: Model, source: Task, name: str, requested_network: str | None, *, use_vip: bool
 ) -> Reachability:
-    """Resolve a target for a container. `use_vip` is false for a `tasks.NAME` lookup."""
+    """Work out how a container reaches a named target over a network that they share.
+
+    `use_vip` is false for a `tasks.NAME` lookup, which bypasses the service's virtual IP.
+    """
     tasks = _tasks_named(model, name)
     if is_on_host_network(model, source, name):
         return _resolve_host_network_task(model, source, name, tasks, requested_network)
@@ -484,7 +490,10 @@ def shared_networks(model: Model, source: Task, name: str) -> list[str]:
 def _resolve_vip_or_task_addresses(
     model: Model, deployed_network: DeployedNetwork, name: str, tasks: list[Task], *, use_vip: bool
 ) -> Reachability:
-    """Reach a service at its VIP if it has one, and any other target at its own addresses."""
+    """Return how a target is reached on a network: through a virtual IP (VIP) or directly.
+
+    The VIP is used if the target is a service that has one and `use_vip` is true.
+    """
     service = model.scenario.services.get(name) if use_vip else None
     if (
         service is not None
@@ -502,7 +511,10 @@ def _resolve_vip_or_task_addresses(
 def _isolation_reason(
     model: Model, deployed_network: DeployedNetwork, *, same_node: bool
 ) -> str | None:
-    """Explain why the driver or the fabric separates two endpoints, or return None."""
+    """Explain why two containers on the same network cannot reach each other.
+
+    The cause is the network's driver or the switch configuration. Returns None if they can.
+    """
     isolation = deployed_network.driver.isolation_reason(deployed_network.spec, same_node=same_node)
     if (
         isolation is None

@@ -53,7 +53,11 @@ def _is_overlay_vip_service(model: Model, endpoint: str) -> bool:
 
 
 def _representative_sources(model: Model, source: str) -> list[str]:
-    """Return one task per node for a service, because reachability can depend on the node."""
+    """Return the names of the senders from which to test that `source` can reach a target.
+
+    For a service, this is one task per node, because reachability can depend on the node. A single
+    task suffices for a service that has a VIP and uses only overlay networks.
+    """
     if source in model.services and _is_overlay_vip_service(model, source):
         return [task.name for task in model.services[source][:1]]
     if source in model.services:

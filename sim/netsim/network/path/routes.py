@@ -155,7 +155,7 @@ def _same_node_reply_stages(deployed_network: DeployedNetwork, kind: str) -> Sta
 
 
 def _remove_forwarding_stages(stages: Stages) -> Stages:
-    """Adapt stages to local traffic, which passes the same NAT rules but is not forwarded."""
+    """Remove the IP forwarding step from a list of steps, for traffic within one node."""
     return tuple(stage for stage in stages if stage != "ip.forward")
 
 
@@ -167,7 +167,10 @@ def _add_network_path(
     before: Stages,
     after: Stages,
 ) -> None:
-    """Add the path between two endpoints of one network, with extra stages at each end."""
+    """Add the processing steps between two containers on the same network to a packet path.
+
+    `before` and `after` are extra steps at the sender and at the receiver.
+    """
     driver, network = deployed_network.driver, deployed_network.spec
     if sender is not None and sender is receiver and not driver.needs_hairpin(network):
         # The kernel processes a veth's backlog in the sender's context.
@@ -185,7 +188,10 @@ def _add_remote_path(
     transmit_stages: Stages,
     receive_stages: Stages,
 ) -> None:
-    """Add a path over the physical network. None stands for an external host."""
+    """Add the steps from a sender, over the physical network, to a receiver to a packet path.
+
+    A `sender` or `receiver` of None is an external host.
+    """
     if sender is not None:
         builder.send(sender, *transmit_stages, "nic.xmit")
     _add_links_between_nics(builder, sender, receiver)
@@ -261,7 +267,10 @@ def _add_mesh_reply(
 
 
 def _node_of(model: Model, name: str) -> SwarmNode | None:
-    """Return the named node or the named task's node, or None for "outside"."""
+    """Return the node that a task runs on. A node's name returns that node itself.
+
+    Returns None for "outside", which stands for external hosts.
+    """
     if name == OUTSIDE_ENDPOINT:
         return None
     return model.nodes[name] if name in model.nodes else model.tasks[name].node
@@ -335,7 +344,10 @@ def link_specs(model: Model) -> Mapping[str, LinkSpec]:
 
 
 def _nic_link_specs(model: Model, nic: NicSpec) -> tuple[LinkSpec, LinkSpec]:
-    """Return the outbound and inbound link of a NIC. Cloud limits apply to each separately."""
+    """Return the capacities of a NIC's outbound and inbound directions, in that order.
+
+    A cloud provider's rate limits apply to each direction separately.
+    """
     link = LinkSpec(nic.rate, packets_per_s=None if nic.pps is None else round(nic.pps))
     if nic.burst is not None:
         link = replace(link, baseline_bps=nic.burst.baseline, credit_bytes=nic.burst.credit)

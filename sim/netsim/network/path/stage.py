@@ -14,7 +14,7 @@ from netsim.core.time_units import PS_PER_S
 
 
 class StageContext(IntEnum):
-    """Where a stage runs, which determines the resource that it queues for."""
+    """Where a packet processing step runs: in a thread, in softirq, on a link or as a delay."""
 
     DELAY = 0  # No resource: propagation, interrupt moderation, or a CPU waking up.
     THREAD = 1  # The CPU of the sending or receiving thread.
@@ -31,7 +31,7 @@ def select_link(flow_hash: int, link_count: int) -> int:
 
 
 def select_rps_core(flow_hash: int, core_count: int) -> int:
-    """Select the CPU to which RPS steers a flow, independently of its queue and link."""
+    """Return the CPU core to which Receive Packet Steering (RPS) sends a flow's packets."""
     return (flow_hash >> 8) % core_count
 
 

@@ -25,7 +25,10 @@ def check_datagram_sizes(model: Model, problems: ModelProblems) -> None:
 
 
 def largest_datagram_bytes(model: Model, source: str, target: str) -> int | None:
-    """Return the largest UDP payload that fits in one packet on every path, or None if no path."""
+    """Return the largest UDP payload that a source can send to a target without fragmentation.
+
+    Returns None if the source cannot reach the target.
+    """
     sizes_bytes: list[int] = []
     sources = (
         [task.name for task in model.services[source]] if source in model.services else [source]

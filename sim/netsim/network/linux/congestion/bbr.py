@@ -104,7 +104,10 @@ def add_cwnd_headroom(flow: CongestionState, packets: int) -> int:
 
 
 def predict_in_flight(flow: CongestionState, now_ps: int, in_flight: int) -> int:
-    """Return the packets in flight at the next send time (bbr_packets_in_net_at_edt)."""
+    """Predict how many packets will still be in flight when pacing allows the next send.
+
+    The kernel's function is bbr_packets_in_net_at_edt.
+    """
     ahead = max(flow.next_send_ps - now_ps, 0) // 1000
     if get_pacing_gain(flow) > GAIN_FIXED_POINT_SCALE:
         in_flight += compute_tso_packets_per_skb(flow)
@@ -124,7 +127,10 @@ def set_pacing_rate(flow: CongestionState, gain: int) -> None:
 
 
 def init_pacing_rate(flow: CongestionState) -> None:
-    """Pace the initial window over one RTT (bbr_init_pacing_rate_from_rtt)."""
+    """Set BBR's first pacing rate from the initial window and the round-trip time.
+
+    The kernel's function is bbr_init_pacing_rate_from_rtt.
+    """
     rtt_ps = flow.srtt_ps if flow.srtt_ps > 0 else ASSUMED_INITIAL_RTT_PS
     bandwidth = (flow.cwnd << RATE_FIXED_POINT_BITS) // max(rtt_ps // 1000, 1)
     flow.bbr.pacing_rate = max(
@@ -175,7 +181,11 @@ def update_cycle_phase(flow: CongestionState, now_ps: int, in_flight: int) -> No
 
 
 def enter_probe_bw(flow: CongestionState, now_ps: int) -> None:
-    """Enter PROBE_BW in a random phase other than draining (bbr_reset_probe_bw_mode)."""
+    """Switch BBR to PROBE_BW, the steady-state mode in which it probes for more bandwidth.
+
+    The mode cycles through eight phases. It starts in a random one, but never in the phase that
+    drains the queue (bbr_reset_probe_bw_mode).
+    """
     flow.bbr.mode = MODE_PROBE_BW
     flow.bbr.random_draw_count += 1
     draw = (hash_pair(flow.random_key, flow.bbr.random_draw_count) >> 8 & 0xFFFF) % (
@@ -216,7 +226,10 @@ def update_drain_mode(flow: CongestionState, now_ps: int, in_flight: int) -> Non
 
 
 def update_min_rtt(flow: CongestionState, now_ps: int, rtt_ps: int, in_flight: int) -> None:
-    """Track the minimum RTT, and probe for it when it expires (bbr_update_min_rtt)."""
+    """Update BBR's minimum round-trip time (RTT) with a new sample (bbr_update_min_rtt).
+
+    If the minimum is more than ten seconds old, BBR enters PROBE_RTT mode to measure it again.
+    """
     expired = (
         flow.bbr.min_rtt_ps != NEVER_PS and now_ps > flow.bbr.min_rtt_at_ps + MIN_RTT_WINDOW_PS
     )
@@ -263,7 +276,11 @@ def save_cwnd(flow: CongestionState) -> None:
 
 
 def set_cwnd(flow: CongestionState, packets: int, in_flight: int) -> None:
-    """Move the window toward its target, or conserve packets in recovery (bbr_set_cwnd)."""
+    """Update BBR's congestion window after an ACK of `packets` packets (bbr_set_cwnd).
+
+    The window normally moves toward a multiple of the bandwidth-delay product. At the start of loss
+    recovery, it only allows one new packet for each acknowledged packet.
+    """
     window = flow.cwnd
     if flow.bbr.is_conserving_packets:
         window = max(window, in_flight + packets)
@@ -299,7 +316,7 @@ def on_recovery_start(flow: CongestionState, in_flight: int) -> None:
 
 
 def on_recovery_end(flow: CongestionState) -> None:
-    """Restore the window at the end of a recovery."""
+    """Restore the congestion window to the size it had before loss recovery began."""
     flow.bbr.is_conserving_packets = 0
     flow.cwnd = max(flow.cwnd, flow.bbr.cwnd_to_restore)
 

@@ -48,7 +48,10 @@ def reset_bbr_measurements(flow: CongestionState) -> None:
 
 
 def compute_tso_packets_per_skb(flow: CongestionState) -> int:
-    """Return the packets per skb at the current pacing rate (bbr_tso_segs_goal)."""
+    """Return how many packets BBR puts in one send buffer (skb) at its current pacing rate.
+
+    The kernel's function is bbr_tso_segs_goal.
+    """
     return min(
         max(flow.bbr.pacing_rate * SKB_PACING_TIME_NS >> RATE_FIXED_POINT_BITS, 2),
         PACKETS_PER_FULL_SKB,
@@ -86,7 +89,10 @@ def update_bandwidth(flow: CongestionState, now_ps: int, packets: int, sent_ps: 
 
 
 def update_max_bandwidth_filter(flow: CongestionState, rate: int) -> None:
-    """Update the maximum rate over ten rounds, using the filter in lib/minmax.c."""
+    """Add a delivery rate sample to BBR's running maximum over the last ten round trips.
+
+    The algorithm is the kernel's windowed filter in lib/minmax.c.
+    """
     bbr = flow.bbr
     round_count = bbr.round_count
     first = bbr.max_rate_sample
@@ -123,7 +129,7 @@ def update_max_bandwidth_filter(flow: CongestionState, rate: int) -> None:
 
 
 def store_rate_sample(best: RateSample, rate: int, round: int) -> None:
-    """Store a delivery rate and its round number in a slot of BBR's maximum bandwidth filter."""
+    """Overwrite the sample `best` with a delivery rate and the round trip that measured it."""
     best.delivery_rate = rate
     best.round_trip_number = round
 
@@ -154,7 +160,10 @@ def update_ack_aggregation(flow: CongestionState, now_ps: int, packets: int) -> 
 
 
 def compute_aggregation_cwnd(flow: CongestionState) -> int:
-    """Return the extra window for ACK aggregation in packets (bbr_ack_aggregation_cwnd)."""
+    """Return how many packets BBR adds to its window to keep sending between bursts of ACKs.
+
+    The kernel's function is bbr_ack_aggregation_cwnd.
+    """
     limit = flow.bbr.max_rate_sample.delivery_rate * MAX_ACK_AGGREGATION_NS >> RATE_FIXED_POINT_BITS
     return min(
         max(flow.bbr.max_excess_acked_packets, flow.bbr.previous_max_excess_acked_packets), limit

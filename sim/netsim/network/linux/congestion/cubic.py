@@ -79,9 +79,10 @@ def on_rtt_sample(flow: CongestionState, now_ps: int, sent_ps: int, rtt_ps: int)
 
 
 def update_hystart(flow: CongestionState, now_ps: int, sent_ps: int, rtt_ps: int) -> None:
-    """Leave slow start early if an ACK train is long or the RTT rises (hystart_update).
+    """End slow start early if the HyStart heuristic finds that the path is full.
 
-    Source: Ha and Rhee, Taming the Elephants: New TCP Slow Start, 2011.
+    The signs are a long run of closely spaced ACKs or a rising round-trip time. Sources:
+    hystart_update, and Ha and Rhee, Taming the Elephants: New TCP Slow Start, 2011.
     """
     if flow.cubic.round_start_ps == NEVER_PS or sent_ps >= flow.cubic.round_start_ps:
         flow.cubic.round_start_ps = now_ps
@@ -107,7 +108,7 @@ def update_hystart(flow: CongestionState, now_ps: int, sent_ps: int, rtt_ps: int
 
 
 def on_ack(flow: CongestionState, now_ps: int, packets: int) -> None:
-    """Grow the window after an ACK to a window-limited sender (cubictcp_cong_avoid)."""
+    """Grow the congestion window after an ACK of `packets` packets (cubictcp_cong_avoid)."""
     if flow.cwnd < flow.ssthresh:
         packets = grow_in_slow_start(flow, packets)
         if packets == 0:
@@ -117,7 +118,10 @@ def on_ack(flow: CongestionState, now_ps: int, packets: int) -> None:
 
 
 def update_growth_rate(flow: CongestionState, now_ps: int, packets: int) -> None:
-    """Compute how many ACKed packets increase the window by one (bictcp_update)."""
+    """Recompute how many packets must be acknowledged for the window to grow by one packet.
+
+    The kernel's function is bictcp_update.
+    """
     window, jiffy = flow.cwnd, now_ps // JIFFY_PS
     flow.cubic.acked_packets += packets
     if (
@@ -178,7 +182,7 @@ def on_loss(flow: CongestionState) -> int:
 
 
 def on_idle_restart(flow: CongestionState, now_ps: int) -> None:
-    """Exclude an idle period from the time since the last loss (CA_EVENT_TX_START)."""
+    """Pause CUBIC's growth clock for the time that the sender was idle (CA_EVENT_TX_START)."""
     idle_ps = now_ps - flow.last_sent_ps
     if flow.cubic.epoch_start_ps != -NEVER_PS and idle_ps > 0:
         flow.cubic.epoch_start_ps = min(flow.cubic.epoch_start_ps + idle_ps, now_ps)

@@ -31,7 +31,7 @@ def on_rtt_sample(flow: CongestionState, now_ps: int, sent_ps: int, rtt_ps: int)
 
 
 def on_ack(flow: CongestionState, now_ps: int, packets: int) -> None:
-    """Grow the window after an ACK to a window-limited sender."""
+    """Let CUBIC or Reno grow the congestion window after an ACK of `packets` packets."""
     if flow.algorithm == ALGORITHM_CUBIC:
         cubic.on_ack(flow, now_ps, packets)
     else:

@@ -7,7 +7,11 @@ from netsim.network.linux.congestion.window import CongestionState
 
 
 def on_ack(flow: CongestionState, packets: int) -> None:
-    """Grow the window by slow start, or by one packet per round trip."""
+    """Grow the congestion window after an ACK of `packets` packets.
+
+    In slow start, the window grows by one packet per acknowledged packet. After that, it grows by
+    one packet per round trip.
+    """
     if flow.cwnd < flow.ssthresh:
         packets = grow_in_slow_start(flow, packets)
         if packets == 0:

@@ -75,7 +75,11 @@ def set_handshake_rtt(flow: CongestionState, rtt_ps: int) -> None:
 
 
 def compute_skb_packets(flow: CongestionState) -> int:
-    """Return the packets per skb: about 1 ms of data, more on short paths (tcp_tso_autosize)."""
+    """Return how many packets TCP puts in one send buffer (skb).
+
+    The buffer holds about 1 ms of data, and more if the round-trip time is short
+    (tcp_tso_autosize).
+    """
     if flow.srtt_ps == 0:
         return PACKETS_PER_FULL_SKB
     packets = (
@@ -108,10 +112,10 @@ def compute_tsq_limit_bytes(flow: CongestionState, skb_bytes: int, mss: int, max
 
 
 def on_send(flow: CongestionState, now_ps: int, is_only_skb: int) -> int:
-    """Record that an skb is sent, and return its unique send time.
+    """Record that a buffer of packets (skb) is sent, and return a unique send time for it.
 
-    If `needs_rate_samples` is true, the caller must store the three `prior_*` fields with the skb
-    and restore them when it is acknowledged. `is_only_skb` says that nothing else is in flight.
+    `is_only_skb` is nonzero if nothing else is in flight. With BBR, the caller must save the flow's
+    three `prior_*` fields with the skb and restore them when the skb is acknowledged.
     """
     flow.last_sent_ps = max(now_ps, flow.last_sent_ps + 2)
     if flow.algorithm == ALGORITHM_BBR:
@@ -130,7 +134,10 @@ def needs_rate_samples(flow: CongestionState) -> bool:
 
 
 def advance_pacing(flow: CongestionState, now_ps: int, packets: int) -> None:
-    """Delay the next skb according to the pacing rate and the size of this one."""
+    """Set the earliest time for a flow's next send, after it has sent `packets` packets.
+
+    This has an effect only with BBR, which spaces its packets according to its pacing rate.
+    """
     if flow.algorithm == ALGORITHM_BBR and flow.bbr.pacing_rate > 0:
         gap = (packets << RATE_FIXED_POINT_BITS) * 1000 // flow.bbr.pacing_rate
         flow.next_send_ps = max(flow.next_send_ps, now_ps) + gap
@@ -183,9 +190,9 @@ def on_ack(
 
 
 def _update_recovery(flow: CongestionState, packets: int, in_flight: int) -> None:
-    """Count acknowledged retransmissions, and end the recovery when all are done.
+    """Count `packets` retransmissions as acknowledged, and end loss recovery if it is complete.
 
-    Losses among the packets that were sent during a recovery start the next one
+    If packets that were sent during the recovery were lost too, a new recovery starts at once
     (tcp_fastretrans_alert, when the cumulative ACK reaches high_seq).
     """
     old = min(packets, flow.unrepaired_packets)
@@ -277,7 +284,10 @@ def compute_loss_probe_time(
 
 
 def on_loss_probe_ack(flow: CongestionState, in_flight: int) -> None:
-    """Reduce the window after a probe has repaired the only loss (tcp_process_tlp_ack)."""
+    """Start loss recovery when an ACK shows that a tail loss probe replaced a lost packet.
+
+    The kernel's function is tcp_process_tlp_ack.
+    """
     if flow.ca_state == CA_STATE_OPEN:
         _start_recovery(flow, in_flight)
 
@@ -300,7 +310,11 @@ def on_timeout(flow: CongestionState) -> None:
 def on_idle_restart(
     flow: CongestionState, now_ps: int, idle_ps: int, rto_ps: int, initial_cwnd: int
 ) -> None:
-    """Restart after an idle period, halving the window for each RTO (tcp_cwnd_restart)."""
+    """Adjust the congestion window when a sender resumes after being idle (tcp_cwnd_restart).
+
+    CUBIC and Reno halve the window for each retransmission timeout (`rto_ps`) of idle time, down to
+    `initial_cwnd`.
+    """
     if flow.ca_state != CA_STATE_OPEN:
         flow.ca_state = CA_STATE_OPEN
         flow.unrepaired_packets = 0

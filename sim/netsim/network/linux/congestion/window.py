@@ -29,7 +29,7 @@ class CubicState(Row, line=False):
 
 
 class RateSample(Row, line=False):
-    """A delivery rate and the round in which it was measured."""
+    """A delivery rate that BBR measured, and the number of the round trip that measured it."""
 
     delivery_rate: int
     round_trip_number: int

@@ -76,7 +76,10 @@ def _has_ipvs_entry_on_node(tables: ConntrackState, flow: TrackedFlow, node_id: 
 def _remove_node_entries(
     tables: ConntrackState, flow: TrackedFlow, node_id: int, unassured: int
 ) -> int:
-    """Remove a flow's conntrack entries on a node. Return whether there were any."""
+    """Remove a flow's conntrack entries on a node, and return whether it had any there.
+
+    `unassured` is 1 if the entries were still counted as evictable, and otherwise 0.
+    """
     found = False
     for i in range(MAX_NAMESPACES_PER_FLOW):
         if (
@@ -91,7 +94,10 @@ def _remove_node_entries(
 def _clear_flow_state_on_node(
     tables: ConntrackState, flow_id: int, node_id: int, now_ps: int
 ) -> None:
-    """Remove a node's state for one flow. An open connection gets an RST afterward."""
+    """Remove one flow's conntrack and IPVS entries from a node that has rebooted.
+
+    If an open connection loses its IPVS entry, its next request is answered with a TCP reset.
+    """
     flow = tracked_flow_at(tables, flow_id)
     state = flow.state
     found = _remove_node_entries(tables, flow, node_id, 1 if state in UNASSURED_STATES else 0)

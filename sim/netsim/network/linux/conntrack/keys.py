@@ -46,7 +46,7 @@ def make_nat_tuple_key(nat_space: int, port: int) -> int:
 
 
 def make_template_key(balancer_id: int, network: int) -> int:
-    """Return the hash key of a client network's persistence template."""
+    """Return the hash table key under which IPVS remembers the backend for a client network."""
     return hash_pair(hash_pair(balancer_id, network), KEY_KIND_TEMPLATE)
 
 
@@ -91,7 +91,10 @@ def _find_record(
 
 
 def find_flow_by_port(tables: ConntrackState, client: int, server: int, port: int) -> int:
-    """Return the flow that uses a client's port toward a server, or `NO_ROW`."""
+    """Return the ID of the flow from a client's source port to a server.
+
+    Returns `NO_ROW` if there is no such flow.
+    """
     return _find_record(
         tables,
         make_client_port_key(client, server, port),
@@ -103,14 +106,20 @@ def find_flow_by_port(tables: ConntrackState, client: int, server: int, port: in
 
 
 def find_flow_by_nat_tuple(tables: ConntrackState, nat_space: int, port: int) -> int:
-    """Return the flow that uses a translated source port, or `NO_ROW`."""
+    """Return the ID of the flow to which NAT has assigned a source port, or `NO_ROW` if none.
+
+    `nat_space` identifies the group of connections within which the port is unique.
+    """
     return _find_record(
         tables, make_nat_tuple_key(nat_space, port), KEY_KIND_NAT_TUPLE, nat_space, 0, port
     )
 
 
 def find_persistence_template(tables: ConntrackState, balancer_id: int, network: int) -> int:
-    """Return the persistence template of a client network, or `NO_ROW`."""
+    """Return the ID of the record in which IPVS remembers the backend for a client network.
+
+    Returns `NO_ROW` if there is no such record.
+    """
     return _find_record(
         tables, make_template_key(balancer_id, network), KEY_KIND_TEMPLATE, network, balancer_id, 0
     )
@@ -128,7 +137,10 @@ def insert_key(tables: ConntrackState, key: int, entry_id: int) -> None:
 
 
 def remove_key(tables: ConntrackState, key: int, entry_id: int) -> None:
-    """Delete a key, shifting later entries back so that no tombstone is needed."""
+    """Delete a key from the conntrack hash table.
+
+    Colliding keys that follow it are moved back to close the gap, so that lookups still find them.
+    """
     slots = view_ints_at(tables, tables.hash_table_offset)
     mask = tables.hash_slot_mask
     fingerprint = key >> 1 & FINGERPRINT_MASK

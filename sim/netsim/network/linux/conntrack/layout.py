@@ -12,7 +12,10 @@ from netsim.network.linux.linked_list import ListNode
 
 
 class ConntrackState(Row, line=False):
-    """The global fields and counters at the start of the conntrack array."""
+    """The global settings and counters of the simulated connection tracking (conntrack).
+
+    This record is the header of the array that holds all other conntrack and IPVS records.
+    """
 
     next_due_ps: int  # The earliest time at which a timeout or scan is due.
     now_ps: int  # The time of the operation in progress.
@@ -94,7 +97,7 @@ class TrackedFlow(HashedRecord, line=False):
 
 
 class PersistenceTemplate(HashedRecord, line=False):
-    """The destination that a persistent service remembers for a client network."""
+    """The backend that IPVS remembers for a client network, to keep its sessions sticky."""
 
     connection_count: int  # The number of connections that use it.
     idle_since_ps: int  # When the last of them ended.

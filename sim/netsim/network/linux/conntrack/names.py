@@ -44,7 +44,10 @@ def count_dns_records(
 def find_nth_dns_record(
     tables: ConntrackState, balancer_id: int, dest_count: int, which: int
 ) -> int:
-    """Return the destination index of the n-th address in a response, or -1."""
+    """Return the index of the backend at position `which` in a service's DNS response.
+
+    Positions start at 0. Returns -1 if the response has too few addresses.
+    """
     first = balancer_at(tables, balancer_id).first_dest_id
     for index in range(dest_count):
         if has_dns_record(tables, first, index):

@@ -44,7 +44,7 @@ def is_almost_full(namespace: ConntrackNamespace) -> bool:
 
 
 def has_entry_in_namespace(tables: ConntrackState, flow: TrackedFlow, namespace_id: int) -> int:
-    """Return whether a flow has an entry in a namespace."""
+    """Return whether a flow has a conntrack entry in a given network namespace."""
     held, ids = False, view_ints_at(tables, flow.namespaces)
     for i in range(MAX_NAMESPACES_PER_FLOW):
         held |= flow.namespace_entry_bits >> i & 1 == 1 and ids[i] == namespace_id
@@ -52,10 +52,11 @@ def has_entry_in_namespace(tables: ConntrackState, flow: TrackedFlow, namespace_
 
 
 def find_early_drop_victim(tables: ConntrackState, namespace_id: int) -> int:
-    """Return the oldest flow with an unassured entry, or `NO_ROW` if the search fails.
+    """Choose a flow to evict from a namespace's full conntrack table, and return its ID.
 
-    With about one entry per bucket, 8 buckets contain no unassured entry with probability (1 -
-    their fraction) ** 8.
+    Only unassured entries, which have seen no reply, can be evicted, and older ones are preferred.
+    The kernel searches just 8 hash buckets, so the search fails with probability (1 - unassured
+    fraction) ** 8. It then returns `NO_ROW`.
     """
     namespace = namespace_at(tables, namespace_id)
     if namespace.unassured_count <= 0:
@@ -76,7 +77,10 @@ def find_early_drop_victim(tables: ConntrackState, namespace_id: int) -> int:
 
 
 def schedule_gc_scan(tables: ConntrackState, namespace: ConntrackNamespace, now_ps: int) -> None:
-    """Schedule a garbage collector scan after a drop, at the next multiple of its interval."""
+    """Schedule conntrack's garbage collector on a node whose full table has dropped a packet.
+
+    The scan runs at the next multiple of the scan interval.
+    """
     node = conntrack_node_at(tables, namespace.node_id)
     if node.next_gc_scan_ps == NEVER_PS:
         node.next_gc_scan_ps = (now_ps // tables.scan_interval_ps + 1) * tables.scan_interval_ps
@@ -104,7 +108,7 @@ def add_conntrack_entries(tables: ConntrackState, flow: TrackedFlow) -> None:
 
 
 def mark_entries_assured(tables: ConntrackState, flow: TrackedFlow) -> None:
-    """Mark a flow's entries as assured after a reply, so that they cannot be evicted."""
+    """Mark a flow's conntrack entries as assured, which means that they cannot be evicted."""
     for i in range(MAX_NAMESPACES_PER_FLOW):
         if flow.namespace_entry_bits >> i & 1:
             get_flow_namespace(tables, flow, i).unassured_count -= 1

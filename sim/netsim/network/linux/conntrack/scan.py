@@ -42,7 +42,7 @@ RANDOM_DROP_MIN_IDLE_PS, RANDOM_DROP_MAX_PACKETS = 60 * PS_PER_S, 8
 
 
 def run_gc_scan(tables: ConntrackState) -> None:
-    """Run the garbage collector on each node on which it is due."""
+    """Run conntrack's garbage collector on every node whose scheduled scan time has come."""
     due_ps, tables.next_gc_scan_ps = tables.next_gc_scan_ps, NEVER_PS
     node_id = tables.last_node_id
     while node_id:
@@ -56,7 +56,10 @@ def run_gc_scan(tables: ConntrackState) -> None:
 
 
 def _evict_entries_in_state(tables: ConntrackState, node_id: int, state: int) -> None:
-    """Evict the entries in one state from a node's nearly full tables (gc_worker)."""
+    """Evict conntrack entries in a given state, such as TIME_WAIT, from a node (gc_worker).
+
+    Entries are evicted only from tables that are at least 95% full.
+    """
     flow_id = timer_list_at(tables, state).flows.head
     while flow_id != NO_ROW:
         flow = tracked_flow_at(tables, flow_id)
@@ -114,7 +117,7 @@ def drop_random_ipvs_entries(tables: ConntrackState) -> None:
 
 
 def _is_visited_by_random_drop(tables: ConntrackState, flow: TrackedFlow) -> bool:
-    """Draw whether this second's pass of the IPVS `drop_entry` defense examines a flow's entry."""
+    """Decide at random whether the IPVS `drop_entry` overload defense examines a flow now."""
     balancer = balancer_at(tables, flow.balancer_id)
     return (
         balancer.drop_entry != 0

@@ -91,7 +91,7 @@ RECORDS_PER_DESTINATION_CHANGE = 2
 
 
 def expire_entries(tables: ConntrackState, now_ps: int) -> None:
-    """Process all timeouts and scans that are due, in order."""
+    """Process the conntrack and IPVS timeouts and cleanup scans that are due by `now_ps`."""
     tables.now_ps = now_ps
     while tables.next_due_ps <= now_ps:
         scan_ps = min(tables.next_gc_scan_ps, tables.next_random_drop_ps)
@@ -124,10 +124,13 @@ def _is_port_reusable(tables: ConntrackState, flow: TrackedFlow, now_ps: int) ->
 def _find_ephemeral_port(
     tables: ConntrackState, client: int, server: int, now_ps: int, first: int, ports: int
 ) -> tuple[int, int]:
-    """Return a client's next ephemeral port (0 if none) and the old flow on it, or `NO_ROW`.
+    """Find a source port for a client's new connection, among `ports` ports starting at `first`.
 
     Even ports are tried first, then odd ones (__inet_hash_connect in net/ipv4/inet_hashtables.c). A
     failed search is not repeated until a port is freed.
+
+    Returns the port, or 0 if none is free, and the ID of the closed flow that last used the port.
+    That ID is `NO_ROW` if there is no such flow.
     """
     cursors = view_ints_at(tables, tables.port_cursors_offset)
     cursor = client & tables.port_cursor_index_mask
@@ -209,7 +212,7 @@ def begin_connection(
 
 
 def apply_due_destination_changes(tables: ConntrackState, balancer_id: int, now_ps: int) -> None:
-    """Apply the scheduled changes to a balancer's destinations that are due."""
+    """Apply an IPVS balancer's backend additions, removals and weight changes due by `now_ps`."""
     balancer = balancer_at(tables, balancer_id)
     while (
         balancer.changes.head != NO_ROW
@@ -266,7 +269,7 @@ def _handle_port_reuse(tables: ConntrackState, flow: TrackedFlow, old_id: int) -
 
 
 def _bind_destination(tables: ConntrackState, flow: TrackedFlow, dest_id: int) -> None:
-    """Create a flow's IPVS entry."""
+    """Assign a flow to an IPVS backend and count it as an active connection of that backend."""
     flow.dest_id = dest_id
     flow.active = 1
     bind_connection(dest_at(tables, dest_id), 1)

@@ -58,7 +58,11 @@ def _start_virtual_service(table: Ints, service_id: int, first: int, weights: In
 def _clear_node_connections(
     table: Ints, chunks: Ints, balancers: Ints, node: int, now_ps: int
 ) -> None:
-    """Clear a node's state. `chunks` holds the offset and record count of each pool chunk."""
+    """Remove all conntrack entries, IPVS entries and sticky sessions of a rebooted node.
+
+    `chunks` lists the memory blocks that hold flow records, as alternating offsets and record
+    counts. `balancers` holds the IDs of the node's IPVS balancers.
+    """
     tables = layout.conntrack_state_at(table)
     steps.expire_entries(tables, now_ps)
     boot.clear_node_flows_with_timers(tables, node, now_ps)
@@ -189,7 +193,11 @@ class FlowTable:
         return first
 
     def _add_records(self, rows: int, first: int | None = None) -> None:
-        """Add records to the pool, in new memory or reusing the integers at `first`."""
+        """Add `rows` unused flow records to the pool of free records.
+
+        If `first` is given, the records reuse the memory at that offset. Otherwise, new memory is
+        reserved.
+        """
         if first is None:
             first = self._reserve(rows * FLOW_RECORD_WIDTH)
         else:
@@ -338,7 +346,10 @@ class FlowTable:
         return balancer_id
 
     def _link_all_destinations(self, service_id: int, first: int, rows: Any, weights: Ints) -> None:
-        """Link all destinations at once, for a scheduler that has no state."""
+        """Build a virtual service's linked list of backends in one vectorized step.
+
+        This is faster than adding the backends one by one, but does not notify the scheduler.
+        """
         dest_count = first + np.arange(len(rows)) * DESTINATION_RECORD_WIDTH
         rows["next"][:-1], rows["prev"][1:], rows["prev"][0] = dest_count[1:], dest_count[:-1], -1
         rows["flags"], rows["weight"], rows["last_weight"] = DEST_FLAG_AVAILABLE, weights, weights
@@ -350,7 +361,7 @@ class FlowTable:
         )
 
     def grow(self) -> None:
-        """Double the number of records in the pool."""
+        """Double the number of flow records, and enlarge the hash table if necessary."""
         self._add_records(self.record_count)
         size, old = self.tables.hash_slot_mask + 1, self.tables.hash_table_offset
         if 4 * self.record_count > size:
@@ -358,7 +369,7 @@ class FlowTable:
             self._add_records(size // FLOW_RECORD_WIDTH, old)
 
     def reserve_records(self, rows: int) -> None:
-        """Grow the pool until it has the given number of free records."""
+        """Allocate more flow records until at least `rows` of them are free."""
         while self.tables.free_count < rows:
             self.grow()
 
@@ -375,7 +386,7 @@ class FlowTable:
         _schedule_destination_changes(self.memory, lists, dues, index, kind, weight)
 
     def clear_node(self, node: int, balancers: Sequence[int], now_ps: int) -> None:
-        """Clear all connection state of a node and the templates of its balancers."""
+        """Remove all conntrack entries, IPVS entries and sticky sessions of a rebooted node."""
         _clear_node_connections(
             self.memory, np.array(self._chunks), np.array(balancers, np.int64), node, now_ps
         )

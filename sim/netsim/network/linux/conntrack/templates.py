@@ -40,7 +40,10 @@ def insert_by_due_time(tables: ConntrackState, queue: QueueEnds, row_id: int, du
 
 
 def expire_templates(tables: ConntrackState, balancer_id: int, now_ps: int) -> None:
-    """Remove a balancer's expired templates, and extend those that are still in use."""
+    """Remove an IPVS balancer's expired persistence templates (sticky session records).
+
+    A template that connections still use is extended instead.
+    """
     templates = balancer_at(tables, balancer_id).templates
     while (
         templates.head != NO_ROW
@@ -83,10 +86,10 @@ def _mark_template_stale(tables: ConntrackState, template_id: int) -> None:
 
 
 def find_valid_template(tables: ConntrackState, balancer_id: int, source: int) -> int:
-    """Return a client's valid template, or `NO_ROW` (ip_vs_check_template).
+    """Return the ID of the record in which IPVS remembers a client's backend.
 
-    A template is invalid if its destination was removed or, with expire_quiescent_template, has
-    weight 0.
+    Returns `NO_ROW` if there is none, or if the backend was removed. With
+    expire_quiescent_template, a backend with weight 0 counts as removed (ip_vs_check_template).
     """
     balancer = balancer_at(tables, balancer_id)
     template_id = find_persistence_template(
@@ -110,7 +113,7 @@ def init_template(
     dest_id: int,
     now_ps: int,
 ) -> None:
-    """Initialize a free record as the template that maps a client network to a destination."""
+    """Initialize a persistence template, which keeps a client's network on one IPVS backend."""
     balancer = balancer_at(tables, balancer_id)
     template = persistence_template_at(tables, template_id)
     template.state = STATE_PERSISTENCE_TEMPLATE
@@ -128,7 +131,10 @@ def init_template(
 
 
 def attach_to_template(tables: ConntrackState, template_id: int, flow_id: int, now_ps: int) -> None:
-    """Attach a connection to a template and restart the template's timeout."""
+    """Link a connection to its IPVS persistence template (sticky session record).
+
+    The template's timeout starts again.
+    """
     template = persistence_template_at(tables, template_id)
     templates = balancer_at(tables, template.balancer_id).templates
     template.connection_count += 1

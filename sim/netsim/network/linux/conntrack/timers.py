@@ -47,7 +47,7 @@ def start_timer(tables: ConntrackState, flow_id: int, state: int, now_ps: int) -
 
 
 def stop_timer(tables: ConntrackState, flow_id: int) -> None:
-    """Remove a flow from the timer list of its state."""
+    """Cancel the timeout of a flow's current conntrack state, if that state has one."""
     state = tracked_flow_at(tables, flow_id).state
     if state < TIMED_STATE_COUNT:
         remove_from_list(tables, timer_list_at(tables, state).flows, flow_id)
@@ -128,7 +128,10 @@ def _expire_udp_conntrack(tables: ConntrackState, flow_id: int) -> None:
 def _change_state_or_forget_flow(
     tables: ConntrackState, flow_id: int, state: int, *, has_entries: bool
 ) -> None:
-    """Move a flow to another state if it still has entries, and otherwise forget it."""
+    """Move a flow to `state` if it still has a conntrack or IPVS entry (`has_entries`).
+
+    Otherwise, stop tracking the flow.
+    """
     stop_timer(tables, flow_id)
     if has_entries:
         start_timer(tables, flow_id, state, tables.now_ps)
@@ -162,7 +165,10 @@ def drop_established_entry(tables: ConntrackState, flow_id: int) -> None:
 
 
 def forget_flow(tables: ConntrackState, flow_id: int) -> None:
-    """Remove all entries of a flow, and free its record if the connection is closed."""
+    """Remove a flow's conntrack, NAT and IPVS entries.
+
+    If the connection is closed, the flow's own record is freed too.
+    """
     flow = tracked_flow_at(tables, flow_id)
     stop_timer(tables, flow_id)
     remove_ipvs_entry(tables, flow)
@@ -198,7 +204,10 @@ def establish_connection(tables: ConntrackState, flow_id: int, now_ps: int) -> N
 
 
 def refuse_connection(tables: ConntrackState, flow_id: int, now_ps: int) -> None:
-    """Handle an RST in reply to a SYN. Conntrack drops its entries, and IPVS enters CLOSE."""
+    """Update connection tracking when a server refuses a connection with a TCP reset.
+
+    The conntrack entries are removed, and the IPVS entry moves to the CLOSE state.
+    """
     flow = tracked_flow_at(tables, flow_id)
     if (
         flow.state != STATE_SYN_RECV
@@ -217,7 +226,7 @@ def refuse_connection(tables: ConntrackState, flow_id: int, now_ps: int) -> None
 
 
 def reset_connection(tables: ConntrackState, flow_id: int, now_ps: int) -> None:
-    """Handle an RST on an open connection. All entries enter CLOSE."""
+    """Move an open connection's conntrack and IPVS entries to the CLOSE state after a TCP reset."""
     state = tracked_flow_at(tables, flow_id).state
     if state in (STATE_ESTABLISHED, STATE_ESTABLISHED_NO_TIMEOUT):
         tables.now_ps = now_ps

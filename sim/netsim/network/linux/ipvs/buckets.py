@@ -20,9 +20,9 @@ BUCKET_COUNT = 1 << BUCKET_BITS
 
 
 def fill_buckets(tables: RowMemory, service: VirtualService, *, weighted: bool) -> None:
-    """Fill a hashing scheduler's lookup table by assigning its buckets to the backends in turn.
+    """Fill a hashing scheduler's lookup table by assigning its buckets to backends round robin.
 
-    In each turn, a backend gets one bucket, or as many as its weight if `weighted` is true.
+    Each backend gets one bucket at a time. If `weighted` is true, it gets as many as its weight.
     """
     buckets, dest_id, filled = view_scheduler_state(tables, service), service.destinations.head, 0
     for bucket in range(BUCKET_COUNT):
@@ -49,9 +49,10 @@ def hash_to_bucket(address: int, port: int, offset: int, count: int) -> int:
 def choose_destination_by_source_hash(
     tables: RowMemory, service: VirtualService, packet: FirstPacket
 ) -> int:
-    """Return the destination in the source's bucket, or `NO_ROW` if it is unavailable.
+    """Return the ID of the backend that the hash of a packet's source address selects.
 
-    With the fallback flag, the other buckets are searched for an available destination.
+    If that backend is unavailable and the service has the fallback flag, other hash buckets are
+    tried. Returns `NO_ROW` if no available backend is found.
     """
     buckets = view_scheduler_state(tables, service)
     count = service.sched_data_size

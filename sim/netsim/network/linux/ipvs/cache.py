@@ -29,7 +29,7 @@ cache_entry_at = make_row_accessor(LocalityCacheEntry)
 
 
 def count_cache_integers(entry_count: int, servers: int) -> int:
-    """Return the number of integers needed for the buckets and for the given entries."""
+    """Return the size, in integers, of a cache of `entry_count` addresses with `servers` each."""
     return BUCKET_COUNT + entry_count * (LocalityCacheEntry.WIDTH + servers)
 
 
@@ -56,7 +56,10 @@ def init_locality_cache(tables: RowMemory, service: VirtualService, entry_count:
 def get_or_create_cache_entry(
     tables: RowMemory, service: VirtualService, packet: FirstPacket
 ) -> LocalityCacheEntry:
-    """Return the entry for a packet's target address, and mark it as used."""
+    """Return the cache entry that lists the backends for a packet's target address.
+
+    A missing entry is created by replacing the least recently used one.
+    """
     buckets = view_scheduler_state(tables, service)
     bucket = hash_32(packet.target, BUCKET_BITS)
     entry_id = buckets[bucket]

@@ -18,12 +18,15 @@ CELLS = BUCKET_COUNT
 
 
 def changed(tables: RowMemory, service: VirtualService, dest_id: int, event: int) -> None:
-    """Refill the buckets after the list of destinations has changed."""
+    """Rebuild the hash table that maps addresses to backends after the backends have changed."""
     fill_buckets(tables, service, weighted=False)
 
 
 def schedule(tables: RowMemory, service: VirtualService, packet: FirstPacket) -> int:
-    """Return the destination in the target address's bucket, or `NO_ROW` if unavailable."""
+    """Return the ID of the backend that the hash of the packet's target address selects.
+
+    Returns `NO_ROW` if that backend is unavailable.
+    """
     dest_id = view_scheduler_state(tables, service)[hash_32(packet.target, BUCKET_BITS)]
     if dest_id == NO_ROW:
         return NO_ROW

@@ -12,7 +12,7 @@ from netsim.network.linux.ipvs.layout import (
 
 
 def schedule(tables: RowMemory, service: VirtualService, packet: FirstPacket) -> int:
-    """Return the first destination with the highest weight that is not overloaded."""
+    """Return the ID of the highest-weight backend, ignoring backends that are overloaded."""
     best_id, weight = NO_ROW, 0
     dest_id = service.destinations.head
     while dest_id != NO_ROW:

@@ -50,7 +50,10 @@ def allocate_destination(
 
 
 def find_destination(tables: RowMemory, service: VirtualService, number: int) -> int:
-    """Return the ID of a destination's record, allocating it if necessary."""
+    """Return the record ID of a service's backend, given the backend's number.
+
+    Backend records are created on first use, so this call may allocate the record.
+    """
     dest_id = service.last_removed_id
     while dest_id != NO_ROW and dest_at(tables, dest_id).number != number:
         dest_id = dest_at(tables, dest_id).next_removed

@@ -27,7 +27,10 @@ def changed(tables: RowMemory, service: VirtualService, dest_id: int, event: int
 
 
 def schedule(tables: RowMemory, service: VirtualService, packet: FirstPacket) -> int:
-    """Return the cached server, or the least loaded one if that is gone or overloaded."""
+    """Return the ID of the backend that is cached for the packet's target address.
+
+    If that backend is missing or overloaded, the least loaded backend is cached and returned.
+    """
     entry = cache.get_or_create_cache_entry(tables, service, packet)
     server = view_ints_after(entry)
     if entry.server_count:

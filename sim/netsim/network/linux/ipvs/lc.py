@@ -8,7 +8,10 @@ from netsim.network.linux.ipvs.lists import accepts_new_connections, compute_con
 
 
 def schedule(tables: RowMemory, service: VirtualService, packet: FirstPacket) -> int:
-    """Return the first eligible destination with the lowest connection overhead."""
+    """Return the ID of the available backend with the fewest connections.
+
+    An active connection counts as much as 256 inactive ones.
+    """
     best_id, lowest_load = NO_ROW, 0
     dest_id = service.destinations.head
     while dest_id != NO_ROW:

@@ -48,7 +48,11 @@ def get_next_destination(tables: RowMemory, service: VirtualService, dest_id: in
 def compute_weight_gcd_and_max(
     tables: RowMemory, service: VirtualService, *, use_last_weight: bool
 ) -> tuple[int, int]:
-    """Return the greatest common divisor and the maximum of the positive weights, or 0 and 0."""
+    """Return the greatest common divisor and the maximum of a service's backend weights.
+
+    Both are 0 if no weight is positive. With `use_last_weight`, each backend's most recent positive
+    weight is used instead of its current weight.
+    """
     divisor, greatest = 0, 0
     dest_id = service.destinations.head
     while dest_id != NO_ROW:
@@ -66,12 +70,19 @@ def compute_weight_gcd_and_max(
 def is_less_loaded(
     tables: RowMemory, dest: Destination, load: int, best_id: int, lowest_load: int
 ) -> bool:
-    """Return whether a destination's load per weight is below that of the best one so far."""
+    """Return whether backend `dest` has less load per unit of weight than backend `best_id`.
+
+    `load` and `lowest_load` are their respective loads. Returns True if `best_id` is `NO_ROW`.
+    """
     return best_id == NO_ROW or lowest_load * dest.weight > load * dest_at(tables, best_id).weight
 
 
 def find_least_loaded_destination(tables: RowMemory, service: VirtualService) -> int:
-    """Return the first eligible destination with the lowest overhead per weight (wlc)."""
+    """Return the ID of the available backend with the fewest connections per unit of weight.
+
+    An active connection counts as much as 256 inactive ones. Returns `NO_ROW` if no backend is
+    available.
+    """
     best_id, lowest_load = NO_ROW, 0
     dest_id = service.destinations.head
     while dest_id != NO_ROW:

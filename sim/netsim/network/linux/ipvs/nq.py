@@ -9,7 +9,10 @@ from netsim.network.linux.ipvs.lists import accepts_new_connections
 
 
 def schedule(tables: RowMemory, service: VirtualService, packet: FirstPacket) -> int:
-    """Return the first idle destination, or else the one with the shortest expected delay."""
+    """Return the ID of the first available backend that has no active connections.
+
+    If every backend is busy, the shortest expected delay scheduler (sed) chooses instead.
+    """
     dest_id = service.destinations.head
     while dest_id != NO_ROW:
         dest = dest_at(tables, dest_id)

@@ -8,7 +8,10 @@ from netsim.network.linux.ipvs.lists import accepts_new_connections
 
 
 def schedule(tables: RowMemory, service: VirtualService, packet: FirstPacket) -> int:
-    """Return the highest-weight destination whose active connections are within its weight."""
+    """Return the ID of the highest-weight backend that is not full.
+
+    A backend is full if it has more active connections than its weight.
+    """
     best_id, weight = NO_ROW, 0
     dest_id = service.destinations.head
     while dest_id != NO_ROW:

@@ -100,7 +100,11 @@ def _get_code_address(call: Any) -> int:
 def _compile_or_make_callback(
     name: str, function_name: str, function: FunctionType
 ) -> tuple[Any, str]:
-    """Return a compiled function or a callback, with the compiler's error if any."""
+    """Compile a plug-in scheduler's function, and return it with an empty error message.
+
+    If compilation fails, return a ctypes callback to the Python function and the compiler's error
+    message instead.
+    """
     unit = LazyUnit(dispatch.make_scheduler_adapter(function_name, function))
     try:
         _ = unit.address

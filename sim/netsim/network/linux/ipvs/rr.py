@@ -13,13 +13,16 @@ from netsim.network.linux.ipvs.lists import accepts_new_connections, get_next_de
 
 
 def changed(tables: RowMemory, service: VirtualService, dest_id: int, event: int) -> None:
-    """Step back to the previous destination when the one chosen last is removed."""
+    """Keep the round-robin position valid when a backend is removed.
+
+    If the removed backend was the most recently chosen one, the position moves to its predecessor.
+    """
     if event == EVENT_DESTINATION_REMOVED and service.last_dest_id == dest_id:
         service.last_dest_id = dest_at(tables, dest_id).prev
 
 
 def schedule(tables: RowMemory, service: VirtualService, packet: FirstPacket) -> int:
-    """Return the next eligible destination after the last one, wrapping around once."""
+    """Return the ID of the next available backend in round-robin order, or `NO_ROW` if none."""
     last = service.last_dest_id
     dest_id = last
     for _ in range(2):

@@ -96,20 +96,29 @@ def _adjust_connection_count(dest: Destination, active: int, delta: int) -> None
 
 
 def bind_connection(dest: Destination, active: int) -> None:
-    """Count a new connection, and mark the destination as overloaded at its upper threshold."""
+    """Add a new connection to a backend's active or inactive connection count.
+
+    The backend is marked as overloaded if its total reaches its upper connection threshold.
+    """
     _adjust_connection_count(dest, active, 1)
     if dest.u_threshold and _count_connections(dest) >= dest.u_threshold:
         dest.flags |= DEST_FLAG_OVERLOADED
 
 
 def set_connection_active(dest: Destination, active: int) -> None:
-    """Move a connection between the active and inactive counters."""
+    """Move one of a backend's connections from its inactive count to its active count.
+
+    If `active` is 0, the connection moves the other way.
+    """
     dest.activeconns += 1 if active else -1
     dest.inactconns -= 1 if active else -1
 
 
 def unbind_connection(dest: Destination, active: int) -> None:
-    """Stop counting an expired connection, and clear the overload flag if possible."""
+    """Subtract an expired connection from a backend's active or inactive connection count.
+
+    The backend is no longer marked as overloaded once its total is below its lower threshold.
+    """
     _adjust_connection_count(dest, active, -1)
     if dest.l_threshold:
         is_below_threshold = _count_connections(dest) < dest.l_threshold

@@ -18,7 +18,7 @@ CELLS = BUCKET_COUNT
 
 
 def changed(tables: RowMemory, service: VirtualService, dest_id: int, event: int) -> None:
-    """Refill the buckets after the list of destinations has changed."""
+    """Rebuild the hash table that maps addresses to backends after the backends have changed."""
     fill_buckets(tables, service, weighted=True)
 
 

@@ -12,7 +12,10 @@ from netsim.network.linux.ipvs.lists import accepts_new_connections, compute_con
 
 
 def _pick_by_weight(tables: RowMemory, service: VirtualService, weight: int) -> int:
-    """Return the destination at which the cumulative weight reaches `weight`."""
+    """Return the ID of the backend that the random number `weight` selects in a weighted draw.
+
+    This is the first available backend at which the running sum of weights reaches that number.
+    """
     dest_id = service.destinations.head
     while dest_id != NO_ROW:
         dest = dest_at(tables, dest_id)
@@ -25,7 +28,7 @@ def _pick_by_weight(tables: RowMemory, service: VirtualService, weight: int) -> 
 
 
 def schedule(tables: RowMemory, service: VirtualService, packet: FirstPacket) -> int:
-    """Draw two destinations by weight and return the one with less overhead per weight."""
+    """Pick two backends at random, in proportion to weight, and return the less loaded one."""
     total = 0
     dest_id = service.destinations.head
     while dest_id != NO_ROW:

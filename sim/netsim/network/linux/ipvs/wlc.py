@@ -8,5 +8,5 @@ from netsim.network.linux.ipvs.lists import find_least_loaded_destination
 
 
 def schedule(tables: RowMemory, service: VirtualService, packet: FirstPacket) -> int:
-    """Return the first eligible destination with the lowest overhead per weight."""
+    """Return the ID of the available backend with the fewest connections per unit of weight."""
     return find_least_loaded_destination(tables, service)

@@ -31,7 +31,7 @@ _NO_STOP_DESTINATION = -2
 
 
 def changed(tables: RowMemory, service: VirtualService, dest_id: int, event: int) -> None:
-    """Restart at the head of the list and align the current weight with the new weights."""
+    """Restart the weighted round-robin cycle at the first backend after the backends change."""
     mark = cycle_position_at(tables, service.sched_data)
     divisor, greatest = compute_weight_gcd_and_max(tables, service, use_last_weight=False)
     service.last_dest_id = NO_ROW
