@@ -203,7 +203,10 @@ class FlowCostCalculator:
         flow_hash: int,
         utilization: Mapping[str, float],
     ) -> tuple[str, float]:
-        """Return the core that receives an skb and its CPU time in ps, including contention."""
+        """Return which core processes a received packet buffer (skb), and the CPU time in ps.
+
+        The time includes the slowdown caused by other cores that process packets at the same time.
+        """
         stations = self._world.resources
         rings, queues = stations.rings_by_node[hop.node], stations.rx_queue_counts[hop.node]
         ring_index = (

@@ -51,7 +51,7 @@ class Transfers(NamedTuple):
 class ActiveTransfers(NamedTuple):
     """The remaining bytes and expected end times of the transfers that are in progress.
 
-    The arrays are indexed by the slot that each transfer has in the `FlowNetwork`.
+    Each transfer has the same array position (its slot) here as in the `FlowNetwork` solver.
     """
 
     transfer_index: Ints
@@ -102,7 +102,10 @@ def _restore_heap_order(active: ActiveTransfers, position: int) -> None:
 def _update_rates(
     net: FlowNetwork, active: ActiveTransfers, changed_slot: int, now_s: float
 ) -> None:
-    """Apply the new fair rates after the transfer in a slot has started or ended."""
+    """Recompute the fair rates and expected end times after one transfer has started or ended.
+
+    `changed_slot` is the position of that transfer in the solver's arrays.
+    """
     resource_count, flow_count = maxmin.recompute_rates_around_flow(net, changed_slot)
     for i in range(flow_count):
         slot = net.affected_flows[i]

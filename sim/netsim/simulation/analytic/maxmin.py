@@ -38,10 +38,10 @@ FLOW_UNAFFECTED, FLOW_RATE_GROWING, FLOW_RATE_FROZEN = range(3)
 class FlowNetwork(NamedTuple):
     """The state of the max-min fairness solver: resources, and the flows that share them.
 
-    A flow occupies a slot. Its path is stored as hops, starting at index `slot <<
-    log2_hops_per_flow[0]`.
-    The hops at each resource form a doubly linked list. Fields marked "scratch" are valid only
-    during a solution.
+    Each flow has a position in the per-flow arrays, called its slot. Each resource on its path is
+    one hop, and its hops start at index `slot << log2_hops_per_flow[0]` of the per-hop arrays. The
+    hops at each resource form a doubly linked list. Fields marked "scratch" are valid only while
+    rates are being recomputed.
     """
 
     # By resource.
@@ -244,8 +244,9 @@ def _mark_flows_through_dirty_resource(
 def _violates_fairness_at(net: FlowNetwork, resource: int) -> bool:
     """Return whether the recomputed flow rates violate max-min fairness at a resource.
 
-    They do if an unaffected flow has lost this bottleneck, or if a flow is limited here while
-    another one has a higher level.
+    There are two kinds of violation. The resource may no longer be saturated although it still
+    limits a flow that was not recomputed. Or it may limit one flow while another flow through it
+    has a higher rate per unit of weight.
     """
     bits = net.log2_hops_per_flow[0]
     max_frozen_level = net.max_frozen_rate_per_weight[resource]
@@ -393,7 +394,11 @@ def _freeze_flow_rate(net: FlowNetwork, slot: int, rate: float, bottleneck: int)
 def finish_rate_update(
     net: FlowNetwork, resource_count: int, flow_count: int, now_s: float
 ) -> None:
-    """Update the usage and busy time of the affected resources, and reset the solver's marks."""
+    """Complete a rate update by recording the new load and busy time of each affected resource.
+
+    The solver's temporary state is then reset. `resource_count` and `flow_count` are the values
+    that `recompute_rates_around_flow` returned.
+    """
     bits = net.log2_hops_per_flow[0]
     for i in range(flow_count):
         net.flow_state[net.affected_flows[i]] = FLOW_UNAFFECTED

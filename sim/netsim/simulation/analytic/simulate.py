@@ -192,7 +192,10 @@ def _solve_flow_rates(
 
 
 def _sum_ack_time(costs: Sequence[FlowCost], sizes_bytes: Floats) -> defaultdict[str, float]:
-    """Return each resource's seconds spent on ACKs when the flows send the given bytes."""
+    """Return the seconds that each link or CPU spends on ACKs, by resource name.
+
+    `costs` and `sizes_bytes` give the cost per byte and the bytes sent for each flow.
+    """
     ack_s = defaultdict[str, float](float)
     for cost, size_bytes in zip(costs, sizes_bytes.tolist(), strict=True):
         for name, seconds in cost.ack_busy_s_by_resource.items():
@@ -209,7 +212,11 @@ def _count_cores(model: Model) -> dict[str, int]:
 
 
 def _list_resource_capacities(model: Model, resources: Sequence[str]) -> Floats:
-    """Return each resource's capacity: 1 for a link or core, or else its number of CPUs."""
+    """Return the capacity of each named resource, in seconds of work per second.
+
+    A link or a single core has a capacity of 1. A whole machine has its number of cores, and a
+    task's CPU limit has the number of CPUs that it allows.
+    """
     capacities = {f"{name}/cpu": float(cores) for name, cores in _count_cores(model).items()}
     for task in model.tasks.values():
         if task.spec.resources.limits.cpus is not None:
@@ -220,8 +227,9 @@ def _list_resource_capacities(model: Model, resources: Sequence[str]) -> Floats:
 def _slow_start_delay_s(rtt_s: float, rate_bytes_per_s: float, initial_bytes: float) -> float:
     """Return how much longer a transfer takes because of TCP slow start, in seconds.
 
-    The window doubles every round trip and reaches the rate after n of them. By then it has sent
-    the data of 1 - 2**-n round trips at full rate.
+    The congestion window starts at `initial_bytes` and doubles every round trip. If it takes n
+    round trips to reach the full rate, the data sent by then would have taken only 1 - 2**-n round
+    trips at that rate. The delay is the difference.
     """
     if not math.isfinite(rate_bytes_per_s):
         return 0.0
@@ -236,7 +244,10 @@ def _build_transfers(
     resources: Sequence[str],
     rates_bytes_per_s: Floats,
 ) -> tuple[Transfers, Ints]:
-    """Return the flows as transfers sorted by start time, and the index of each in `flows`."""
+    """Convert bulk flows to the input arrays of the fluid simulation.
+
+    Returns the transfers sorted by start time, and for each transfer its index in `flows`.
+    """
     max_rates, starts_s = [], []
     for flow, cost, rate in zip(flows, costs, rates_bytes_per_s, strict=True):
         max_rate = min(

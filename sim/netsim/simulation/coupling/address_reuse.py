@@ -82,7 +82,7 @@ def apply_address_reuse(
 
 
 class _AddressLeaseHistory:
-    """Reconstructs from the journal which tasks had each address."""
+    """Reconstructs which tasks held each IP address from the control plane's commands."""
 
     def __init__(self, model: Model, commands: Sequence[DataPlaneCommand], start_ps: int) -> None:
         self.model, self.start_ps = model, start_ps
@@ -108,7 +108,10 @@ class _AddressLeaseHistory:
         }
 
     def find_reused_addresses(self) -> Iterator[tuple[str, list[AddressLease]]]:
-        """Yield the network and the successive leases of each swarm address that was reused."""
+        """Find the IP addresses on swarm networks that were assigned to more than one task.
+
+        For each address, yield its network's name and the periods in which tasks held it, in order.
+        """
         tasks = [task for service in self.model.services.values() for task in service]
         new_addresses = {
             (network, address)
@@ -167,7 +170,7 @@ def _compute_backend_listing_times(lease: AddressLease, earlier: Sequence[Addres
 
 
 def _compute_misrouting_end_times(lease: AddressLease, earlier: Sequence[AddressLease]) -> Ints:
-    """Return when each node stops sending a reused IP address to a previous owner's host."""
+    """Return when each node stops sending packets for a reused IP address to its old host."""
     times_ps = np.zeros(len(lease.learned_at_ps_by_node), np.int64)
     for old in earlier:
         if old.task.node.name != lease.task.node.name:
@@ -186,7 +189,11 @@ def _compute_reachable_times(lease: AddressLease, earlier: Sequence[AddressLease
 def _block_misrouted_traffic(
     lease: AddressLease, earlier: Sequence[AddressLease], listed_ps: Ints, network: str
 ) -> Iterator[DataPlaneCommand]:
-    """Yield commands that make a task unreachable from nodes that misroute its reused address."""
+    """Yield commands that make a task with a reused IP address temporarily unreachable.
+
+    This affects nodes that already list the task as a backend (from `listed_ps` on) but still send
+    its packets to the host of the address's previous owner.
+    """
     reachable_ps = _compute_reachable_times(lease, earlier)
     is_misrouted = (reachable_ps > listed_ps) & (listed_ps < NEVER_PS)
     if is_misrouted.any():
@@ -255,9 +262,10 @@ def _delay_backend_addition(
     listed_ps: dict[str, Ints],
     related: Sequence[DataPlaneCommand],
 ) -> Iterator[DataPlaneCommand]:
-    """Delay a backend's addition on each network until nodes forget the address's old owner.
+    """Yield delayed copies of a command that adds a backend with a reused IP address.
 
-    The addition is dropped on nodes where the task is drained or removed before that.
+    There is one copy for each network. A node adds the backend only once it has forgotten the
+    address's previous owner. It never adds the backend if the task is drained or removed first.
     """
     received_ps = command.times_ps
     assert received_ps is not None

@@ -144,7 +144,11 @@ class ControlPlaneCache:
 def _build_initial_commands(
     model: Model, runtime_tasks: Sequence[RuntimeTask], start_ps: int
 ) -> Iterator[DataPlaneCommand]:
-    """Hide the tasks and network endpoints that come into existence only during the run."""
+    """Yield start-of-run commands that hide tasks and network attachments that do not exist yet.
+
+    The data plane is built with everything that will ever exist, so later additions must start out
+    disabled.
+    """
     for task in runtime_tasks:
         times_ps = np.full(len(model.nodes), start_ps, np.int64)
         yield DataPlaneCommand(CommandKind.BACKEND_REMOVE, task.name, times_ps=times_ps)
@@ -163,9 +167,10 @@ def _build_initial_commands(
 def _build_vip_commands(
     scenario: Scenario, vip_holders: Sequence[tuple[int, str]], start_ps: int
 ) -> Iterator[DataPlaneCommand]:
-    """Direct external clients to the node that holds the VRRP address.
+    """Yield commands that direct external clients to the node that has the floating (VRRP) address.
 
-    Clients are half a round trip away, so their target switches that much before the address moves.
+    `vip_holders` lists when the address moves and to which node. Packets from clients take half a
+    round trip to arrive, so the clients switch to the new node that much earlier.
     """
     previous = ""
     for at_ps, holder in vip_holders:

@@ -167,7 +167,14 @@ class FixedPointIteration:
     def run_data_plane(
         self, trace: ControlPlaneTrace
     ) -> tuple[DataPlane, LinkLoadTrace, CpuUsageRecorder, LoadTriggeredEvent | None]:
-        """Simulate the requests until the run ends or they trigger a new scaling or OOM event."""
+        """Simulate the data plane once, applying the control plane's commands from `trace`.
+
+        The simulation stops early if the load triggers a new autoscaling or out-of-memory event.
+
+        Returns:
+            The data plane, its measured link load, its measured CPU usage, and the new event.
+            The event is None if there was none.
+        """
         world = Topology(
             self.scenario,
             trace.model,
@@ -200,11 +207,10 @@ class FixedPointIteration:
     def _adopt_significant_measurements(
         self, trace: ControlPlaneTrace, link_load: LinkLoadTrace, cpus: CpuUsageRecorder
     ) -> bool:
-        """Keep the link and CPU measurements that would affect the control plane.
+        """Save the measured link load and CPU usage if they would affect the control plane.
 
-        Returns whether any measurement was kept.
-
-        The others keep their old values, so that noise does not make the passes differ.
+        Returns True if either was saved. Insignificant measurements are discarded, so that noise
+        does not cause further iterations.
         """
         pulls = trace.image_pulls
         if self.link_load is None:
@@ -282,9 +288,10 @@ def find_first_command_difference(
     start_ps: int,
     until_ps: int,
 ) -> int | None:
-    """Return the earliest time (ps) before `until_ps` at which two command lists differ, if any.
+    """Return the earliest time (ps) at which two lists of data plane commands differ.
 
-    Commands at `start_ps` are ignored, because they only declare the tasks that will exist.
+    Returns None if they are the same up to `until_ps`. Commands at `start_ps` are ignored, because
+    they only declare the tasks that will exist.
     """
     differences = set(_list_command_effects(first, until_ps)) ^ set(
         _list_command_effects(second, until_ps)
@@ -295,7 +302,10 @@ def find_first_command_difference(
 def _list_command_effects(
     commands: Sequence[DataPlaneCommand], until_ps: int
 ) -> Iterator[tuple[int, object]]:
-    """Yield the time and content of each command, once per node if its time differs by node."""
+    """Yield the time and content of each command that takes effect before `until_ps`.
+
+    A command that reaches each node at a different time yields one item per node.
+    """
     for c in commands:
         content = (c.kind, c.subject, c.value, c.link, c.groups, c.network)
         if c.times_ps is not None:

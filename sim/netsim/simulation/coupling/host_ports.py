@@ -44,7 +44,10 @@ class HostPortTarget(HealthCheckTarget):
     owners_by_start_time: list[tuple[int, str]] = field(default_factory=list)
 
     def get_port_owner_at(self, at_ps: int) -> str | None:
-        """Return the task that has the port at a time, or that had it last."""
+        """Return the name of the task that most recently took over the host port, as of `at_ps`.
+
+        Returns None if no task has had the port yet.
+        """
         index = bisect_right(self.owners_by_start_time, at_ps, key=itemgetter(0)) - 1
         return self.owners_by_start_time[index][1] if index >= 0 else None
 
@@ -143,10 +146,11 @@ def build_localhost_commands(
     commands: Sequence[DataPlaneCommand],
     start_ps: int,
 ) -> Iterator[DataPlaneCommand]:
-    """Yield the commands that point a node's own 127.0.0.1 at the task that has a host-mode port.
+    """Yield commands that send a node's connections to 127.0.0.1 to the task that owns the port.
 
-    The port's userland proxy starts and exits with its task. Between two tasks, the kernel refuses
-    connections. The arguments are those of `build_host_port_commands`.
+    This applies to ports published in host mode. Docker's userland proxy for such a port starts and
+    exits with its task, so connections are refused while no task runs. The arguments are the same
+    as for `build_host_port_commands`.
     """
     local_clients = {
         (load.from_, load.to)

@@ -1,7 +1,7 @@
-"""Which network new connections use as containers and services join and leave networks.
+"""Determines which network new connections use as containers and services join and leave networks.
 
-The control plane runs first, so all endpoints and the times at which each node learns each name
-are known. The result is a list of `What.MOVED` commands for the data plane.
+The control plane runs first, so all endpoints and the times at which each node learns each name are
+known. The result is a list of `CHANGE_CLIENT_NETWORK` commands for the data plane.
 """
 
 from __future__ import annotations
@@ -94,10 +94,11 @@ class _NetworkAttachmentHistory:
     def list_default_route_moves(
         self, source: str, target: str, *, is_published_port: bool
     ) -> Iterator[tuple[int, str]]:
-        """Yield the time and network of each move of a container's default route.
+        """Yield the time and new network whenever a container's default route changes networks.
 
-        The route carries the source's outbound traffic or the target's published ports. For ports,
-        the network "" means that they are not published anywhere.
+        Normally the container is `source`, whose outbound traffic follows its default route. If
+        `is_published_port` is True, it is `target`, whose published ports follow its default route.
+        An empty network name then means that the ports are no longer published.
         """
         container = target.partition(":")[0] if is_published_port else source
         candidates = list_networks_reaching_target(self.model, source, target)
@@ -138,9 +139,10 @@ class _NetworkAttachmentHistory:
                 yield at_ps, first
 
     def _list_dns_record_changes(self, node: int, name: str) -> Iterator[NetworkCountChange]:
-        """Yield the time, network and +1 or -1 whenever a node learns or forgets a DNS name.
+        """Yield a change whenever a node adds or removes a DNS record for a name.
 
-        A service's name counts once for each of its tasks.
+        Each change is the time, the network, and +1 for an addition or -1 for a removal. A service
+        has one record for each of its tasks.
         """
         model = self.model
         if name in model.containers:

@@ -19,7 +19,10 @@ if TYPE_CHECKING:
 
 @register_handler(CommandKind.ADDRESS_REUSED)
 def _apply_address_reuse(plane: DataPlane, command: DataPlaneCommand) -> None:
-    """Record who now answers at a task's address, and invalidate the cached routes to it."""
+    """Record which container now answers at the IP address that an old task used to have.
+
+    Cached routes to the old task are invalidated on the nodes where the change is in effect.
+    """
     memory, nodes = plane.memory, plane.find_nodes_aware_of_command(command)
     builder, kind = memory.builder, AddressHolder(command.value)
     holder_name = command.groups[0][0] if kind == AddressHolder.TASK else command.subject

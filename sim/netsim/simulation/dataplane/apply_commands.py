@@ -27,12 +27,12 @@ if TYPE_CHECKING:
 
 
 def get_server_row(memory: DataPlaneMemory, task: str) -> tables.ServerRow:
-    """Return the server row of a task."""
+    """Return the table row that holds a task's state as a server, given the task's name."""
     return memory.run.servers[memory.builder.server_ids[task]]
 
 
 def get_node_row(memory: DataPlaneMemory, name: str) -> tables.NodeRow:
-    """Return the row of a node."""
+    """Return the table row that holds a node's state, given the node's name."""
     return memory.run.nodes[memory.builder.node_ids[name]]
 
 
@@ -77,7 +77,10 @@ def _stop_listening(plane: DataPlane, command: DataPlaneCommand) -> None:
 
 @register_handler(CommandKind.TASK_EXITED)
 def _end_task(plane: DataPlane, command: DataPlaneCommand) -> None:
-    """Drop an exited task's work and reset its connections. Written responses are still sent."""
+    """Handle a task's exit by stopping its threads and resetting its connections.
+
+    Responses that the task has already written to a socket are still sent.
+    """
     memory, task = plane.memory, command.subject
     server, exited_task = memory.builder.server_ids[task], memory.topology.servers[task]
     row = get_server_row(memory, task)
@@ -100,7 +103,10 @@ def _end_task(plane: DataPlane, command: DataPlaneCommand) -> None:
 
 @register_handler(CommandKind.SANDBOX_REMOVED)
 def _remove_sandbox(plane: DataPlane, command: DataPlaneCommand) -> None:
-    """Make a task's address unreachable, and end its process if that is still running."""
+    """Handle the removal of a task's network namespace, after which its address does not respond.
+
+    If the task's process is still running, it is ended too.
+    """
     get_server_row(plane.memory, command.subject).is_unreachable = 1
     server_id = plane.memory.builder.server_ids[command.subject]
     plane.memory.call_until_done(handlers.break_server_connections, server_id, PeerState.SILENT)
@@ -115,7 +121,10 @@ def _restart_client(memory: DataPlaneMemory, client: SimulatedClient) -> None:
 
 @register_handler(CommandKind.SLOT_REMOVED)
 def _remove_slot(plane: DataPlane, command: DataPlaneCommand) -> None:
-    """Redistribute the workloads that come from a service after it has been scaled down."""
+    """Stop sending load from a service replica that was removed by scaling down.
+
+    The remaining replicas of the service take over its share of the requests.
+    """
     plane.memory.builder.workload_sources.remove_slot(command.subject, command.value)
     plane.memory.sync_from_builder()
 
@@ -156,7 +165,10 @@ def _boot_node(plane: DataPlane, command: DataPlaneCommand) -> None:
 
 @register_handler(CommandKind.CPU_STEAL)
 def _set_cpu_steal(plane: DataPlane, command: DataPlaneCommand) -> None:
-    """Set a node's CPU steal, and rescale the work in progress."""
+    """Set the share of a node's CPU time that its hypervisor takes away (CPU steal).
+
+    CPU work that is already running on the node is rescheduled for the new speed.
+    """
     memory, node = plane.memory, get_node_row(plane.memory, command.subject)
     before, after = node.cpu_steal_ppm, validate_cpu_steal(command)
     node.cpu_steal_ppm = plane.link_conditions.cpu_steal_ppm[command.subject] = after
@@ -180,7 +192,10 @@ def _set_external_lb_rotation(plane: DataPlane, command: DataPlaneCommand) -> No
 
 @register_handler(CommandKind.FLOATING_VIP_MOVED)
 def _move_floating_vip(plane: DataPlane, command: DataPlaneCommand) -> None:
-    """Move the floating VIP to a node, or to none if the subject is empty."""
+    """Move the floating virtual IP address (VIP) to the node that the command names.
+
+    If the command names no node, the address becomes unassigned.
+    """
     memory = plane.memory
     memory.run.vip_holder_id = (
         memory.builder.node_ids[command.subject] if command.subject else VIP_UNASSIGNED
@@ -223,7 +238,10 @@ def _run_dockerd_work(plane: DataPlane, command: DataPlaneCommand) -> None:
 
 @register_handler(CommandKind.PARTITION)
 def _set_partition(plane: DataPlane, command: DataPlaneCommand) -> None:
-    """Partition the nodes into groups, or heal the partition if there are none."""
+    """Split the network into the command's groups of nodes, which cannot reach each other.
+
+    A command without groups ends the partition.
+    """
     plane.link_conditions.set_partition(command.groups)
     update_links(plane)
 
@@ -239,7 +257,10 @@ def _set_bond_cable(plane: DataPlane, command: DataPlaneCommand) -> None:
 
 @register_handler(CommandKind.LINK_STATE)
 def _set_link_state(plane: DataPlane, command: DataPlaneCommand) -> None:
-    """Change the state of a node's link, and reschedule queued skbs if its rate changes."""
+    """Apply a new state (up or down, loss, delay and rate) to a node's network link.
+
+    If the rate changes, the packets that are queued on the link get new departure times.
+    """
     memory, node = plane.memory, plane.topology.model.nodes[command.subject]
     links = [memory.builder.link_ids[name] for name in (*node.tx_resources, *node.switch_resources)]
     before = [memory.run.links[link].rate_bps for link in links]
@@ -272,7 +293,7 @@ def _set_active_bond_cables(plane: DataPlane, command: DataPlaneCommand) -> None
 
 
 def _update_link_rate(plane: DataPlane, resource: str) -> tables.Transmitter:
-    """Write a link's current rate to its row, and return the row."""
+    """Store a link's currently available bit rate in its table row, and return that row."""
     link = plane.memory.run.links[plane.memory.builder.link_ids[resource]]
     link.rate_bps, link.cached_wire_bytes = (
         plane.link_conditions.get_available_bps(resource) or 0,
@@ -282,7 +303,7 @@ def _update_link_rate(plane: DataPlane, resource: str) -> tables.Transmitter:
 
 
 def update_links(plane: DataPlane) -> None:
-    """Write the current rates, faults and partitions to the rows of all links and nodes."""
+    """Copy the current link rates, link faults and partitions into the data plane's tables."""
     memory, conditions, fault_count = plane.memory, plane.link_conditions, 0
     for name in memory.builder.node_ids:
         get_node_row(memory, name).partition_index = conditions.partition_by_node.get(name, NO_ROW)

@@ -40,7 +40,10 @@ def collect_run_record(memory: DataPlaneMemory, *, complete: bool) -> RunRecord:
 
 
 def collect_queue_records(memory: DataPlaneMemory) -> dict[str, QueueRecord]:
-    """Return each message queue's statistics, summed over all tasks that were its broker."""
+    """Return the statistics of each message queue, by queue name.
+
+    If several broker tasks hosted a queue during the run, their statistics are combined.
+    """
     records = {name: QueueRecord() for name in memory.topology.scenario.queues}
     duration = memory.run.duration_ps
     for (name, _), number in memory.builder.queue_ids.items():
@@ -100,7 +103,10 @@ def collect_resource_table(memory: DataPlaneMemory) -> ResourceTable:
 
 
 def _collect_wait_histograms(memory: DataPlaneMemory) -> Ints:
-    """Return the nonzero cells of all wait histograms as rows of resource, bucket and count."""
+    """Return the waiting-time histograms of all resources as one sparse array.
+
+    Each row holds a resource ID, a bucket index and a count. Empty buckets are left out.
+    """
     resource_ids = np.flatnonzero(
         memory.view_table("resources", tables.ResourceCounters)["wait_sum_ps"]
     )
@@ -116,7 +122,11 @@ def _collect_wait_histograms(memory: DataPlaneMemory) -> Ints:
 
 
 def _collect_burst_credits(memory: DataPlaneMemory) -> dict[str, tuple[int | None, int | None]]:
-    """Return each burstable link's remaining credit in bytes, and when it first ran out."""
+    """Return the burst credit of each link that may temporarily exceed its baseline rate.
+
+    Each link name maps to the remaining credit in bytes and the time (ps) at which the credit first
+    ran out. The time is None if it never ran out.
+    """
     credit: dict[str, tuple[int | None, int | None]] = {}
     rows = memory.view_table("links", tables.Transmitter)
     names = list(memory.builder.link_ids)
@@ -137,7 +147,10 @@ def _collect_burst_credits(memory: DataPlaneMemory) -> dict[str, tuple[int | Non
 
 
 def _collect_workload_records(memory: DataPlaneMemory) -> dict[str, WorkloadRecord]:
-    """Return the record of each workload, with those of its application routes."""
+    """Return the request statistics of each workload, by workload name.
+
+    Each record also contains separate statistics for the URL routes that the workload requests.
+    """
     memory.flush_finished_requests()
     _count_open_requests(memory)
     rows = [memory.run.workloads[number] for number in range(len(memory.builder.workloads.rows))]
@@ -156,7 +169,10 @@ def _collect_workload_records(memory: DataPlaneMemory) -> dict[str, WorkloadReco
 
 
 def _count_open_requests(memory: DataPlaneMemory) -> None:
-    """Add the measured requests that are still in flight to the statistics."""
+    """Add the requests that are still unfinished to the statistics, marked as in flight.
+
+    Only requests that started in the measured period are counted.
+    """
     requests, table = memory.run.requests, memory.view_table("requests", tables.RequestRow)
     if requests.left == requests.rows:
         return

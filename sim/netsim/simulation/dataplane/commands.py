@@ -21,7 +21,10 @@ NEVER_PS = 1 << 62
 
 
 class CommandKind(IntEnum):
-    """The kinds of command. The comments explain the fields of `DataPlaneCommand` for each."""
+    """The kinds of change that the control plane or a fault can make to the data plane.
+
+    The comment on each member explains how it uses the fields of `DataPlaneCommand`.
+    """
 
     # Per-node state. `subject` is a task or container, and `times_ps` has one time for each node.
     # If `network` is set, only that network is affected.
@@ -79,7 +82,7 @@ class CommandKind(IntEnum):
 
 
 class AddressHolder(IntEnum):
-    """What answers at an address that a node still associates with an old task."""
+    """The kinds of owner that an IP address can have after its original task has exited."""
 
     TASK = 0  # Another task, which the command names.
     UNUSED = 1  # Nothing answers.

@@ -33,7 +33,7 @@ REMOVAL_COMMANDS = (CommandKind.DNS_RECORD_REMOVE, CommandKind.FDB_ENTRY_REMOVE)
 
 
 def _get_client_row(plane: DataPlane, client: SimulatedClient, network: str) -> tables.ClientRow:
-    """Return a client's row for one of its networks."""
+    """Return the table row that describes how a client reaches its target over a given network."""
     return plane.memory.run.clients[plane.memory.builder.client_ids_by_network[client, network]]
 
 
@@ -81,7 +81,10 @@ def _get_target_disconnect_flag(client: SimulatedClient, network: str) -> int:
 
 @register_handler(CommandKind.NETWORK_CONNECT, CommandKind.NETWORK_DISCONNECT)
 def _connect_or_disconnect(plane: DataPlane, command: DataPlaneCommand) -> None:
-    """Connect a container to a network, or disconnect it and stall its connections."""
+    """Apply a `docker network connect` or `docker network disconnect` command to a container.
+
+    After a disconnect, the container's open connections on that network stall.
+    """
     for _, row, flag in _iter_affected_clients(plane, command):
         row.disconnect_flags = (
             row.disconnect_flags | flag
@@ -94,7 +97,10 @@ def _connect_or_disconnect(plane: DataPlane, command: DataPlaneCommand) -> None:
 
 @register_handler(CommandKind.CHANGE_CLIENT_NETWORK)
 def _switch_network(plane: DataPlane, command: DataPlaneCommand) -> None:
-    """Switch new connections to another network, after the next DNS lookup if there is one."""
+    """Make a client open its new connections to a target over a different network.
+
+    If the client finds the target through DNS, the switch takes effect at its next lookup.
+    """
     builder, new = plane.memory.builder, command.network
     for client in plane.topology.clients:
         if client.source != command.subject or client.settings.target not in command.groups[0]:
@@ -117,7 +123,10 @@ def _switch_network(plane: DataPlane, command: DataPlaneCommand) -> None:
 
 @register_handler(*DISCONNECT_FLAG_BY_COMMAND)
 def _update_name_or_fdb(plane: DataPlane, command: DataPlaneCommand) -> None:
-    """Add or remove a container's DNS record or FDB entry on the nodes that know by now."""
+    """Add or remove a container's DNS record or its VXLAN forwarding (FDB) entry.
+
+    The change applies now on the nodes that have already learned of it, and later on the others.
+    """
     notified_nodes = plane.find_nodes_aware_of_command(command)
     flag = DISCONNECT_FLAG_BY_COMMAND[command.kind]
     for client, row, endpoint_flag in _iter_affected_clients(plane, command):

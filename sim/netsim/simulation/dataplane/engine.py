@@ -89,12 +89,13 @@ class DataPlane:
         return self.now_ps
 
     def apply(self, commands: Sequence[DataPlaneCommand]) -> None:
-        """Apply commands at their `at_ps`, or now if that has passed or they carry per-node times.
+        """Apply each command at its scheduled time, `at_ps`.
 
-        Commands for the same time are applied in the order in which they were given.
+        A command whose time has passed is applied immediately. So is a command that carries a
+        separate effective time for each node. Commands for the same time keep their order.
 
         Raises:
-            KeyError: If a command's subject does not exist.
+            KeyError: If a command names a task, node or link that does not exist.
         """
         for command in commands:
             handler = COMMAND_HANDLERS[command.kind]
@@ -104,12 +105,15 @@ class DataPlane:
                 self.schedule_command(command)
 
     def schedule_command(self, command: DataPlaneCommand) -> None:
-        """Queue a command for its `at_ps`."""
+        """Queue a command to be applied when the clock reaches `command.at_ps`."""
         self._command_count += 1
         heappush(self._pending_commands, (command.at_ps, self._command_count, command))
 
     def find_nodes_aware_of_command(self, command: DataPlaneCommand) -> set[str]:
-        """Return the nodes that know of a command by now, and requeue it for the rest."""
+        """Return the names of the nodes that have already learned of a command.
+
+        For nodes that learn of it later, the command is scheduled again at those times.
+        """
         nodes = self.topology.model.nodes
         times = np.full(len(nodes), command.at_ps) if command.times_ps is None else command.times_ps
         for at_ps in np.unique(times[(times > self.now_ps) & (times < NEVER_PS)]).tolist():
@@ -156,7 +160,7 @@ class DataPlane:
         return int(self.memory.run.open_request_count)
 
     def get_worker_counters(self, task: str) -> tuple[int, int]:
-        """Return the arrivals at a task's workers, and their busy time in picoseconds."""
+        """Return how many requests have reached a task's workers, and their busy time in ps."""
         row = self.memory.run.resources[self.topology.servers[task].worker_pool.row_id]
         return row.arrival_count, row.busy_ps
 
@@ -197,7 +201,7 @@ def combine_callbacks(
 
 
 def create_interpreted_plane(topology: Topology, progress: StopCallback | None = None) -> DataPlane:
-    """Create a data plane that runs its handlers as plain Python, for use in a debugger."""
+    """Create a data plane that runs as plain Python instead of machine code, for debugging."""
     return DataPlane(topology, progress, Interpreter())
 
 

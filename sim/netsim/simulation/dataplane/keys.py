@@ -1,8 +1,9 @@
-"""Stable 62-bit keys that identify entities independently of the order in which they are created.
+"""Stable 62-bit keys that identify requests, packets and other simulated objects.
 
-A request's key is derived from its workload's name and its index, a message's key from its
-request's, and so on. Keys seed random draws and break ties between simultaneous events, so neither
-depends on what else happens in the run. Collisions are as rare as for random 62-bit numbers.
+A key does not depend on the order in which objects are created. A request's key is derived from its
+workload's name and its index, a message's key from its request's key, and so on. Keys seed random
+draws and break ties between simultaneous events, so neither depends on what else happens in the
+run. Collisions are as rare as for random 62-bit numbers.
 """
 
 from __future__ import annotations
@@ -16,13 +17,19 @@ from netsim.core.jit.splitmix import mix64
 
 
 class EventPhase:
-    """The order of events within one picosecond. Within a phase, their keys decide."""
+    """The priority classes that order events scheduled for the same picosecond.
+
+    Lower values run first. Events of the same class are ordered by their hash keys.
+    """
 
     CONTROL, FINISH, TIMEOUT, ARRIVAL = range(4)
 
 
 class ChildKeyKind:
-    """The kinds of child key that `derive_key` can make. Their values are part of every result."""
+    """Tags for `derive_key` that say what a derived key identifies, such as a SYN or a retry.
+
+    Changing these values changes the random draws, and therefore all simulation results.
+    """
 
     (
         HOP,
@@ -62,13 +69,19 @@ class ChildKeyKind:
 
 
 def hash_name(name: str) -> int:
-    """Return the key of a name."""
+    """Hash a name to a 62-bit integer key that is the same in every process."""
     return int.from_bytes(hashlib.blake2b(name.encode(), digest_size=8).digest(), "little") >> 2
 
 
 @entry_point
 @wraps_at_64_bits
 def derive_key(key: int, tag: int, number: int) -> int:
-    """Derive a child's key from its parent's key, a `ChildKeyKind` and a number below 2**40."""
+    """Derive a reproducible 62-bit key for an object from the key of the object that caused it.
+
+    Args:
+        key: The parent's key, such as the key of a request.
+        tag: The `ChildKeyKind` of the new object, such as a retry.
+        number: Distinguishes children of the same kind. It must be below 2**40.
+    """
     child = np.uint64(tag + (number << 8)) * np.uint64(0x9E3779B97F4A7C15)
     return np.int64(mix64(np.uint64(key) + child + np.uint64(0x632BE59BD9B4E019)) >> np.uint64(2))  # type: ignore[return-value]

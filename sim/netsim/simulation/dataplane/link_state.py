@@ -10,7 +10,10 @@ _HEALTHY_LINK = LinkState()
 
 
 class LinkConditions:
-    """The current condition of all links. `apply_commands.update_links` copies it to their rows."""
+    """The faults, partitions and background traffic that currently affect the network links.
+
+    `apply_commands.update_links` copies this state into the data plane's tables.
+    """
 
     def __init__(self, topology: Topology) -> None:
         self.nodes = topology.model.nodes
@@ -57,7 +60,10 @@ class LinkConditions:
         }
 
     def get_available_bps(self, resource: str) -> int | None:
-        """Return the rate that control traffic leaves (at least 1%), or None if unlimited."""
+        """Return the bit rate of a link that is left after subtracting background traffic.
+
+        At least 1% of the link's rate is always left. Returns None if the link has no rate limit.
+        """
         node, port = self.node_and_side_by_link[resource]
         rate = self.nominal_rates_bps[resource]
         background_bps = self.background_bps.get(resource, 0)

@@ -135,11 +135,15 @@ class DataPlaneMemory:
         self.sync_from_builder()
 
     def call(self, handler: Any, *args: Any) -> Any:
-        """Call a handler with `run` and these arguments, and return its result."""
+        """Call an event handler with the simulation state and `args`, and return its result."""
         return (handler if self.interpreter is None else self.interpreter(handler))(self.run, *args)
 
     def call_until_done(self, handler: Any, *args: Any) -> None:
-        """Call a handler that returns False when it needs more rows, until it returns True."""
+        """Call a handler repeatedly until it returns True to report that it has finished.
+
+        A handler returns False when it runs out of table space. More space is then made available
+        before the next call.
+        """
         while not self.call(handler, *args, self.reserve_rows, self.max_finished):
             if loop.count_min_free_rows(self.run) < self.reserve_rows:
                 self.grow_tables()
@@ -209,7 +213,7 @@ class DataPlaneMemory:
         )
 
     def _get_builder_contents(self) -> dict[str, TableContents]:
-        """Return the builder's contents of each table that it fills."""
+        """Return the rows that the `TableBuilder` has collected so far, by table name."""
         builder = self.builder
         return {
             "resources": builder.resources.rows,
@@ -258,7 +262,10 @@ class DataPlaneMemory:
         }
 
     def _resize_tables(self, *, move: bool = False) -> None:
-        """Resize all tables and copy in the builder's new rows. `move` forces a reallocation."""
+        """Resize every table as needed, and copy in the rows added by `TableBuilder`.
+
+        The tables move to a new array if one of them no longer fits, or if `move` is True.
+        """
         self._pad_builder_route_tables()
         used_cells, contents = self.used_cells, self._get_builder_contents()
         counts = self._count_required_rows(contents)
@@ -297,7 +304,10 @@ class DataPlaneMemory:
         return -(-size // CELLS_PER_CACHE_LINE) * CELLS_PER_CACHE_LINE
 
     def _reallocate(self, used_cells: dict[str, int]) -> None:
-        """Copy all tables to a new array. `used_cells` is the size of each in the old one."""
+        """Allocate a new array with room for all tables to grow, and copy the tables into it.
+
+        `used_cells` gives the number of integers that each table occupies in the old array.
+        """
         old = self.cells
         rows = {name: size // ROW_WIDTHS[name] for name, size in used_cells.items() if size}
         old_rows = {
@@ -328,7 +338,13 @@ class DataPlaneMemory:
                 self.call(route_cache.rehash_cache, old_rows["route_cache"].ravel())
 
     def _extend_free_list(self, name: str, link_offset: int, first: int) -> None:
-        """Add the new rows of a table, from `first` on, to its free list."""
+        """Make the newly added rows of a table available for allocation.
+
+        Args:
+            name: The table.
+            link_offset: The position within a row of the field that points to the next free row.
+            first: The ID of the first new row.
+        """
         table = getattr(self.run, name)
         count = table.rows
         if count > first:
@@ -346,7 +362,7 @@ class DataPlaneMemory:
             self.reserve_event_and_thread()
 
     def sync_from_builder(self) -> None:
-        """Copy the builder's new rows and pending updates into memory."""
+        """Copy the rows that `TableBuilder` has added or changed into the simulation's tables."""
         builder = self.builder
         self.reserve_rows = max(self.reserve_rows, 256 + 4 * builder.max_calls_per_request)
         self.max_finished = max(self.max_finished, FINISHED_REQUEST_BUFFER_ROWS + self.reserve_rows)
@@ -361,7 +377,10 @@ class DataPlaneMemory:
         builder.pending_updates.clear()
 
     def _pad_builder_route_tables(self) -> None:
-        """Add placeholders for the route rows that compiled code created, to keep IDs equal."""
+        """Pad the Python copies of the route tables to the length of the tables in memory.
+
+        Compiled code also adds routes. Placeholder rows keep the row IDs the same in both copies.
+        """
         for name, table in self.route_tables.items():
             created_count = getattr(self.run, name).free - len(table.rows)
             if created_count > 0:
@@ -369,7 +388,7 @@ class DataPlaneMemory:
                 self.used_cells[name] = len(table.rows) * table.row_class.WIDTH
 
     def _copy_new_routes(self) -> None:
-        """Copy the builder's new route rows into memory, reallocating if they do not fit."""
+        """Copy routes newly built in Python into the route tables, growing them if needed."""
         for name, table in self.route_tables.items():
             rows, width = getattr(self.run, name), table.row_class.WIDTH
             new = table.rows[rows.free :]
@@ -452,7 +471,10 @@ class DataPlaneMemory:
         )
 
     def _grow_route_tables(self) -> bool:
-        """Grow the route tables if they are nearly full, and return whether they were."""
+        """Enlarge the route tables if they are nearly full.
+
+        Returns True if the tables were enlarged.
+        """
         if not route_cache.are_route_tables_full(self.run):
             return False
         if self.run.route_cache.left < route_cache.MIN_FREE_CACHE_ENTRIES:
@@ -481,7 +503,11 @@ class DataPlaneMemory:
             self._resize_tables()
 
     def update_external_array_addresses(self) -> None:
-        """Store the current addresses of the flow tables, histograms and floats in `run`."""
+        """Tell compiled code the current memory addresses of the arrays outside the main array.
+
+        These arrays hold the conntrack and IPVS tables, the histograms and the floating-point
+        parameters. They can move when they grow.
+        """
         self.run.flow_tables_address = self.topology.flow_tables.table.memory.ctypes.data
         self.run.histograms_address = self.histograms.ctypes.data
         self.run.floats_address = self.floats.ctypes.data
@@ -513,12 +539,12 @@ class DataPlaneMemory:
             self.call(changes.start_background_thread, self.builder.server_ids[task])
 
     def reserve_event_and_thread(self) -> None:
-        """Make sure that a handler called from Python can allocate events and threads."""
+        """Grow the event and thread tables until they have room for one handler call."""
         while min(self.run.events.left, self.run.threads.left) < self.reserve_rows:
             self.grow_tables()
 
     def flush_finished_requests(self) -> None:
-        """Move the finished requests from memory to the statistics."""
+        """Add the buffered finished requests to the run's statistics, and empty the buffer."""
         self.topology.request_stats.add(
             view_rows(self.cells, self.run.finished_requests, 0, self.run.finished_request_count)
         )

@@ -41,7 +41,14 @@ class DistributionKind(IntEnum):
 
 
 def make_stream_key(seed: int, replication: int, name: str, purpose: str) -> int:
-    """Return the 64-bit key of the random stream for one entity and purpose."""
+    """Return the 64-bit key that selects an independent stream of random numbers.
+
+    Args:
+        seed: The random seed.
+        replication: The index of the run.
+        name: The object that draws the numbers, such as a workload.
+        purpose: What the numbers are used for, such as "arrivals".
+    """
     text = f"{seed}\x1f{replication}\x1f{name}\x1f{purpose}".encode()
     return int.from_bytes(hashlib.blake2b(text, digest_size=8).digest(), "little")
 
@@ -98,7 +105,11 @@ INTERARRIVAL_DISTRIBUTIONS = {
 def make_interarrival_sampler(
     arrivals: ArrivalRate, seed: int, replication: int, workload: str
 ) -> Callable[[int], float]:
-    """Return a function from a request's index to the gap before it. The gaps have a mean of 1."""
+    """Return a function that draws the time between a workload's consecutive requests.
+
+    The function takes a request's index and returns the gap before that request. Gaps are
+    normalized to a mean of 1, so the caller must scale them by the arrival rate.
+    """
     key = make_stream_key(seed, replication, workload, "arrivals")
     kind = INTERARRIVAL_DISTRIBUTIONS[arrivals.kind]
     return lambda index: sample_distribution(int(kind), 1.0, arrivals.cv, 0.0, 0.0, key, index)

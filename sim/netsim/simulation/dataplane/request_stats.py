@@ -34,7 +34,11 @@ REQUEST_ROW_CELLS = FIRST_BREAKDOWN_COLUMN + COMPONENT_COUNT
 
 
 def choose_time_slice_ps(duration_ps: int) -> int:
-    """Return the shortest time slice of 1, 2 or 5 times a power of ten that gives at most 64."""
+    """Choose the width of the time slices into which a run's statistics are divided.
+
+    It is the smallest round width (1, 2 or 5 times a power of ten) that covers the duration with at
+    most 64 slices.
+    """
     unit = 1
     while True:
         for width in (unit, 2 * unit, 5 * unit):
@@ -44,7 +48,10 @@ def choose_time_slice_ps(duration_ps: int) -> int:
 
 
 def choose_outage_bucket_ps(duration_ps: int) -> int:
-    """Return the resolution of outages: 100 ms, doubled until 65,536 buckets suffice."""
+    """Choose the width of the time buckets in which failures are counted to detect outages.
+
+    The width is 100 ms. For long runs it is doubled until there are at most 65,536 buckets.
+    """
     width = MIN_OUTAGE_BUCKET_PS
     while -(-duration_ps // width) > MAX_OUTAGE_BUCKETS:
         width *= 2
@@ -60,7 +67,11 @@ def build_request_rows(
     attempts: ArrayLike = 0,
     size_bytes: ArrayLike = 0,
 ) -> Ints:
-    """Build rows for `RequestAggregator.add` with empty breakdowns. Scalars are broadcast."""
+    """Build an array with one row per request, in the format that `RequestAggregator.add` takes.
+
+    Each argument is an array with one value per request, or a single value for all requests. The
+    latency breakdown columns are left at zero.
+    """
     columns = np.broadcast_arrays(
         workload, index_among_measured, start_ps, finish_ps, outcome, attempts, size_bytes
     )

@@ -66,7 +66,7 @@ class RunCost(NamedTuple):
     record_memory_bytes: float
 
     def total_time_s(self, replications: int, jobs: int = 1) -> float:
-        """Return the wall-clock time of these replications on `jobs` processes."""
+        """Return the estimated wall-clock time of `replications` runs on `jobs` processes."""
         return self.process_startup_time_s + math.ceil(replications / jobs) * (
             self.setup_time_s + self.simulation_time_s
         )
@@ -119,7 +119,10 @@ def estimate_cost(size: WorkloadSize, engine: str) -> RunCost:
 
 
 def get_memory_limit_bytes() -> float:
-    """Return `$NETSIM_MEMORY`, or else the memory of the machine or container, or else infinity.
+    """Return how much memory the simulation may use.
+
+    The environment variable `NETSIM_MEMORY` sets the limit. Without it, the limit is the memory of
+    the machine or container. If that is unknown too, the result is infinity.
 
     Raises:
         EngineError: `NETSIM_MEMORY` is not an amount of memory.

@@ -86,11 +86,11 @@ def resolve_engine(name: str) -> str:
 
 
 def check_engine(engine: str, scenario: Scenario) -> str:
-    """Check that an engine can run a scenario.
+    """Check that an engine can run a scenario, and return the name of the engine to use.
 
     Returns:
-        `swarm`, the control plane alone, if the scenario has faults or operations but no load.
-        Otherwise `engine`.
+        Normally `engine` itself. For a scenario with faults or operations but no load, the result
+        is `swarm`, which simulates only the control plane.
 
     Raises:
         EngineError: The flow engine was requested and does not support the scenario.
@@ -292,10 +292,11 @@ _next_gc_time_s = 0.0
 
 
 def _free_previous_control_plane() -> None:
-    """Run the garbage collector between replications, unless it has used up its time budget.
+    """Run the garbage collector to free the memory of the previous replication's control plane.
 
-    SimPy processes form reference cycles that hold large arrays. Python's collector counts
-    objects and not bytes, so it would free them too late.
+    SimPy processes form reference cycles that hold large arrays. Python's collector counts objects
+    and not bytes, so it would free them too late. The collection is skipped if it would take more
+    than `MAX_GC_TIME_FRACTION` of the run time.
     """
     global _next_gc_time_s
     start_s = time.perf_counter()

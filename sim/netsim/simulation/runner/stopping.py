@@ -56,7 +56,11 @@ class StoppingRule:
     stop_reason: str = ""
 
     def is_out_of_time(self) -> bool:
-        """Return whether the wall-clock time limit has passed; always False in the first batch."""
+        """Return whether the wall-clock time limit has passed.
+
+        The first batch of replications is always allowed to finish, so the result is False until
+        then.
+        """
         return (
             bool(self.run_counts_at_precision_checks)
             and self.max_time_s is not None
@@ -64,7 +68,11 @@ class StoppingRule:
         )
 
     def plan_next_batch(self, scenario: Scenario, records: Sequence[RunRecord]) -> bool:
-        """Check the precision. If more replications are needed, plan them and return True."""
+        """Decide whether more replications are needed to reach the target precision.
+
+        If so, increase `planned_runs` and return True. Return False if the target is reached, a
+        limit on runs or time is reached, or there is no target or no data.
+        """
         if self.target_precision is None:
             return False
         self._check_precision(scenario, records)
@@ -84,7 +92,7 @@ class StoppingRule:
         return not self.stop_reason
 
     def stop_mid_batch(self, scenario: Scenario, records: Sequence[RunRecord]) -> None:
-        """Record that the time limit ended the simulation, and the precision that was reached."""
+        """Record that the time limit interrupted a batch, and compute the precision reached."""
         self._check_precision(scenario, records)
         self.stop_reason = "max_time"
 

@@ -130,7 +130,11 @@ def _list_endpoint_pair_traffic(
 
 
 def _count_connections(model: Model, calls: _EndpointPairTraffic) -> WorkloadSize:
-    """Count the clients, the connections tracked at one time and the distinct routes."""
+    """Estimate the connection state that the traffic between two endpoints creates.
+
+    Returns the numbers of clients, of connections that conntrack holds at one time, and of distinct
+    packet routes.
+    """
     scenario = model.scenario
     tasks = len(model.services.get(calls.source, ())) or 1
     clients = (
@@ -166,7 +170,11 @@ def _count_connections(model: Model, calls: _EndpointPairTraffic) -> WorkloadSiz
 
 
 def _count_control_plane_work(model: Model, started: float) -> WorkloadSize:
-    """Count the control plane's work, which is zero if the swarm never changes."""
+    """Estimate the amount of control plane work in a run, such as gossip updates and task starts.
+
+    `started` is the number of tasks that start during the run. The result is empty if no task ever
+    starts or stops.
+    """
     scenario, nodes = model.scenario, len(model.nodes)
     if not scenario.has_task_changes:
         return {}
@@ -182,9 +190,10 @@ def _count_control_plane_work(model: Model, started: float) -> WorkloadSize:
 
 
 def _count_started_tasks(model: Model) -> WorkloadSize:
-    """Count the tasks that start during the run, by service or container.
+    """Estimate how many tasks start during the run, by service or container name.
 
-    Each fault that takes no node down counts as one task, under the empty name.
+    A fault that does not take a node down is assumed to restart one task. These restarts are
+    counted under the key "".
     """
     scenario, started, emptied_nodes = model.scenario, defaultdict[str, float](float), 0
     for fault in scenario.faults:
@@ -209,7 +218,10 @@ def _count_started_tasks(model: Model) -> WorkloadSize:
 
 
 def _estimate_request_rate(model: Model, load: WorkloadSpec) -> float:
-    """Return a workload's requests per second, or a bulk transfer's skbs per second."""
+    """Estimate a workload's mean rate in requests per second.
+
+    For a bulk transfer, each packet buffer (skb) counts as one request.
+    """
     scenario = model.scenario
     if load.bulk is not None:
         all_nics_bytes_per_s = sum(node.nic.rate for node in model.nodes.values()) / 8
@@ -257,7 +269,10 @@ def _estimate_skb_bytes(model: Model, load: WorkloadSpec) -> float:
 
 
 def _count_events_per_request(model: Model, calls: _EndpointPairTraffic) -> float:
-    """Count the events of one request and its response, on the route to the first backend."""
+    """Estimate how many simulation events one request and its response cause.
+
+    The estimate uses the route to the target's first backend.
+    """
     src, dst, _, sizes_bytes, connection, datagram = calls
     try:
         traced = trace(model, src, dst)
@@ -285,6 +300,9 @@ def _count_events_per_request(model: Model, calls: _EndpointPairTraffic) -> floa
 
 
 def _count_hops(stages: list[dict[str, Any]]) -> int:
-    """Count the resources on a traced packet path. Consecutive stages at one count once."""
+    """Count the links and CPU cores that a traced packet passes through.
+
+    Consecutive stages on the same resource count as one hop.
+    """
     names = [stage["resource"] for stage in stages if stage["resource"] not in (None, "-")]
     return sum(1 for k, name in enumerate(names) if k == 0 or names[k - 1] != name)

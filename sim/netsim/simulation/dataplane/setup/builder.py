@@ -1,4 +1,4 @@
-"""Builds the rows of all tables before they are copied to memory, above all servers and clients."""
+"""Builds the initial rows of the data plane's tables, especially those of servers and clients."""
 
 from __future__ import annotations
 
@@ -123,7 +123,7 @@ class TableBuilder:
         self.pending_updates.append((table, row, fields))
 
     def add_int_list(self, values: Iterable[int]) -> int:
-        """Append integers to `int_lists`, and return the offset of the first."""
+        """Store a list of integers in the shared `int_lists` table, and return its start offset."""
         first = len(self.int_lists)
         self.int_lists += values
         return first
@@ -139,7 +139,10 @@ class TableBuilder:
         self.resources.rows += [rows[resource.kind] for resource in resources]
 
     def add_distribution(self, distribution: Distribution) -> tuple[int, int]:
-        """Return a distribution's kind, and the index of its parameters in `floats`."""
+        """Store the parameters of a probability distribution where compiled code can read them.
+
+        Returns its `DistributionKind` and the index of its first parameter in the `floats` list.
+        """
         parameters = (
             float(distribution.mean),
             distribution.cv,
@@ -154,7 +157,10 @@ class TableBuilder:
         ]
 
     def _add_servers(self, servers: Sequence[SimulatedServer]) -> None:
-        """Add the rows of all tasks, and of the clients for their calls and deliveries."""
+        """Add a server row for each task, and client rows for the requests that the tasks send.
+
+        Tasks send requests to call other services and to deliver queue messages.
+        """
         works = [self._add_calls_and_works(server) for server in servers]
         self.servers.extend(
             [self._get_server_template(server) for server in servers],
@@ -203,7 +209,10 @@ class TableBuilder:
         return self.queue_ids[name, server.name]
 
     def _add_calls_and_works(self, server: SimulatedServer) -> int:
-        """Add the rows of a server's calls and URL routes, and return the first route's ID."""
+        """Add the rows that describe a server's outgoing calls and its work for each URL route.
+
+        Returns the row ID of the work for its first URL route.
+        """
         first = len(self.clients.rows)
         for client in server.call_clients:
             self.add_client(client)
@@ -244,7 +253,11 @@ class TableBuilder:
         return self.server_templates[template_key]
 
     def _add_route_works(self, server: SimulatedServer, first_client_id: int) -> int:
-        """Add a server's work for each of its URL routes, and return the ID of the first row."""
+        """Add one row for each URL route of a server, with the work needed to handle a request.
+
+        Returns the ID of the first row. `first_client_id` is the client row of the server's first
+        outgoing call.
+        """
         spec = server.task.spec
         if not server.call_clients and id(spec) in self.shared_work_ids:
             return self.shared_work_ids[id(spec)]
@@ -263,7 +276,10 @@ class TableBuilder:
         return works[0]
 
     def _ensure_task_limits(self, task: str) -> int:
-        """Return the ID of a task's limits, adding the row if it has none yet."""
+        """Return the ID of the row that tracks a task's connection and DNS query limits.
+
+        The row is created on first use.
+        """
         if task not in self.task_limit_ids:
             max_connections = self.topology.servers[task].work.connections or 0
             self.task_limit_ids[task] = self.task_limits.add(max_open_connections=max_connections)
@@ -294,7 +310,11 @@ class TableBuilder:
         )
 
     def _build_call_fields(self, client: SimulatedClient) -> dict[str, int]:
-        """Return the client row's fields for which URL route it calls, and how often."""
+        """Return the `ClientRow` field values that say what a client calls and how.
+
+        They cover the probability of the call, whether the caller waits for it, and the URL route
+        or message queue that it uses.
+        """
         columns: dict[str, int] = {
             "call_probability": round(client.call_probability * PROBABILITY_SCALE),
             "is_async": not client.is_blocking,
@@ -332,7 +352,11 @@ class TableBuilder:
         return {**columns, "app_route_count": len(works), "app_route_share_list_offset": shares}
 
     def add_client(self, client: SimulatedClient) -> int:
-        """Add a client's row for its first network, and return the ID."""
+        """Add the table row for a client, and return the row's ID.
+
+        The row covers the first network over which the client reaches its target. Rows for any
+        other networks are added separately.
+        """
         settings = client.settings
         spec = client.settings.connection
         topology = self.topology
@@ -393,7 +417,10 @@ class TableBuilder:
         )
 
     def _add_backend_policy(self, settings: RequestSettings) -> int:
-        """Add a client's backend policy and return its ID, or `NO_ROW` for the default."""
+        """Store a client's rules for choosing and retrying backends, and return the new row's ID.
+
+        If the client uses the default rules, nothing is stored and the result is `NO_ROW`.
+        """
         if not has_custom_backend_selection(settings):
             return NO_ROW
         retries, passive = settings.retries, settings.passive_check
@@ -409,7 +436,10 @@ class TableBuilder:
         )
 
     def _add_secondary_network_rows(self) -> None:
-        """Add one more row for each additional network over which a new client can connect."""
+        """Add extra table rows for clients that can reach their target over several networks.
+
+        Each network after the first gets one row. Clients handled by an earlier call are skipped.
+        """
         for client in self.topology.clients[self._completed_client_count :]:
             for network in client.networks[1:]:
                 self._reserve_client_id(client, network)
@@ -487,7 +517,11 @@ class TableBuilder:
         }
 
     def encode_target(self, name: str) -> int:
-        """Encode a task, node or external host as `route_cache.get_target_node` expects."""
+        """Encode the name of a request's destination as one integer for compiled code.
+
+        A task becomes its server ID, a node becomes -2 minus its node ID, and an external host
+        becomes `NO_ROW`. `route_cache.get_target_node` decodes the value.
+        """
         if name in self.server_ids:
             return self.server_ids[name]
         return -2 - self.node_ids[name] if name in self.node_ids else NO_ROW
@@ -499,13 +533,19 @@ class TableBuilder:
     def _add_deduplicated_int_list(
         self, encode: Callable[[str], int], names: tuple[str, ...]
     ) -> int:
-        """Return the offset of the encoded names in `int_lists`. Equal lists are shared."""
+        """Convert names to integers with `encode`, and store the list in the `int_lists` table.
+
+        Returns the list's start offset. A list that was stored before is reused.
+        """
         if (first := self._shared_list_offsets.get(key := (encode.__name__, names))) is None:
             first = self._shared_list_offsets[key] = self.add_int_list(map(encode, names))
         return first
 
     def _add_dns_cost(self, lookup: DnsLookup) -> int:
-        """Return the ID of the cost row for a DNS lookup. Equal rows are shared."""
+        """Store the CPU times and delays of a DNS lookup in a table row, and return the row's ID.
+
+        Lookups with the same costs share one row.
+        """
         empty_cost, single_cost, truncated_cost = (
             compute_dns_lookup_cost(self.topology.model, replace(lookup, max_udp_records=1), n)
             for n in range(3)

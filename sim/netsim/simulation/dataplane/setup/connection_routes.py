@@ -15,7 +15,10 @@ WAKEUP_STAGE = "core.wake"
 
 
 def move_send_to_softirq(path: PacketPath) -> PacketPath:
-    """Move a path's sending stages to softirq, where SYN-ACKs and ACKs are generated."""
+    """Return a copy of a packet path whose sending stages run in softirq instead of in a thread.
+
+    This models SYN-ACKs and ACKs, which the kernel sends without involving the application.
+    """
     stages = list(path.stages)
     for i, stage in enumerate(stages):
         if stage.context != StageContext.THREAD:
@@ -25,7 +28,10 @@ def move_send_to_softirq(path: PacketPath) -> PacketPath:
 
 
 def trim_receiver_wakeup(path: PacketPath) -> PacketPath:
-    """End a path before the receiver's wakeup, because SYNs and ACKs wake no thread."""
+    """Return a copy of a packet path without the final stages that wake and run the receiver.
+
+    This models SYNs and ACKs, which the kernel handles without waking an application thread.
+    """
     stages: list[PacketStage] = list(path.stages)
     while stages and stages[-1].context == StageContext.THREAD and len(stages) > 1:
         stages.pop()

@@ -50,14 +50,19 @@ def _make_backend_list_name(owner: str, target: str, reach: Reachability) -> str
 
 
 class ConntrackPath(NamedTuple):
-    """The node and namespace of each conntrack entry that a SYN creates, and where SNAT occurs."""
+    """The places where a new connection is tracked by conntrack and has its source address changed.
+
+    Attributes:
+        entries: The node and the kind of network namespace of each conntrack entry.
+        snat_node: The node that applies source NAT, or None if there is no source NAT.
+    """
 
     entries: tuple[tuple[str, str], ...]
     snat_node: str | None
 
 
 def find_conntrack_path(path: PacketPath) -> ConntrackPath:
-    """Find the conntrack namespaces (host, load balancer sandbox or task) and SNAT on a path."""
+    """Find where a packet path creates conntrack entries, and which node applies source NAT."""
     entries, stages = [], path.stages
     for stage, after in zip(stages, (*stages[1:], None), strict=True):
         if stage.stage == "conntrack.new":
@@ -92,7 +97,7 @@ class BackendListGroup:
     node_indexes: list[int]
 
     def has_same_backends(self, reach: Reachability) -> bool:
-        """Return whether these lists have the same network and backends as `reach`."""
+        """Return whether this group is for the same network and backend tasks as `reach`."""
         other = self.reach
         return other is reach or (
             other.network == reach.network and other.candidates == reach.candidates
@@ -100,7 +105,10 @@ class BackendListGroup:
 
 
 class FlowTableRegistry:
-    """Creates the records of a run's `FlowTable` on first use, and finds them by name."""
+    """Manages the conntrack, IPVS and DNS records of one run, and looks them up by name.
+
+    The records are stored in a `FlowTable`. Backend lists are created when first needed.
+    """
 
     def __init__(self, model: Model) -> None:
         self.model = model
@@ -128,7 +136,11 @@ class FlowTableRegistry:
         return first, max(1, int(self.get_kernel_setting(node, "ip_local_port_last")) - first + 1)
 
     def get_source_address(self, source: str, network: str) -> int:
-        """Return a task's IPv4 address on a network, or the first external client's."""
+        """Return the IPv4 address that a sender has on a network, as an integer.
+
+        For external traffic, this is the address of the first external client. The result is 0 if
+        the sender has no address on the network.
+        """
         if source == OUTSIDE_ENDPOINT:
             return FIRST_EXTERNAL_ADDRESS
         task = self.model.tasks.get(source)
@@ -142,7 +154,10 @@ class FlowTableRegistry:
         )
 
     def get_ipvs_service_id(self, owner: str, target: str, reach: Reachability) -> int:
-        """Return the ID of a node's IPVS service for a target, or `NO_ROW` without a VIP."""
+        """Return the ID of the IPVS service with which node `owner` balances traffic to a target.
+
+        The service is created on first use. Returns `NO_ROW` if the target is not load balanced.
+        """
         if reach.balancer is None:
             return NO_ROW
         key = (owner, target, reach.requested_network)
@@ -175,10 +190,10 @@ class FlowTableRegistry:
         return self._balancer_ids[key]
 
     def get_dns_list_id(self, owner: str, target: str, reach: Reachability) -> int:
-        """Return the ID of the list from which a node's embedded DNS server answers for a service.
+        """Return the ID of the backend list from which node `owner` answers DNS for a target.
 
-        A service with a VIP uses its IPVS service. Names of containers and external hosts give
-        `NO_ROW`.
+        For a service with a VIP, this is the list of its IPVS service. Returns `NO_ROW` if the
+        target is a standalone container or an external host.
         """
         if reach.kind == "vip":
             return self.get_ipvs_service_id(owner, target, reach)
@@ -197,7 +212,10 @@ class FlowTableRegistry:
         return self._get_address_list_id(owner, target, reach)
 
     def get_host_port_backend_list_id(self, target: str, reach: Reachability) -> int:
-        """Return the ID of the list of tasks that publish a port in host mode, or `NO_ROW`."""
+        """Return the ID of the list of tasks that publish the target's port in host mode.
+
+        Returns `NO_ROW` if the target is not a host-mode port of a service.
+        """
         if reach.kind != "host" or target.partition(":")[0] not in self.model.services:
             return NO_ROW
         return self._get_address_list_id(OUTSIDE_ENDPOINT, target, reach)
@@ -231,7 +249,10 @@ class FlowTableRegistry:
         return self._balancer_ids[key]
 
     def _register_backend_list(self, key: BackendListKey, row: int, reach: Reachability) -> None:
-        """Register a new backend list, and replay all earlier commands on it."""
+        """Register a newly created backend list so that it receives future backend changes.
+
+        Backend changes that were issued before the list existed are applied to it too.
+        """
         owner, target, network = key
         group_key = (
             owner if key in self._poll_schedules or owner not in self.node_ids else "",
@@ -278,7 +299,9 @@ class FlowTableRegistry:
         )
 
     def apply_backend_command(self, command: DataPlaneCommand) -> None:
-        """Schedule a backend change in every list that contains the task, each at its node's time.
+        """Schedule a command that adds, removes or reweights a task in the lists of backends.
+
+        Each node has its own lists, which change at the time when that node learns of the command.
 
         Raises:
             ValueError: If the task did not exist when the lists were created.
@@ -310,7 +333,10 @@ class FlowTableRegistry:
         self.table.clear_node(self.node_ids[node], balancers, now_ps)
 
     def _is_backend_list_affected(self, key: BackendListKey, command: DataPlaneCommand) -> bool:
-        """Return whether a command is for this kind of list: IPVS, host ports or discovery."""
+        """Return whether a command applies to the kind of backend list that `key` identifies.
+
+        IPVS lists, host-port lists and API discovery lists each have their own commands.
+        """
         if key in self._poll_schedules or command.kind in DISCOVERY_COMMANDS:
             return key in self._poll_schedules and command.kind in DISCOVERY_COMMANDS
         return (key[0] == OUTSIDE_ENDPOINT) == (command.kind in HOST_PORT_COMMANDS)
@@ -323,7 +349,11 @@ class FlowTableRegistry:
         *,
         is_replay: bool = False,
     ) -> None:
-        """Schedule a backend change in each node's list, for when that node learns of it."""
+        """Schedule a command's backend change in every node's copy of one backend list.
+
+        Each copy changes when its owner learns of the command. `is_replay` is True if the command
+        was issued before the list was created.
+        """
         if command.subject not in group.index_by_task or not self._is_backend_list_affected(
             key, command
         ):

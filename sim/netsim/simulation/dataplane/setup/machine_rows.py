@@ -77,7 +77,11 @@ def _build_link_features(
     *,
     tracks_interleaving: bool,
 ) -> dict[str, int]:
-    """Return a link's `feature_flags`, and the fields of the features that are on."""
+    """Return the table field values for a link's optional features, such as burst credit.
+
+    The `feature_flags` field says which features are enabled. `shared` is the ID of the switch
+    buffer that the link shares with other ports, or `NO_ROW` if it shares none.
+    """
     columns = {"min_packet_interval_ps": spec.min_packet_interval_ps, "switch_buffer_id": shared}
     features = tables.HAS_PACKET_RATE_LIMIT if spec.min_packet_interval_ps > 0 else 0
     if shared >= 0:

@@ -17,7 +17,7 @@ StageCosts = list[tuple[str, int]]
 
 
 def compute_stage_cost_ps(stage: PacketStage, payload_bytes: int, packets: int) -> int:
-    """Return the time that one stage needs for an skb, without contention."""
+    """Return the time that one processing stage takes for a packet buffer (skb) on an idle host."""
     if payload_bytes <= stage.free_up_to_bytes:
         return 0
     return (
@@ -67,7 +67,10 @@ class RouteHop:
         self._costs_by_size: dict[int, StageCosts] = {}
 
     def try_merge_stage(self, stage: PacketStage, overhead_bytes: int) -> bool:
-        """Append the next stage if it runs on the same core, and return whether it does."""
+        """Add a path's next stage to this hop if both run on the same CPU core.
+
+        Returns True if the stage was added, and False if it must start a new hop.
+        """
         same = stage.context == self.context and stage.node == self.node and not stage.rps_mode
         if not same or stage.context in (StageContext.LINK, StageContext.DELAY):
             return False
@@ -88,7 +91,10 @@ class RouteHop:
         return self.fragment_count if payload_bytes > self.max_payload_bytes else 1
 
     def get_stage_costs(self, payload_bytes: int, packets: int) -> StageCosts:
-        """Return each stage's name and time for an skb, at least 1 ps in total. It is cached."""
+        """Return the name and processing time (ps) of each stage of this hop for one packet buffer.
+
+        The times add up to at least 1 ps. Results are cached by payload size.
+        """
         if payload_bytes not in self._costs_by_size:
             costs = [
                 (s.stage, compute_stage_cost_ps(s, payload_bytes, packets)) for s in self.stages
@@ -99,14 +105,21 @@ class RouteHop:
         return self._costs_by_size[payload_bytes]
 
     def select_parallel_link(self, flow: int, active_lanes: Sequence[int] | None = None) -> str:
-        """Return the parallel link that a flow hashes to, among the `active_lanes` if given."""
+        """Return the name of the link that a flow uses among this hop's parallel links.
+
+        `flow` is the flow's hash. If `active_lanes` is given, only the links with those indexes are
+        considered.
+        """
         if active_lanes is None:
             return self.lane_resources[select_link(flow, len(self.lane_resources))]
         return self.lane_resources[active_lanes[select_link(flow, len(active_lanes))]]
 
 
 class PacketRoute:
-    """The hops of a path, and the stages at both ends that run on the endpoints' threads."""
+    """A one-way packet path, split into the sender's work, the hops in between and the receiver's.
+
+    The stages at both ends run on application threads. Each hop is a link, a delay or softirq work.
+    """
 
     __slots__ = (
         "send_stages",
@@ -148,7 +161,11 @@ class PacketRoute:
     def compute_send_costs(
         self, payload_bytes: int, *, continues_syscall: bool = False
     ) -> StageCosts:
-        """Return the sender's CPU time by stage. A continued call skips the fixed costs."""
+        """Return the name and CPU time (ps) of each stage that the sending thread runs.
+
+        If `continues_syscall` is True, the payload is a later part of a system call whose fixed
+        costs were already counted, so they are left out.
+        """
         return self._compute_thread_costs(
             self.send_stages, payload_bytes, continues_syscall=continues_syscall
         )
@@ -156,7 +173,11 @@ class PacketRoute:
     def compute_receive_costs(
         self, payload_bytes: int, *, continues_syscall: bool = False
     ) -> StageCosts:
-        """Return the receiver's CPU time by stage. A continued call skips the fixed costs."""
+        """Return the name and CPU time (ps) of each stage that the receiving thread runs.
+
+        If `continues_syscall` is True, the payload is a later part of a system call whose fixed
+        costs were already counted, so they are left out.
+        """
         return self._compute_thread_costs(
             self.receive_stages, payload_bytes, continues_syscall=continues_syscall
         )

@@ -14,7 +14,12 @@ from netsim.simulation.dataplane.setup.row_buffer import RowBuffer, pack_cells
 
 
 class RouteTables:
-    """The route, hop and stage rows of a run. It takes the row IDs of nodes and links."""
+    """Stores packet routes, their hops and their processing stages as deduplicated table rows.
+
+    Args:
+        node_index: The row ID of each node, by name.
+        link_index: The row ID of each link, by name.
+    """
 
     def __init__(self, node_index: Mapping[str, int], link_index: Mapping[str, int]) -> None:
         self.node_ids = node_index
@@ -34,12 +39,18 @@ class RouteTables:
         )
 
     def build_route_fields(self, route: PacketRoute) -> tuple[int, ...]:
-        """Return the `RouteRow` fields from `mss_bytes` on, which do not depend on nodes."""
+        """Return the values of a route's table row that do not depend on which nodes it crosses.
+
+        These are all fields of `RouteRow` except the hop count.
+        """
         send, recv = self.add_stages(route.send_stages), self.add_stages(route.receive_stages)
         return (route.mss_bytes, *send, *recv, route.batch_packets, route.tsq_limit_bytes)
 
     def add_route_row(self, hops: tuple[int, ...], other_fields: tuple[int, ...]) -> int:
-        """Add a route from its hop IDs and other fields, and return its ID."""
+        """Store a route and return its row ID. An identical existing route is reused.
+
+        `hops` are the IDs of its hops, and `other_fields` comes from `build_route_fields`.
+        """
         row = self._route_ids.get((hops, other_fields))
         if row is None:
             rows = self.routes.rows
@@ -51,7 +62,10 @@ class RouteTables:
         return row
 
     def add_hop_row(self, hop: tuple[int, ...]) -> int:
-        """Add a hop from its fields up to `cost_per_extra_skb_ps`, and return its ID."""
+        """Store a hop, given as the values from `build_hop_fields`, and return its row ID.
+
+        An identical existing hop is reused.
+        """
         row = self._hop_ids.get(hop)
         if row is None:
             row = self._hop_ids[hop] = len(self.hops.rows)
@@ -61,7 +75,7 @@ class RouteTables:
         return row
 
     def build_hop_fields(self, hop: RouteHop) -> tuple[int, ...]:
-        """Return the `HopRow` fields up to `cost_per_extra_skb_ps`."""
+        """Convert a hop to the integer values of its `HopRow`, without the cache fields."""
         link_or_node_id = self.node_ids.get(hop.node, NO_ROW)
         if hop.context == StageContext.LINK:
             link_or_node_id = self.link_ids[
@@ -75,7 +89,10 @@ class RouteTables:
         )
 
     def build_hop_cost_fields(self, hop: RouteHop) -> tuple[int, ...]:
-        """Return the `HopRow` fields from `overhead_bytes` on, which hold on any node."""
+        """Return the values of a hop's table row that describe its costs and size limits.
+
+        They do not depend on the node or link on which the hop runs.
+        """
         return (
             hop.overhead_bytes,
             int(hop.selects_backend),
@@ -89,7 +106,7 @@ class RouteTables:
         )
 
     def add_stages(self, stages: Sequence[PacketStage]) -> tuple[int, int]:
-        """Add a sequence of stages, and return the first ID and their number."""
+        """Store processing stages in table rows, and return the first row ID and the count."""
         key = tuple(
             (
                 COMPONENT_INDEX[s.stage],

@@ -54,7 +54,10 @@ LINK_FIELDS = (
 
 
 class RouteTemplateBuilder:
-    """Builds the route templates of a run, each of which serves all equivalent nodes."""
+    """Builds route templates, which are packet routes with placeholders instead of specific nodes.
+
+    One template is reused for all nodes that have the same hardware and settings.
+    """
 
     def __init__(self, builder: TableBuilder) -> None:
         self.builder = builder
@@ -91,7 +94,7 @@ class RouteTemplateBuilder:
         )
 
     def build_node_fields(self, node: SwarmNode) -> dict[str, int]:
-        """Return the `NodeRow` fields for a node's class, location and links."""
+        """Return the `NodeRow` values that are needed to fill in route templates for a node."""
         model, links = self.builder.topology.model, self.builder.link_ids
         place = f"{rack_of(model, node)} {site_of(model, node)}"
         machine = node.machine if node.hypervisor_nic else ""
@@ -136,11 +139,13 @@ class RouteTemplateBuilder:
     def build_template(
         self, client: SimulatedClient, reach: Reachability, entry: str | None, target: str
     ) -> tuple[int, bool]:
-        """Build the template of a client's routes to a target.
+        """Build a reusable template of the packet routes between a client and a target.
+
+        `entry` is the ingress node through which the traffic enters the swarm, if there is one.
 
         Returns:
-            The template's ID, and True if it holds only for these exact nodes because a route
-            passes through others.
+            The template's ID, and whether it is valid only for these exact nodes. That is the
+            case if a route uses a node or link for which there is no placeholder.
         """
         topology, rows = self.builder.topology, self.builder.route_tables
         nodes = (
@@ -174,7 +179,10 @@ class RouteTemplateBuilder:
         )
 
     def _are_ports_hidden_by_ipsec(self, reach: Reachability) -> bool:
-        """Return whether IPsec hides the ports. Ingress traffic starts unencrypted."""
+        """Return whether IPsec encryption hides a connection's port numbers from flow hashing.
+
+        The result is False for traffic through an ingress node, which arrives unencrypted.
+        """
         plan = self.builder.topology.model.networks[reach.network]
         return not reach.entry_nodes and plan.driver.hides_flows(plan.spec)
 

@@ -16,17 +16,20 @@ RowCells: TypeAlias = "array[int]"
 
 
 def pack_cells(values: Iterable[int]) -> RowCells:
-    """Pack integers into the cells of a row."""
+    """Pack integers into an array of 64-bit values, the storage format of a table row."""
     return array("q", values)
 
 
 def encode_optional(limit: int | None) -> int:
-    """Return a field's value for an optional limit: the number itself, or `UNSET` for None."""
+    """Convert an optional limit to an integer for a table row. None becomes `UNSET`."""
     return UNSET if limit is None else limit
 
 
 class RowBuffer:
-    """The rows of one `Row` class. A queue field is set by giving its head."""
+    """A growing list of table rows of one `Row` class, whose fields are set by name.
+
+    A value given for a linked-queue field sets the head of that queue.
+    """
 
     def __init__(self, row_class: type[Row]) -> None:
         self.row_class = row_class
@@ -36,7 +39,10 @@ class RowBuffer:
         self._offsets = heads | row_class.PLACES
 
     def add(self, template: RowCells | None = None, /, **values: int) -> int:
-        """Append a row and return its ID. Other fields come from `template`, or are 0."""
+        """Append a row with the given field values, and return its ID.
+
+        The remaining fields are copied from `template`. Without a template they are 0.
+        """
         row, offsets = (self._empty if template is None else template)[:], self._offsets
         for name, value in values.items():
             row[offsets[name]] = value
@@ -44,7 +50,10 @@ class RowBuffer:
         return len(self.rows) - 1
 
     def extend(self, template: Sequence[RowCells], /, **columns: Sequence[int]) -> None:
-        """Append a copy of each template, with the given values in some columns."""
+        """Append several rows at once, one for each row in `template`.
+
+        Each keyword argument names a field and gives its value in each of the new rows.
+        """
         block = np.frombuffer(bytearray().join(template), np.int64).reshape(
             -1, self.row_class.WIDTH
         )

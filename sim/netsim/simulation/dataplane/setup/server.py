@@ -45,9 +45,10 @@ class SimulatedServer:
         self.exited_at_ps = -NEVER_PS
 
     def check_restart_delay(self, now_ps: int) -> None:
-        """Raise `ValueError` if the process exited less than one quota period ago.
+        """Raise `ValueError` if the task is being restarted less than 100 ms after it exited.
 
-        Its old threads could still be throttled. Docker waits at least 100 ms before a restart.
+        Within that time, its old threads could still be throttled by its CPU limit. Docker also
+        waits at least 100 ms before a restart.
         """
         if (since_ps := now_ps - self.exited_at_ps) < CPU_QUOTA_PERIOD_PS:
             raise ValueError(f"{self.name} exited {since_ps} ps ago, but a restart takes 100 ms")

@@ -102,7 +102,11 @@ class Topology:
     def _create_backend_client(
         self, client: SimulatedClient, number: int, task: str
     ) -> SimulatedClient:
-        """Create the client, with its own pool, for one backend of a call with API discovery."""
+        """Create a client with its own connection pool that sends requests directly to one task.
+
+        A caller that discovers its backends through the Swarm API has one such client per backend.
+        `number` is the position of the call among the caller's calls.
+        """
         settings = replace(client.settings, target=task, discovery_interval_ps=None)
         backend_client = SimulatedClient(
             self,
@@ -144,7 +148,11 @@ class Topology:
         )
 
     def add_delivery_clients(self, server: SimulatedServer) -> None:
-        """Create the clients that connect a broker or consumer task to the other side."""
+        """Create the clients that deliver queue messages from broker tasks to consumer tasks.
+
+        If `server` is a broker, it gets a client for each consumer. If it is a consumer, each
+        broker of its queue gets a client for it.
+        """
         for name, queue in self.scenario.queues.items():
             if server.task.endpoint == queue.at:
                 self.deliveries[name, server.name] = []

@@ -50,7 +50,7 @@ class WorkloadSources:
                     )
 
     def _add_workload(self, name: str) -> None:
-        """Add a workload's row and its rate profile."""
+        """Add the table row for a workload, and store how its request rate changes over time."""
         topology = self.topology
         load = self.topology.scenario.load[name]
         floats = self.builder.floats
@@ -90,7 +90,10 @@ class WorkloadSources:
             ]
 
     def _create_initial_clients(self, workload: str) -> None:
-        """Create one client for each source of a workload, and set aside later tasks'."""
+        """Create a client for each task or host that sends a workload's requests.
+
+        The clients of tasks that start later in the run stay inactive until `activate_task`.
+        """
         load, servers = self.topology.scenario.load[workload], self.topology.servers
         tasks = self.topology.model.services.get(load.from_)
         names = [load.from_] if tasks is None else [task.name for task in tasks]
@@ -108,7 +111,7 @@ class WorkloadSources:
                 )
 
     def _create_client(self, workload: str, source: str, pool_size: int) -> SimulatedClient:
-        """Create a workload's client on one source, with its row."""
+        """Create and register the client that sends a workload's requests from one task or host."""
         load = self.topology.scenario.load[workload]
         settings = RequestSettings(
             load.to,
@@ -131,7 +134,10 @@ class WorkloadSources:
         return client
 
     def _distribute_workload(self, workload: str) -> None:
-        """Spread a workload over its current clients. A new client gets new UDP sockets."""
+        """Update a workload's table row so that its currently active clients share its requests.
+
+        For a UDP workload, each flow that moves to another client gets a new socket.
+        """
         builder, load, sockets = self.builder, self.topology.scenario.load[workload], NO_ROW
         rows = [builder.client_ids[client] for client in self.clients[workload]]
         if load.datagram is not None and (rows or workload in self._socket_ids):
@@ -166,7 +172,11 @@ class WorkloadSources:
             self._replace_slot_client(workload, client)
 
     def _replace_slot_client(self, workload: str, new: SimulatedClient) -> None:
-        """Replace the client in the same service slot (or node, if global), or append it."""
+        """Make the client of a newly started task send a share of a workload's requests.
+
+        It replaces the client of the task's predecessor, which had the same replica number (or the
+        same node, in a global service). Without a predecessor, it joins the existing clients.
+        """
         clients = self.clients[workload]
         index = next(
             (i for i, old in enumerate(clients) if self._get_slot(old) == self._get_slot(new)),
@@ -176,7 +186,7 @@ class WorkloadSources:
         self._distribute_workload(workload)
 
     def remove_slot(self, service: str, slot: int) -> None:
-        """Remove the clients of a service slot that scaling down has deleted."""
+        """Stop sending load from replica number `slot` of a service that has been scaled down."""
         for workload, clients in self.clients.items():
             if self.topology.scenario.load[workload].from_ == service:
                 clients[:] = [

@@ -117,7 +117,10 @@ EVENT_NOT_QUEUED, EVENT_IN_WHEEL, EVENT_IN_HEAP, EVENT_IN_TIE_BATCH = range(4)
 
 
 class QueueEntry(Row, line=False):
-    """An entry of a linked FIFO queue. Each queue field documents its three values."""
+    """An element of a linked FIFO queue, with three general-purpose integer values.
+
+    The meaning of the values depends on the queue, and is documented where the queue is declared.
+    """
 
     first: int
     second: int
@@ -126,7 +129,10 @@ class QueueEntry(Row, line=False):
 
 
 class PendingOperation(Row, line=False):
-    """An opcode with its subject and operands. `handlers.opcodes.Op` lists their meanings."""
+    """A simulation step that is waiting to run: an opcode, the row it acts on and two operands.
+
+    `handlers.opcodes.Op` documents what the operands mean for each opcode.
+    """
 
     opcode: int
     subject_row_id: int
@@ -144,7 +150,10 @@ class QueuedEvent(PendingOperation):
 
 
 class PrefetchItem(Row, line=False):
-    """A row that is being prefetched and whose references will be followed next."""
+    """A table row that is being loaded into the CPU cache before an upcoming event needs it.
+
+    The rows that it refers to are prefetched next.
+    """
 
     step: int  # A `handlers.prefetch.PrefetchRowKind`.
     row_id: int

@@ -24,15 +24,18 @@ CLOSED_LOOP = -1
 
 
 def has_exited(process_epoch: int) -> bool:
-    """Return whether a process is down. Its epoch increases at each exit and each restart."""
+    """Return whether a process is currently stopped.
+
+    `process_epoch` counts the exits and restarts of the process, so an odd value means stopped.
+    """
     return process_epoch & 1 == 1
 
 
 class ClientRow(Row):
-    """A source of requests to one target, with its connection pool.
+    """The state of a client, which sends requests to one target through a connection pool.
 
-    A client that can use several networks has one more row for each further network. Those rows
-    describe only how the target is reached, and what is cut off.
+    A client that can use several networks has an extra row for each network after the first. An
+    extra row says only how the target is reached on that network, and whether it is disconnected.
     """
 
     node_id: int
@@ -102,7 +105,10 @@ class ClientRow(Row):
 
 
 class BackendPolicy(Row, line=False):
-    """A client's rules for choosing and retrying backends, and the passive health of a backend."""
+    """A client's rules for choosing and retrying backends.
+
+    The row also counts a backend's recent failures, for passive health checks.
+    """
 
     prefers_nearest_address: int  # Sort DNS answers by common prefix, as glibc does.
     retry_condition: int
@@ -116,7 +122,10 @@ class BackendPolicy(Row, line=False):
 
 
 class TimeoutQueue(Row, line=False):
-    """The attempts that have the same timeout, in deadline order. They share one timer event."""
+    """A list of in-flight request attempts with the same timeout duration, sorted by deadline.
+
+    One timer event serves the whole list.
+    """
 
     first_attempt_id: int
     last_attempt_id: int
@@ -141,7 +150,10 @@ class DnsCostRow(Row, line=False):
 
 
 class ServerRow(Row):
-    """A task that serves requests. Its workers get their rows when they are first needed."""
+    """The state of a task that serves requests, including its accept queue and worker pool.
+
+    The rows of its workers are created when they are first needed.
+    """
 
     entity_key: int
     node_id: int
@@ -169,7 +181,10 @@ class ServerRow(Row):
 
 
 class TaskLimits(Row, line=False):
-    """A task's open connections and forwarded DNS queries, if either is limited."""
+    """Counts a task's open connections and forwarded DNS queries in order to enforce their limits.
+
+    Only tasks that have one of these limits get a row.
+    """
 
     open_connections: int
     max_open_connections: int  # 0: no limit.
@@ -276,7 +291,7 @@ class UdpSocket(Row):
 
 
 class PoolSlot(Row, line=False):
-    """A place in a client's connection pool, with the thread that uses the connection."""
+    """An entry of a connection pool, holding one connection and the thread that uses it."""
 
     number: int  # Counted from 1 within the client.
     connection_id: int

@@ -30,9 +30,10 @@ class ResourceCounters(Row):
 
 
 class Transmitter(Row):
-    """A NIC transmit queue or a switch port. The fields that every skb needs come first.
+    """The state of a NIC transmit queue or a switch port.
 
-    The newest skb is stored in the row itself, so an idle link needs no queue entry.
+    The most recently queued packet buffer (skb) is stored in this row, so a link without a backlog
+    needs no separate queue entry. The most frequently read fields come first.
     """
 
     counters_id: int

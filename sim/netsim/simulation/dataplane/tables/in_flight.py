@@ -43,7 +43,10 @@ class Skb(Row):
 
 
 class RequestAttempt(Row):
-    """One attempt of a request, at both client and server. Also a bulk flow or a datagram."""
+    """The client-side and server-side state of one try at a request. Each retry gets a new row.
+
+    Bulk flows and UDP datagrams use the same kind of row.
+    """
 
     request_id: int
     entity_key: int
@@ -87,7 +90,10 @@ class RequestAttempt(Row):
 
 
 class RequestRow(Row):
-    """A request across all its attempts: from a workload, a downstream call or a queue message."""
+    """The state of one request, from its start until its last retry has finished.
+
+    A request is started by a workload, by a call to another service or by a queue delivery.
+    """
 
     client_id: int
     entity_key: int

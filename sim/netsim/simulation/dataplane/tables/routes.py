@@ -10,7 +10,10 @@ NO_NAT_SPACE, NAT_SPACE_PER_DESTINATION, NAT_SPACE_OF_FIRST_NODE_ROLE = range(3)
 
 
 class RouteRow(Row):
-    """A one-way route of skbs. The IDs of its hops are stored in the cells after the row."""
+    """The one-way route that packets take from a sender to a receiver.
+
+    The IDs of the route's hops are stored directly after this row.
+    """
 
     hop_count: int
     mss_bytes: int
@@ -69,7 +72,7 @@ class RouteIds(Row, line=False):
 
 
 class RouteSet(RouteIds):
-    """The packet routes of connections between one source and one backend, and their NAT."""
+    """The packet routes and NAT settings for connections from one source to one backend."""
 
     server_id: int
     namespace_set_id: int  # A record of the flow tables.
