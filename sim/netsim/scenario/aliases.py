@@ -136,9 +136,11 @@ class _NetworkAliasResolver:
     def resolve_target_alias(
         self, path: PathTuple, source: str, client: _CallOrWorkloadT
     ) -> _CallOrWorkloadT:
-        """Return the call or workload with a network alias in its target replaced.
+        """Replace a network alias in the `to` field of a call or workload with the real name.
 
-        The new target is the service or container that has the alias.
+        `client` is the call or workload, and `source` names its sender. Returns a copy that targets
+        the service or container with that alias. If the target is not an alias that the sender can
+        resolve, `client` is returned unchanged.
         """
         name, colon, port = client.to.partition(":")
         alias = name if name in self.owners else name.removeprefix(TASKS_DNS_PREFIX)

@@ -66,10 +66,12 @@ def list_port_publishers(scenario: Scenario, port: str) -> list[str]:
 
 
 def find_port_owner(scenario: Scenario, target: str, protocol: str = "tcp") -> str | None:
-    """Return the endpoint that listens on a node's port, given a target such as `node-2:80`.
+    """Return the service or container that receives traffic sent to a target like `node-2:80`.
 
-    A container on that node takes precedence over a service in the routing mesh, and that over a
-    service in host mode. The result is None if the target is not a node or the port is closed.
+    If several publish the port, a standalone container on that node is preferred, then a service in
+    the routing mesh, then a service in host mode.
+
+    Returns None if the target does not name a node or if nothing publishes the port.
     """
     node, _, port = target.partition(":")
     if not port or get_endpoint_spec(scenario, node) or node not in scenario.node_names():
@@ -91,7 +93,11 @@ def format_target_for_display(target: str) -> str:
 
 
 def resolve_node_port_targets(scenario: Scenario) -> Scenario:
-    """Rewrite workload targets such as `node-2:80` to name the port's owner: `web:80@node-2`."""
+    """Return a scenario in which workloads that target a node's port also name who serves it.
+
+    For example, if the service `web` publishes port 80, the target `node-2:80` becomes
+    `web:80@node-2`.
+    """
     rewritten = {}
     for name, workload in scenario.load.items():
         if owner := find_port_owner(scenario, workload.to, workload.protocol):
@@ -268,9 +274,11 @@ def has_custom_backend_selection(client: Any) -> bool:
 
 
 def compute_call_depth_limit(scenario: Scenario) -> int:
-    """Return the depth at which endless cycles of fire-and-forget calls are cut off.
+    """Return how many calls deep the simulation follows an endless cycle of calls.
 
-    The limit is the number of endpoints, or 0 if no workload reaches such a cycle.
+    Services can call each other forever if they do not wait for responses. If a workload reaches
+    such a cycle, the limit is the number of services and containers. Otherwise, the result is 0,
+    which means that no limit is needed.
     """
     specs = scenario.endpoints.values()
     if all(call.wait for spec in specs for _, call in iter_calls(spec)):
@@ -332,7 +340,10 @@ class RequestFanOut:
                 self.requests_by_handler[key] = self.requests_by_handler.get(key, 0.0) + count
 
     def _sort_topologically(self, root: str) -> list[str]:
-        """Return the reachable endpoints in reverse postorder of a depth-first search."""
+        """Return `root` and all services and containers that it calls directly or indirectly.
+
+        Callers come before their callees, except within a cycle.
+        """
         seen, stack, postorder = {root}, [(root, self._iter_callees(root))], []
         while stack:
             name, callees = stack[-1]
@@ -360,7 +371,11 @@ class RequestFanOut:
     def _iter_handlers_with_probability(
         self, name: str, route: str | None
     ) -> Iterator[tuple[RouteHandlerKey, float]]:
-        """Yield each URL route handler that a request can reach, with its probability."""
+        """Yield each URL route of the service `name` with the probability that a request uses it.
+
+        A route is identified by the service's name and the route's index. If `route` is given, the
+        request always uses that route.
+        """
         for index, handler in enumerate(self._handlers.get(name, ())):
             share = handler.share if route is None else float(handler.route in ("", route))
             if share:
@@ -392,10 +407,10 @@ class RequestFanOut:
     def _add_requests_to_callees(
         self, level: dict[RouteHandlerKey, float], call: CallSpec, count: float
     ) -> None:
-        """Add `count` requests to the totals in `level` for the target of a call.
+        """Add `count` requests to the expected request counts of the service that `call` targets.
 
-        If the call publishes to a queue, the same count is also split between the queue's
-        consumers.
+        `level` holds the counts by service and URL route, and is updated in place. If the call
+        publishes to a queue, another `count` requests are divided among the queue's consumers.
         """
         consumers = list_queue_consumers(self.scenario, call.publish)
         callees = [(resolve_target_to_endpoint(self.scenario, call.to), count)]
@@ -412,7 +427,7 @@ class RequestFanOut:
         return counts
 
     def list_calls(self) -> list[ReachableCall]:
-        """Return every call of the reachable endpoints, with how often it is made."""
+        """Return the calls that one request can cause, each with its expected count per request."""
         calls, specs = [], self.scenario.endpoints
         for name in self.order:
             for position, (path, call) in enumerate(iter_calls(specs[name])):
@@ -429,7 +444,7 @@ class RequestFanOut:
         return calls
 
     def compute_total_work_ps(self) -> float:
-        """Return the mean CPU time plus I/O wait of all requests, as if they ran in sequence."""
+        """Return the mean CPU time plus I/O wait that one request causes across all services."""
         handlers = (
             (self._handlers[name][index], count)
             for (name, index), count in self.requests_by_handler.items()

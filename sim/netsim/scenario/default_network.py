@@ -12,7 +12,10 @@ DEFAULT_NETWORK = "default"
 
 
 def attach_default_network(scenario: Scenario) -> Scenario:
-    """Attach services that list no networks to `default` if they talk to another service."""
+    """Return a scenario in which services that list no networks join the network `default`.
+
+    Only services that exchange traffic with another service are attached.
+    """
     services = scenario.services
     unattached = {
         name

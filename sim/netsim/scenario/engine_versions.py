@@ -61,7 +61,10 @@ class VersionDependentBehavior(NamedTuple):
         )
 
     def get_next_change_after(self, release: str) -> EngineBehaviorSinceVersion | None:
-        """Return the first change of this behavior after a Docker Engine release, or None."""
+        """Return how this behavior next changes in a Docker Engine version newer than `release`.
+
+        Returns None if it stays the same in all newer versions.
+        """
         return next(
             (
                 step
@@ -80,7 +83,10 @@ def list_releases() -> tuple[str, ...]:
 
 @cache
 def load_engine_behaviors() -> dict[str, VersionDependentBehavior]:
-    """Return the version-dependent behaviors by name, the most important first."""
+    """Load the Docker Engine behaviors that differ between versions, from `data/engines.yaml`.
+
+    The result is keyed by name, with the most important behavior first.
+    """
     return {
         name: VersionDependentBehavior(
             name,
@@ -107,7 +113,11 @@ def get_default_release() -> str:
 
 
 def get_engine_behavior_value(name: str, release: str) -> Any:
-    """Return the value that the named behavior has in a Docker Engine version."""
+    """Look up a version-dependent property of Docker Engine for the version `release`.
+
+    `name` is a key in `data/engines.yaml`, such as "start_interval". The result is a boolean, a
+    number or a keyword.
+    """
     return load_engine_behaviors()[name].get_behavior_in_release(release).value
 
 

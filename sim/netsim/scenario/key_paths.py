@@ -66,7 +66,10 @@ class _OverrideWriter:
         return f"{self.option} {self.path}"
 
     def write_value_at_path(self, text: str) -> None:
-        """Store a YAML value at the path, or remove the path's value if `text` is null."""
+        """Parse `text` as YAML and store it in the scenario's tree at this override's key path.
+
+        If `text` is `null`, the value at that path is removed instead.
+        """
         path = self._resolve_path()
         if not text.strip():
             self._abort("the value is empty", "use null to remove a key")
@@ -169,7 +172,10 @@ def _parse_list_index(part: str, length: int) -> int | None:
 
 
 def _set_child(parent: YamlNode, key: str | int, child: YamlNode | None) -> None:
-    """Replace or append a child, or remove it if `child` is None."""
+    """Store `child` under a key of a YAML mapping or at an index of a YAML list.
+
+    If `child` is None, the existing value at that key or index is removed.
+    """
     if isinstance(parent.value, list) and isinstance(key, int):
         parent.value[key : key + 1] = [] if child is None else [child]
     elif isinstance(parent.value, dict) and child is None:
@@ -181,7 +187,7 @@ def _set_child(parent: YamlNode, key: str | int, child: YamlNode | None) -> None
 
 
 def _iter_paths(node: YamlNode | None, path: PathTuple) -> Iterator[PathTuple]:
-    """Yield the paths that exist below a node and those that the schema allows there."""
+    """Yield every key path below a YAML node, including valid keys that the file does not set."""
     children: dict[str | int, YamlNode | None] = {**node.get_children()} if node else {}
     if node is None or isinstance(node.value, dict | None):
         children |= {

@@ -50,10 +50,14 @@ class IncludedStack(Protocol):
 
     @property
     def assumptions(self) -> tuple[Assumption, ...]:
-        """The values in the scenario that are marked as assumptions."""
+        """The scenario values that the importer estimated and marked with `# assumed` comments."""
 
     def update_assumptions(self, tree: YamlNode) -> IncludedStack:
-        """Return a copy without the assumed values that `--set` options have replaced."""
+        """Return a copy whose `assumptions` lists only the estimated values that are still in use.
+
+        `tree` is the scenario's YAML after `--set` options were applied, which can replace
+        estimates.
+        """
 
 
 #: Merges stack files into a tree, given the tree, the scenario's text, its path and the problems.
@@ -122,7 +126,10 @@ def parse_scenario(
 
 
 def _restore_version_strings(tree: YamlNode) -> None:
-    """Turn unquoted versions back into strings: as numbers, 5.10 and 5.1 would be equal."""
+    """Convert kernel and Docker Engine versions that YAML parsed as numbers back to strings.
+
+    As numbers, the versions 5.10 and 5.1 could not be told apart.
+    """
     for _, kernel in tree.find_all("nodes", "*", "kernel"):
         if kernel.text and isinstance(kernel.value, int | float):
             kernel.value = kernel.text

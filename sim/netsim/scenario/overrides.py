@@ -34,7 +34,10 @@ class Overrides:
 
     @classmethod
     def coerce(cls, overrides: Overrides | Mapping[str, object] | None) -> Overrides:
-        """Convert a mapping of values to set, or None, to `Overrides`."""
+        """Convert the argument to an `Overrides` object, if it is not one already.
+
+        A mapping is taken as new values by key path, as with `--set`. None means no overrides.
+        """
         return overrides if isinstance(overrides, Overrides) else cls(overrides or {})
 
     def with_values(self, values: Mapping[str, object]) -> Overrides:
@@ -57,7 +60,10 @@ class Overrides:
         return Overrides(to_set, to_add, self.load)
 
     def convert_to_yaml(self, problems: list[Problem]) -> Overrides:
-        """Return a copy whose values are YAML text. Unsupported values are added to `problems`."""
+        """Return a copy in which each override value is serialized as YAML text.
+
+        A value that cannot be serialized is left out, and an error is appended to `problems`.
+        """
         to_set = _convert_values(self.set, "--set", problems)
         return Overrides(to_set, _convert_values(self.add, "--add", problems), self.load)
 

@@ -9,7 +9,10 @@ from netsim.scenario.schema.work import CallSpec
 
 
 def point_publish_calls_at_brokers(scenario: Scenario) -> Scenario:
-    """Return a copy of a scenario in which calls that publish to a queue target its broker."""
+    """Set the target of each call that publishes to a message queue to that queue's broker.
+
+    Returns the updated scenario. The original is not modified.
+    """
     if not scenario.queues:
         return scenario
 

@@ -78,7 +78,11 @@ def find_preset_for_image(image: str) -> str | None:
 
 
 def apply_presets(scenario: Scenario) -> Scenario:
-    """Return the scenario with preset values for omitted keys, and record what was applied."""
+    """Fill in omitted service and container settings with the defaults of known software.
+
+    For example, a service with an nginx image gets the defaults of nginx. The returned scenario
+    lists the added values in `applied_presets`.
+    """
     applied: list[AppliedPreset] = []
     result = transform_endpoints(
         scenario, lambda name, spec: _apply_preset(scenario, name, spec, applied)
@@ -142,7 +146,7 @@ def _has_explicit_connection_on_all_calls(scenario: Scenario, callee: str) -> bo
 
 
 def describe_preset_entry(key: str, entry: dict[str, Any]) -> PresetValue:
-    """Format an entry of a preset file for the report and the documentation."""
+    """Format one default setting of a software preset, such as nginx, for display to the user."""
     if "after_last_request" in entry:
         text = f"{entry['after_last_request']} after the last request"
     elif "per_core" in entry:
@@ -155,7 +159,11 @@ def describe_preset_entry(key: str, entry: dict[str, Any]) -> PresetValue:
 def _resolve_preset_value(
     scenario: Scenario, name: str, model: SchemaModel, key: str, entry: dict[str, Any]
 ) -> Any:
-    """Convert an entry of a preset file to the value that the scenario stores."""
+    """Compute the value that a software preset gives the setting `key` of the service `name`.
+
+    `entry` is the setting's definition in the preset file. It can be a fixed value, a count per CPU
+    core, or a shutdown time that depends on how long requests take.
+    """
     if "after_last_request" in entry:
         drain_ps = round(
             DRAIN_TIME_TO_MEAN_WORK_RATIO * RequestFanOut(scenario, name).compute_total_work_ps()

@@ -92,7 +92,10 @@ class Threshold:
 
     @property
     def path(self) -> str:
-        """The name of the metric in the current spelling, such as `users.latency.p99`."""
+        """The dotted name of the checked metric, such as `users.latency.p99`.
+
+        Deprecated spellings are replaced by the current ones.
+        """
         section = {"resource": "resources", "node": "nodes", "workload": ""}.get(
             self.kind, self.kind
         )
@@ -188,7 +191,10 @@ def _parse_percent_change(text: str, column: int) -> float:
 
 
 class _MetricNameParser:
-    """Parses the dotted name on the left side of a threshold, which starts at `column`."""
+    """Parses the metric name in a threshold, such as `users.latency.p99`.
+
+    `column` is the position at which the name starts in the threshold, for error messages.
+    """
 
     def __init__(self, text: str, column: int) -> None:
         self.parts = text.split(".")
@@ -260,7 +266,11 @@ class _MetricNameParser:
 
 
 def _parse_limit(kind: str, metric: str, text: str) -> float:
-    """Convert a limit to the base unit of its metric. Raises `UnitError`."""
+    """Parse the limit of a threshold, such as `50ms` or `1%`, to a plain number.
+
+    The unit depends on the metric: seconds, req/s, bit/s, a fraction or a count. Raises `UnitError`
+    if the text is not valid for the metric.
+    """
     if kind == "failover" or metric in ("latency", "jitter", "outage", "wait"):
         return units.parse_duration(text) / PS_PER_S
     if metric == "throughput":

@@ -139,10 +139,12 @@ class YamlNode:
                 yield from (((key, *path), node) for path, node in child.find_all(*pattern[1:]))
 
     def get_position(self, path: PathTuple, *, of_key: bool = False) -> tuple[str, int, int]:
-        """Return the file, line and column of the value at a path, or of its closest ancestor.
+        """Return the file, line and column of the YAML value at a key path.
 
-        The position is that of the key if `of_key` is true, or if the value is a mapping, a list
-        or empty.
+        If the path does not exist, its closest existing ancestor is used.
+
+        The position of the value's key is returned instead if `of_key` is true, or if the value is
+        a mapping, a list or null.
         """
         node, position = self, (self.file, self.line, self.col)
         for depth, part in enumerate(path, 1):
@@ -164,7 +166,10 @@ class YamlNode:
         *,
         of_key: bool = False,
     ) -> Problem:
-        """Create a problem that points at a path below this root node."""
+        """Create a validation error (`Problem`) with the file position of the value at a key path.
+
+        If `of_key` is true, the error points at the key instead of its value.
+        """
         return Problem(
             *self.get_position(path, of_key=of_key), code, format_key_path(path), message, help
         )
@@ -224,7 +229,10 @@ def decode_text(raw: bytes, file: str) -> str:
 
 
 def _convert_scalar(event: yaml.ScalarEvent) -> Scalar:
-    """Apply the core schema of YAML 1.2. Quoted, block and tagged scalars are strings."""
+    """Convert a YAML scalar to a Python string, number, boolean or None, following YAML 1.2.
+
+    Quoted, block and tagged scalars are always strings.
+    """
     text: str = event.value
     if not event.implicit[0] or event.style in _QUOTE_WIDTH_BY_STYLE:
         return text
@@ -323,7 +331,7 @@ class _UnfinishedYamlCollection:
 
 
 class _TreeBuilder:
-    """Builds a tree from parser events, without recursion."""
+    """Builds a tree of `YamlNode` objects from the events of PyYAML's parser, without recursion."""
 
     def __init__(self, file: str, problems: list[Problem], dialect: YamlDialect) -> None:
         self.file = file
@@ -467,7 +475,10 @@ class _TreeBuilder:
     def _report(
         self, code: str, text: str, position: LineAndColumn, help: str | None = None, key: str = ""
     ) -> None:
-        """Record a problem. If `key` is given, its path is that key in the current mapping."""
+        """Record a YAML error at a line and column, without stopping the parser.
+
+        If the error concerns a key of the mapping that is being parsed, `key` names that key.
+        """
         parents = (
             len(outer.node.value) if isinstance(outer.node.value, list) else (outer.key or "?")[0]
             for outer in self.stack[:-1]

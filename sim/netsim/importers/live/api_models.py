@@ -70,7 +70,10 @@ class ContainerStatsSample:
 
 @dataclass(slots=True)
 class RecordedContainer:
-    """A container that ran during the recording. `service` is empty if it is standalone."""
+    """A container that was running while a swarm was recorded, with its resource usage samples.
+
+    `service` is empty for a standalone container, which belongs to no service.
+    """
 
     id: str
     name: str
@@ -130,9 +133,10 @@ def parse_nodes_response(response: Iterable[Mapping[str, Any]]) -> list[Recorded
 def parse_networks_response(
     response: Iterable[Mapping[str, Any]],
 ) -> dict[str, tuple[str, dict[str, Any]]]:
-    """Parse `GET /networks` to the name and stack file settings of each network ID.
+    """Parse the Docker API's response to `GET /networks`.
 
-    Node-local networks become external networks.
+    The result maps each network ID to the network's name and its settings in stack file syntax. A
+    network that exists on only one node is marked as `external`.
     """
     networks: dict[str, tuple[str, dict[str, Any]]] = {}
     for item in response:
@@ -202,7 +206,10 @@ def count_running_tasks(
 
 
 def parse_container_response(response: Mapping[str, Any], host: str) -> RecordedContainer:
-    """Parse one item of `GET /containers/json`."""
+    """Parse one container in the Docker API's response to `GET /containers/json`.
+
+    `host` is the hostname of the node that runs the container.
+    """
     name = (response.get("Names") or ["/" + response["Id"][:12]])[0].lstrip("/")
     return RecordedContainer(
         response["Id"], name, (response.get("Labels") or {}).get(_SERVICE_NAME_LABEL, ""), host
@@ -361,7 +368,10 @@ def _convert_update_config(values: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _convert_healthcheck(values: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the timing of a health check. Its command is dropped: it can hold a password."""
+    """Convert a health check from the Docker API's format to stack file settings.
+
+    The command is replaced by a placeholder, because it can contain a password.
+    """
     test = values.get("Test") or []
     if not test:
         return {}
@@ -375,7 +385,10 @@ def _convert_healthcheck(values: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _format_docker_duration(nanoseconds: int | None) -> str | None:
-    """Format nanoseconds as Docker does. Return None for 0, which means the default."""
+    """Format nanoseconds as a Docker duration such as `30s` or `500ms`.
+
+    Returns None for 0 or None, for which Docker applies its default.
+    """
     if not nanoseconds:
         return None
     for unit, size in (("s", 10**9), ("ms", 10**6), ("us", 10**3)):

@@ -14,9 +14,10 @@ LIVE_SOURCE_NAME = "the running swarm"
 
 
 def strip_stack_prefixes(swarm: RecordedSwarm, names: list[str]) -> dict[str, str]:
-    """Map full names to names within their stack, such as `shop_web` to `web`.
+    """Map each service or network name to its short form, such as `shop_web` to `web`.
 
-    Names that would collide between two stacks keep their prefix.
+    Docker prefixes these names with the name of their stack. If two names have the same short form,
+    both keep their prefix.
     """
     stripped = {}
     for name in names:

@@ -33,9 +33,10 @@ class CpuTimeFit:
 def fit_cpu_time(containers: Sequence[RecordedContainer], traffic: Traffic) -> CpuTimeFit | None:
     """Fit a service's CPU usage to the number of requests in each sampling interval.
 
-    Each container is fitted separately, and the fits are added. If the idle usage is not
-    significant, all CPU time is attributed to requests, and the interval is widened to cover the
-    fit.
+    The slope of the fit is the CPU time per request, and the intercept is the CPU usage when idle.
+    Each container is fitted separately, and the results are added. If the idle usage is not
+    statistically significant, all CPU time is attributed to requests, and the confidence interval
+    is widened to allow for that uncertainty.
 
     Returns:
         The fit, or None if there are too few samples, the load was nearly constant, or requests

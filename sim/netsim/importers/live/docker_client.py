@@ -33,7 +33,10 @@ MAX_CONCURRENT_REQUESTS = 8
 
 @dataclass(slots=True)
 class DaemonConnection:
-    """A connection to one Docker daemon. `error` is set once it stops responding."""
+    """A connection to one Docker daemon, with the data collected from that daemon.
+
+    `error` is empty until a request to the daemon fails.
+    """
 
     host: str
     client: Any = None
@@ -147,7 +150,11 @@ def _connect_to_daemon(engine: DaemonConnection, timeout_s: float) -> None:
 
 
 def _read_swarm_state(engines: Sequence[DaemonConnection]) -> RecordedSwarm:
-    """Read nodes, services and networks from the first manager that returns them."""
+    """Query a swarm manager for the swarm's nodes, services and networks.
+
+    The managers among `engines` are tried in order until one returns nodes and services. Raises
+    `SwarmReadError` if none does.
+    """
     for engine in engines:
         if engine.is_manager and not engine.error:
             swarm = RecordedSwarm()
@@ -176,7 +183,7 @@ def _query_manager(client: Any, swarm: RecordedSwarm) -> None:
 
 
 def _sample_container_stats(engine: DaemonConnection) -> None:
-    """Take one more sample of each running container on a daemon."""
+    """Record the current CPU, memory and network counters of a Docker daemon's containers."""
 
     def item(container: RecordedContainer) -> None:
         from docker.errors import NotFound

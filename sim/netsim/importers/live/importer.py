@@ -42,7 +42,8 @@ class ImportedSwarm(ImportedStack):
     def to_dict(self, render: MessageRenderer | None = None) -> dict[str, Any]:
         """Return the data that `netsim import --format json` prints.
 
-        `render` converts the message of each finding to English text.
+        `render` converts the message of each finding (a problem that the import found) to English
+        text.
         """
         services, nodes = (
             {name: usage.to_dict() for name, usage in usages.items()}

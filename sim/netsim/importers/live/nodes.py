@@ -91,7 +91,7 @@ def is_known_engine_release(engine: str) -> bool:
 
 
 def _format_letter_suffix(number: int) -> str:
-    """Convert a number to a suffix: a to z, then two letters."""
+    """Convert a zero-based index to letters: 0 is `a`, 25 is `z` and 26 is `aa`."""
     return (
         chr(97 + number)
         if number < 26

@@ -177,7 +177,10 @@ def _query_container_metric(
 def _query_series(
     url: str, selector: str, duration_s: float, timeout_s: float
 ) -> list[dict[str, Any]]:
-    """Return all series that match a selector, with their recent samples."""
+    """Query Prometheus for the time series that match a PromQL selector.
+
+    Each series contains its samples from the last `duration_s` seconds.
+    """
     import requests
 
     query = f"{selector}[{max(1, round(duration_s))}s]"

@@ -26,7 +26,10 @@ SWARM_FILE_NAME, REQUESTS_FILE_NAME = "swarm.json", "requests.json"
 
 @dataclass(frozen=True, slots=True)
 class SwarmRecording:
-    """A recorded swarm and its traffic. `traffic` is None if no log was recorded."""
+    """The saved state of a running swarm and its requests, as written by `netsim record`.
+
+    `traffic` is None if no requests were recorded.
+    """
 
     swarm: RecordedSwarm
     traffic: Traffic | None = None
@@ -40,7 +43,7 @@ class SwarmRecording:
 
 
 def is_recording_directory(path: str | os.PathLike[str]) -> bool:
-    """Return whether a path is the directory of a recording."""
+    """Return whether a path is a directory that `netsim record` wrote."""
     return (Path(path) / SWARM_FILE_NAME).is_file()
 
 

@@ -24,12 +24,14 @@ MIN_COEFFICIENT_OF_VARIATION, MAX_COEFFICIENT_OF_VARIATION = 0.05, 3.0
 def fit_draft_to_response_times(
     draft: ScenarioDraft, traffic: Traffic, limits: Mapping[str, float]
 ) -> None:
-    """Fit the services behind the only entry point to the response times in a log.
+    """Adjust the service times in a draft scenario to match the response times in an access log.
 
-    The CPU time of each service becomes lognormal, and the entry service gets an I/O wait for the
-    time that CPU does not explain. Only the quieter half of the log is used, where queueing is
-    negligible. Times that clients measured are not used, because they include unknown network
-    latency.
+    Each service gets a lognormal CPU time. The service that receives the external requests also
+    gets an I/O wait for the time that CPU does not explain. Only the half of the requests that
+    arrived at the lowest load is used, because queueing is negligible there.
+
+    No fit is made unless the draft has exactly one external workload. Response times that clients
+    measured are not used either, because they include unknown network latency.
 
     Args:
         draft: The draft, which is modified in place.

@@ -37,7 +37,10 @@ class ContainerUsage:
         }
 
     def scale(self, factor: float) -> ContainerUsage:
-        """Scale the usage to account for containers that were not measured."""
+        """Return a copy with the CPU, network and memory usage multiplied by `factor`.
+
+        This extrapolates from the measured containers of a service to all of its containers.
+        """
         return ContainerUsage(
             self.cores * factor,
             self.received_per_s * factor,
@@ -49,7 +52,10 @@ class ContainerUsage:
 
 
 def measure_container_usage(container: RecordedContainer) -> ContainerUsage | None:
-    """Return a container's usage, or None if it restarted or has fewer than two samples."""
+    """Compute a container's resource usage from its first and last statistics samples.
+
+    Returns None if the container restarted in between or has fewer than two samples.
+    """
     if len(container.samples) < 2:
         return None
     a, b = container.samples[0], container.samples[-1]
@@ -93,7 +99,11 @@ def _sum_usage_by(
 
 
 def measure_service_usage(swarm: RecordedSwarm) -> dict[str, ContainerUsage]:
-    """Return the usage by full service name, extrapolated to all running tasks."""
+    """Return the total CPU, network and memory usage of each service, by full service name.
+
+    If only some of a service's containers were measured, their usage is scaled up to the number of
+    running tasks.
+    """
     groups = _sum_usage_by(swarm, lambda container: container.service)
     return {
         name: usage.scale(max(1.0, swarm.running_tasks.get(name, 0) / usage.containers))

@@ -187,7 +187,11 @@ class LogFieldParser:
     def _parse_arrivals(
         self, fields: dict[str, Sequence[bytes]], total: Floats, count: int
     ) -> Floats:
-        """Return the arrival times, subtracting the duration from end-of-request timestamps."""
+        """Return the Unix time at which each of `count` logged requests arrived.
+
+        Some servers log the time at which a request ended. In that case, the request's duration in
+        `total` is subtracted from the timestamp.
+        """
         if "start" in fields:
             return parse_numbers(fields["start"]) * 1e-3
         if "at" not in fields:
@@ -225,7 +229,10 @@ def parse_numbers(texts: Sequence[bytes]) -> Floats:
 
 
 def _sum_backend_times(text: bytes) -> float:
-    """Add the times of several backends that were tried in turn, such as `0.000, 0.203`."""
+    """Add up the response times in a log field such as `0.000, 0.203`.
+
+    A proxy logs one time for each backend that it tried. Returns NaN if the field has no number.
+    """
     parts = [float(item) for item in re.findall(rb"[\d.]+", text)]
     return sum(parts) if parts else np.nan
 

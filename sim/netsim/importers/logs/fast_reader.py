@@ -46,7 +46,10 @@ class DictionaryEncodedColumn(Sequence[bytes]):
 
 
 def parse_texts_to_array(texts: Sequence[bytes], read: Callable[[bytes], Any], kind: Any) -> Any:
-    """Apply a parser to every text and return an array. Repeated texts are parsed once."""
+    """Convert each text with the function `read`, and return a NumPy array of dtype `kind`.
+
+    If `texts` is a `DictionaryEncodedColumn`, each distinct text is converted only once.
+    """
     if isinstance(texts, DictionaryEncodedColumn):
         return np.fromiter(map(read, texts.texts), kind, len(texts.texts))[texts.codes]
     return np.fromiter(map(read, texts), kind, len(texts))
@@ -163,7 +166,10 @@ def _read_columns(block: bytes, count: int, types: dict[int, Any]) -> Any:
 
 
 def _convert_categorical_column(column: Any) -> DictionaryEncodedColumn:
-    """Convert a pandas categorical column. Missing values become empty strings."""
+    """Convert a pandas categorical column to a column of byte strings.
+
+    Missing values become empty strings.
+    """
     texts = [item.encode("latin-1") for item in column.cat.categories]
     codes = column.cat.codes.to_numpy(np.int64)
     if (codes < 0).any():

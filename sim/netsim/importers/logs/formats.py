@@ -137,9 +137,10 @@ def _build_skip_to_literal_pattern(literal: str) -> str:
 
 
 def _blank_duplicate_fields(kinds: list[str]) -> list[str]:
-    """Choose which occurrence to read of each field that a log format contains more than once.
+    """Return the field types of a log format, with duplicates replaced by empty strings.
 
-    The most precise occurrence wins, or else the first. The others become empty strings.
+    A format can log the same quantity twice, such as a duration in seconds and in milliseconds. The
+    most precise field is kept. Among equally precise fields, the first is kept.
     """
     order = {unit: k for k, unit in enumerate(("ns", "us", "ms", "s", "list"))}
     chosen: dict[str, int] = {}
@@ -163,7 +164,10 @@ def _blank_duplicate_fields(kinds: list[str]) -> list[str]:
 
 @cache
 def list_default_formats() -> tuple[LogFormat, ...]:
-    """Return the default formats of all programs, those with the most fields first."""
+    """Return the built-in access log formats of all supported servers.
+
+    Formats with more fields come first.
+    """
     formats = [
         compile_log_format(program, name)
         for program, program_info in load_log_format_catalog().items()

@@ -36,7 +36,10 @@ def extract_json_fields(
 
 
 def get_nested_value(record: Any, path: Sequence[str]) -> Any:
-    """Return the value at a path in a JSON record, or None."""
+    """Follow a sequence of keys into a nested JSON object, and return the value there.
+
+    Returns None if one of the keys is missing.
+    """
     for part in path:
         record = record.get(part) if isinstance(record, dict) else None
     return record

@@ -27,7 +27,11 @@ _LOCUST_LATENCY_KEYS = {
 
 
 def read_k6_summary(path: Path) -> Traffic:
-    """Read a k6 summary: `--summary-export`, `handleSummary` or the machine-readable one."""
+    """Read the JSON summary that k6 writes at the end of a load test.
+
+    The file can come from `--summary-export` or `handleSummary`, or be in k6's machine-readable
+    summary format.
+    """
     data = json.loads(path.read_text(encoding="utf-8-sig"))
     known = _get_k6_metrics(data)
     requested, times = known["http_reqs"], known["http_req_duration"]
@@ -55,7 +59,7 @@ def read_k6_summary(path: Path) -> Traffic:
 
 
 def _get_k6_metrics(data: Mapping[str, Any]) -> dict[str, dict[str, Any]]:
-    """Return the values of each metric by name, from any of the summary formats."""
+    """Return the statistics of each metric in a k6 load test summary, by metric name."""
     values = data["results"]["metrics"] if "results" in data else data["metrics"]
     rows = {item["name"]: item for item in values} if isinstance(values, list) else values
     return {name: dict(item.get("values", item)) for name, item in rows.items()}
@@ -70,7 +74,11 @@ def _count_failed_k6_requests(rate: Mapping[str, Any]) -> int:
 
 
 def read_locust_tables(path: Path) -> Traffic:
-    """Read Locust's `NAME_stats.csv` and `NAME_stats_history.csv`. Either one is enough."""
+    """Read the results of a Locust load test from its CSV files.
+
+    `path` is `NAME_stats.csv` or `NAME_stats_history.csv`. The other file is also read if it is in
+    the same directory.
+    """
     stem = path.name.removesuffix(".csv").removesuffix("_history")
     stats, history = (
         _read_csv_rows(path.with_name(f"{stem}{end}")) for end in (".csv", "_history.csv")
@@ -191,7 +199,11 @@ def _make_load_test_traffic(
 def _extract_latency_statistics(
     statistics: Mapping[str, Any], names: Mapping[str, Sequence[str]]
 ) -> dict[str, float] | None:
-    """Return the available mean and percentiles in seconds, or None if there are none."""
+    """Extract the mean latency and the latency percentiles from a load test's statistics.
+
+    `names` lists the keys under which the load test tool may store each statistic. The values are
+    converted from milliseconds to seconds. Returns None if no statistic is present.
+    """
     values = {
         name: next((statistics[item] for item in record if item in statistics), None)
         for name, record in names.items()

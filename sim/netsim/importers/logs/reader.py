@@ -60,7 +60,10 @@ class AccessLog:
 
 @dataclass(slots=True)
 class _ParsedLogBlock:
-    """The requests in one block of a log. `columns` is None if no line matches."""
+    """The requests that were parsed from one chunk of an access log file.
+
+    `columns` is None if no line in the chunk matches the log format.
+    """
 
     columns: RequestColumns | None
     routes: list[str]
@@ -197,7 +200,7 @@ def _open_log(path: str | os.PathLike[str]) -> BinaryIO | gzip.GzipFile:
 
 
 def _iter_blocks(file: Any) -> Iterator[bytes]:
-    """Yield large blocks that end at line boundaries."""
+    """Read a file in large chunks, and yield chunks that contain only whole lines."""
     rest = b""
     while block := file.read(READ_BLOCK_BYTES):
         total, newline, tail = (rest + block).rpartition(b"\n")
@@ -215,7 +218,11 @@ def _iter_blocks(file: Any) -> Iterator[bytes]:
 def _extract_fields(
     block: bytes, log_format: LogFormat, *, use_pandas: bool = False
 ) -> tuple[dict[str, Sequence[bytes]], int]:
-    """Return one sequence per field for the matching lines, and the total number of lines."""
+    """Split a block of access log lines into fields such as the status and the path.
+
+    Returns the values of each field by field name, and the number of lines in the block. Lines that
+    do not match the log format are counted but contribute no values.
+    """
     if b"\x1b[" in block:
         block = _ANSI_COLOR_PATTERN.sub(b"", block)
     if _SERVICE_LOG_PREFIX_PATTERN.match(block):
@@ -233,7 +240,7 @@ def _extract_fields(
 
 
 def _iter_json_records(block: bytes) -> Iterator[Any]:
-    """Yield the JSON value in each line that has one."""
+    """Parse and yield the JSON object on each line of a log. Other lines are skipped."""
     for line in block.splitlines():
         start = line.find(b"{")
         if start >= 0:

@@ -73,7 +73,10 @@ def _read_traffic_file_of_kind(source: TrafficFileKind, path: Path) -> Traffic:
 
 
 def _read_har(path: Path) -> Traffic:
-    """Read one page load from a HAR file, without cached and third-party requests."""
+    """Summarize the requests of one page load in a browser's HAR (HTTP Archive) file.
+
+    Requests to third-party hosts and responses from the browser cache are ignored.
+    """
     entries = json.loads(path.read_text(encoding="utf-8-sig"))["log"]["entries"]
     hosts = [_get_har_request_host(item) for item in entries]
     own = [

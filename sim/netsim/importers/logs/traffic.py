@@ -75,7 +75,7 @@ class Traffic:
 
     @property
     def origin(self) -> str:
-        """Where the requests were counted, as a phrase for a comment."""
+        """A phrase that names the source of the data, such as "in the log" or "in a load test"."""
         return (
             "in a load test"
             if self.is_client_side
@@ -85,7 +85,7 @@ class Traffic:
         )
 
     def describe(self) -> str:
-        """Describe the number of requests in one line."""
+        """Return a one-line summary such as "1,200 requests, 3 failed"."""
         if not self.line_count:
             return f"{self.requests:,} requests, {self.errors:,} failed"
         return (
@@ -216,7 +216,10 @@ def redact_rare_url_segments(names: list[str], counts: Any) -> list[str]:
 
 
 def list_missing_fields(log_format: LogFormat) -> list[str]:
-    """Return hints about the data that a log format does not record, and how to add each field."""
+    """Return hints for the user about useful data that an access log format does not record.
+
+    Where possible, a hint names the field to add to the server's log configuration.
+    """
     on = log_format.program_info.get("switch_on") or {}
     units = log_format.units
     stamp = log_format.program_info["stamp"]
@@ -250,7 +253,10 @@ def list_missing_fields(log_format: LogFormat) -> list[str]:
 
 
 def compute_mean_and_percentiles(values: Any) -> dict[str, float] | None:
-    """Return the mean, p50, p90 and p99 of the values that are not NaN, or None."""
+    """Return the mean, p50, p90 and p99 of an array, ignoring NaN values.
+
+    Returns None if the array has no other values.
+    """
     values = values[~np.isnan(values)]
     if not len(values):
         return None

@@ -28,9 +28,10 @@ def format_assumption_comment(assumption: Assumption) -> str:
 
 
 def parse_assumptions(text: str, tree: YamlNode) -> tuple[Assumption, ...]:
-    """Return the assumptions that are marked in a scenario's text.
+    """Return the estimated values that `# assumed ...` comments mark in a scenario file.
 
-    A value that differs from its comment was replaced by the user and is no longer an assumption.
+    Each comment repeats the value that the importer estimated. If the user has since changed the
+    value, it is left out of the result.
     """
     places: dict[int, list[tuple[PathTuple, str]]] = {}
     for path, node in _iter_scalars(tree, ()):
@@ -49,7 +50,10 @@ def parse_assumptions(text: str, tree: YamlNode) -> tuple[Assumption, ...]:
 
 
 def get_value_text_at_path(tree: YamlNode, path: PathTuple) -> str | None:
-    """Return the value at a path of a scenario as text, or None if there is none."""
+    """Return the value at a key path in a scenario's YAML tree, converted to a string.
+
+    Returns None if the path does not exist.
+    """
     node: YamlNode | None = tree
     for part in path:
         node = None if node is None else node.get_child(part)

@@ -23,7 +23,9 @@ from netsim.scenario.yaml_tree import YamlNode
 def summarize_assumptions(
     tree: YamlNode, assumptions: Sequence[Assumption], files: Sequence[str], source: str
 ) -> Iterator[Finding]:
-    """Yield one finding for the assumed nodes, load and CPU time, unless all were replaced.
+    """Yield one finding that tells the user which nodes, load and CPU times are only estimates.
+
+    Nothing is yielded if the user has replaced all of these estimates with real values.
 
     Args:
         tree: The scenario.

@@ -89,7 +89,12 @@ class CallCollector:
         confidence: str,
         port: int | None = None,
     ) -> None:
-        """Record a call, unless it is a self-call or already known. Passwords are masked."""
+        """Record that the service `source` calls the service `to`.
+
+        `evidence` is the text that shows the call, and `node` is the position of that text.
+        Passwords in the evidence are masked. Duplicate calls and calls from a service to itself are
+        ignored.
+        """
         if source == to or (source, to) in self.calls:
             return
         file, line = node if isinstance(node, tuple) else (node.file, node.line)
@@ -156,7 +161,10 @@ def map_aliases_to_services(stack: Stack) -> dict[str, str]:
 
 
 def _resolve_host_to_service(names: dict[str, str], host: str) -> str | None:
-    """Return the service for a host name such as `web`, `tasks.web` or `shop_web`, or None."""
+    """Return the service that a hostname such as `web`, `tasks.web` or `shop_web` refers to.
+
+    `names` maps lowercase names and aliases to service names. Returns None for an unknown host.
+    """
     plain = host.lower().rstrip(".").removeprefix("tasks.")
     if plain in names:
         return names[plain]
@@ -342,7 +350,11 @@ def _add_inferred_calls(graph: CallCollector) -> None:
 def _is_dependency_likely_called(
     graph: CallCollector, name: str, target: str, dependencies: Iterable[str]
 ) -> bool:
-    """Return whether a service that depends on `target` is likely to call it."""
+    """Return whether the service `name` probably sends requests to its dependency `target`.
+
+    A service can list another in `depends_on` merely to start after it. `dependencies` holds all
+    services that `name` depends on.
+    """
     role, other = graph.roles[name], graph.roles[target]
     if (target, name) in graph.calls or role in (*DATA_STORE_ROLES, "exporter", "agent"):
         return False
@@ -369,9 +381,10 @@ def _is_dependency_likely_called(
 
 
 def _add_calls_typical_for_image(graph: CallCollector, service: StackService) -> None:
-    """Add the calls that an image exists to make, such as Grafana to Prometheus.
+    """Add the calls that a service's well-known image normally makes to other services.
 
-    The callee must be unambiguous, except that Prometheus calls all exporters.
+    For example, Grafana queries Prometheus. If several services could be the callee, no call is
+    added. Metrics exporters are the exception: a call to each of them is added.
     """
     for role in get_typical_callee_roles(service):
         candidates = [
@@ -393,9 +406,10 @@ def _add_calls_typical_for_image(graph: CallCollector, service: StackService) ->
 
 
 def _add_calls_from_variable_names(graph: CallCollector, service: StackService) -> None:
-    """Add calls implied by variable names such as KAFKA_TOPIC that hold no address.
+    """Infer a service's calls to data stores from the names of its environment variables.
 
-    If several stores match, the one whose name is closest to the caller's is chosen.
+    For example, `KAFKA_TOPIC` implies a call to the stack's Kafka service. If several services run
+    that product, the one whose name shares the longest prefix with the caller's name is chosen.
     """
     if graph.roles[service.name] != "app":
         return

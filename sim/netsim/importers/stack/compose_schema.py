@@ -126,7 +126,10 @@ class _SchemaValidator:
         )
 
     def _has_type(self, node: YamlNode, kind: ComposeType) -> bool:
-        """Return whether a value has the given type, without looking at its contents."""
+        """Return whether a YAML value has the given type of the Compose file schema.
+
+        The items inside a list or mapping are not validated.
+        """
         if kind.collection_kind:
             return isinstance(node.value, list if kind.collection_kind == "list" else dict)
         if kind.name in ("any",):

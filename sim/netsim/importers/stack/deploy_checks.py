@@ -47,7 +47,11 @@ def find_deploy_errors(stack: Stack) -> Iterator[Finding]:
 
 
 def summarize_deploy_errors(stack: Stack, findings: Sequence[Finding]) -> Iterator[Finding]:
-    """Yield one finding that lists the steps needed before Docker accepts the stack, if any."""
+    """Combine all reasons why Docker would reject a stack into one summary finding.
+
+    The summary lists what the user must fix before deploying. Nothing is yielded if `findings`
+    contains no such reason.
+    """
     refused = [finding for finding in findings if finding.code == FINDING_REFUSED_BY_DOCKER]
     if not refused:
         return
@@ -102,7 +106,10 @@ def _suggest_exporting_variables(stack: Stack, names: Sequence[str]) -> Message:
 
 
 def _list_unset_variables(stack: Stack, path: tuple[str, ...]) -> list[str]:
-    """Return the unset variables that are used at or below a path."""
+    """Return the unset environment variables that one part of a stack file refers to.
+
+    `path` is the key path of that part, such as `("services", "web")`.
+    """
     return [
         name
         for name, places in stack.unset_variable_paths.items()

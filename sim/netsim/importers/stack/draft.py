@@ -57,7 +57,11 @@ class ScenarioDraft:
     def record_assumption(
         self, path: str, value: str, reason: str, bounds: tuple[str, str] | None = None
     ) -> None:
-        """Record that the value at a dotted path is an estimate, optionally with its range."""
+        """Record that the scenario value at a dotted key path is an estimate.
+
+        `reason` explains the estimate to the user. `bounds` holds the lowest and highest plausible
+        values, if they are known.
+        """
         low, high = bounds or (value, value)
         self.assumptions.append(Assumption(tuple(path.split(".")), value, low, high, reason))
 
@@ -106,7 +110,10 @@ def build_scenario_draft(
 def _add_services(
     draft: ScenarioDraft, stack: Stack, translator: StackTranslator, tree: CallTree
 ) -> None:
-    """Add the CPU time and calls of each service that receives requests."""
+    """Add the services of a stack to a draft scenario.
+
+    Each service that receives requests gets an estimated CPU time and its calls to other services.
+    """
     for name, service in stack.services.items():
         settings = draft.services.setdefault(translator.names[name], {})
         if name in tree.calls and not any(
@@ -138,7 +145,10 @@ def _add_workloads(
     load: float | None,
     default_rps: float,
 ) -> None:
-    """Add a workload for each entry point."""
+    """Add workloads to a draft scenario for the services at which requests enter the stack.
+
+    `load` is the total request rate in req/s. If it is None, `default_rps` is assumed.
+    """
     if not tree.entry_points:
         return
     if tree.entry_points[0].is_background:

@@ -51,7 +51,7 @@ class CallTree:
 
 
 def build_call_tree(stack: Stack, graph: Sequence[StackCall]) -> CallTree:
-    """Find the entry points of a stack and follow the calls from there."""
+    """Find the services at which requests enter a stack, and the calls that follow from there."""
     running = {
         name
         for name, service in stack.services.items()
@@ -138,7 +138,11 @@ def _find_entry_points(
 
 
 def pick_public_port(service: StackService) -> StackPort | None:
-    """Return the published TCP port that users most likely connect to, or None."""
+    """Return the published TCP port of a service that users most likely connect to.
+
+    Common web ports such as 80 and 443 are preferred. Returns None if the service publishes no TCP
+    port.
+    """
     ports = [port for port in service.ports if port.published and port.protocol == "tcp"]
     return min(
         ports,
@@ -152,9 +156,9 @@ def pick_public_port(service: StackService) -> StackPort | None:
 def _find_traefik_entry_point(
     stack: Stack, name: str, service: StackService
 ) -> StackEntryPoint | None:
-    """Return the service as an entry point if its labels address a Traefik in another stack.
+    """Detect whether a service gets external requests from a Traefik proxy in another stack.
 
-    An entry point is a service at which external requests enter the stack.
+    Returns a `StackEntryPoint` if the service has Traefik routing labels, and None otherwise.
     """
     for key, node in service.get_mapping("deploy", "labels").items():
         if key.startswith("traefik.") and ("rule" in key or key.endswith("port")):
@@ -167,9 +171,10 @@ def _find_traefik_entry_point(
 def _find_external_network_entry_point(
     stack: Stack, name: str, service: StackService
 ) -> StackEntryPoint | None:
-    """Return the service as an entry point if a proxy can reach it over an external network.
+    """Detect whether a proxy in another stack can forward external requests to a service.
 
-    An entry point is a service at which external requests enter the stack.
+    Returns a `StackEntryPoint` if the service is user-facing and is attached to an external
+    network. Returns None otherwise.
     """
     outer = [
         entry.line

@@ -51,7 +51,7 @@ class FindingLog(list[Finding]):
     def add(
         self, code: str, location: SourceLocation, detail: Message, fix: Message | None = None
     ) -> None:
-        """Record a finding unless it is already in the log."""
+        """Record a problem in a stack file and an optional fix. Duplicates are ignored."""
         finding = make_finding(code, location, detail, fix)
         if finding not in self:
             self.append(finding)

@@ -84,7 +84,7 @@ class ImportedStack:
     def to_dict(self, render: MessageRenderer | None = None) -> dict[str, Any]:
         """Return the data that `netsim import --format json` prints.
 
-        `render` converts the message of each finding to English text.
+        `render` converts the message of each finding (a problem in the stack file) to English text.
         """
         services: dict[str, Any] = {}
         for name, service in self.stack.services.items():
@@ -154,7 +154,11 @@ def import_parsed_stack(
     load: float | None = None,
     env_files: Sequence[str] = (),
 ) -> ImportedStack:
-    """Import a stack that is already parsed. `size` is the node count and CPUs per node."""
+    """Check a parsed stack for problems, and build a draft scenario from it.
+
+    `size` is the number of nodes and the CPUs per node, and `load` is the total request rate in
+    req/s. Each is estimated if it is None.
+    """
     graph = infer_calls(stack)
     findings = FindingLog(stack.findings)
     translator = StackTranslator(stack, findings)

@@ -47,9 +47,10 @@ class IncludedStackMetadata:
     source: str = ""
 
     def update_assumptions(self, tree: YamlNode) -> IncludedStackMetadata:
-        """Return a copy without the assumed values that `--set` options have replaced.
+        """Return a copy whose `assumptions` lists only the estimated values that are still in use.
 
-        The copy has an additional finding that summarizes the remaining assumptions.
+        `tree` is the scenario's YAML after `--set` options were applied, which can replace
+        estimates. The copy also gets a finding that summarizes the remaining estimates.
         """
         assumptions = tuple(
             item
@@ -125,7 +126,10 @@ def read_scenario_stack(scenario: Scenario) -> Stack | None:
 
 
 def read_environment_variables(files: list[str]) -> dict[str, str]:
-    """Return the variables in env files, overridden by those of the environment."""
+    """Return the variables of the given env files, merged with the process environment.
+
+    If a variable is set in both places, the process environment wins.
+    """
     values: dict[str, str] = {}
     for path in files:
         read_text(path)  # Raises if the file is missing, which `env_file` would ignore.
@@ -164,7 +168,10 @@ def _merge_settings(
     path: tuple[str, ...],
     findings: FindingLog,
 ) -> dict[str, YamlEntry]:
-    """Merge the scenario's settings over the stack's, and log each overridden value."""
+    """Recursively merge a scenario's own settings (`own`) over those of a stack file (`base`).
+
+    Each stack file value that the scenario changes is reported to `findings`.
+    """
     entries = dict(base)
     for name, entry in own.items():
         first, here = base.get(name), (*path, name)

@@ -51,7 +51,11 @@ class VariableInterpolator:
     missing_required_variables: list[str] = field(default_factory=list)
 
     def interpolate(self, node: YamlNode, path: PathTuple = ()) -> YamlNode:
-        """Return the tree with all variables substituted and cast to the type of their key."""
+        """Return a copy of a YAML tree with its `${VARIABLE}` references replaced by their values.
+
+        Where the Compose schema expects a number or a boolean, as for `replicas`, the resulting
+        text is converted to that type.
+        """
         if isinstance(node.value, dict):
             below = {
                 key: YamlEntry(child.line, child.col, self.interpolate(child.value, (*path, key)))
@@ -158,7 +162,11 @@ class VariableInterpolator:
 
 
 def read_env_file(path: str) -> dict[str, str]:
-    """Read `NAME=VALUE` lines, dropping quotes and `export`. A missing file has no variables."""
+    """Read the `NAME=VALUE` lines of an env file into a dictionary.
+
+    A leading `export` and quotes around a value are removed. The result is empty if the file cannot
+    be read.
+    """
     variables = dict[str, str]()
     try:
         lines = read_text(path).splitlines()
@@ -174,7 +182,11 @@ def read_env_file(path: str) -> dict[str, str]:
 
 @cache
 def _get_cast_type(path: tuple[str, ...]) -> str | None:
-    """Return the type to which an interpolated string at this path is cast, or None."""
+    """Return the type, such as "integer", that Docker expects at a key path of a stack file.
+
+    Docker converts the value to this type after it substitutes variables. Returns None if the value
+    stays a string.
+    """
     for kind, patterns in load_compose_schema()["after_variables"].items():
         for pattern in patterns:
             parts = pattern.split(".")

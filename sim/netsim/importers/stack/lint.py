@@ -101,7 +101,10 @@ def lint_stack(stack: Stack, calls: Sequence[StackCall]) -> list[Finding]:
 
 
 def find_pinning_constraint(service: StackService) -> str | None:
-    """Return the constraint that pins a service to one node, or None."""
+    """Return the placement constraint that ties a service to one node by hostname or node ID.
+
+    Returns None if the service has no such constraint.
+    """
     for node in service.get_scalars("deploy", "placement", "constraints"):
         if re.match(r"\s*node\.(hostname|id)\s*==", str(node.value)):
             return str(node.value)
@@ -193,7 +196,10 @@ def _find_unreachable_callees(stack: Stack, calls: Sequence[StackCall]) -> Itera
 
 
 def _find_data_on_node_local_disks(stack: Stack) -> Iterator[Finding]:
-    """Find services that keep data on one node's disk. Data stores come first."""
+    """Warn about services that keep their data on the local disk of a single node.
+
+    Databases and other data stores are reported first.
+    """
     for name, service in sorted(
         stack.services.items(), key=lambda item: not is_stateful_service(item[1])
     ):
@@ -237,7 +243,10 @@ def _find_data_on_node_local_disks(stack: Stack) -> Iterator[Finding]:
 
 
 def _find_shared_local_volumes(stack: Stack) -> Iterator[Finding]:
-    """Find local volumes that services on different nodes expect to share."""
+    """Warn about node-local volumes that several services mount.
+
+    The services do not share any data if they are scheduled on different nodes.
+    """
     users: dict[str, list[tuple[StackService, VolumeMount]]] = {}
     for service in stack.services.values():
         for mount in service.mounts:
@@ -293,7 +302,10 @@ def _find_rolling_update_downtime(stack: Stack) -> Iterator[Finding]:
 
 
 def _find_slow_starts_without_start_period(stack: Stack) -> Iterator[Finding]:
-    """Find slow startup commands whose health check has no start period."""
+    """Warn about services that start slowly but whose health check has no `start_period`.
+
+    A service counts as slow if its command runs a migration, a build or a package installation.
+    """
     for name, service in stack.services.items():
         command = " ".join(
             str(node.value)
@@ -355,7 +367,11 @@ def _is_node_local_mount(stack: Stack, mount: VolumeMount) -> bool:
 
 
 def _find_writable_local_mount(stack: Stack, service: StackService) -> VolumeMount | None:
-    """Return a writable node-local mount of a service that is not configuration, or None."""
+    """Return the first mount through which a service can write data to its node's local disk.
+
+    Bind mounts of configuration files and system directories are ignored. Returns None if the
+    service has no such mount.
+    """
     for mount in service.mounts:
         read_only = mount.node.get_child("read_only")
         settings = mount.kind == "bind" and (
@@ -370,7 +386,10 @@ def _find_writable_local_mount(stack: Stack, service: StackService) -> VolumeMou
 
 
 def _find_replicas_with_conflicting_data(stack: Stack) -> Iterator[Finding]:
-    """Find replicas that keep separate data or write to the same directory."""
+    """Warn about services that store data locally and have more than one replica.
+
+    Such replicas either keep separate copies of the data or write to the same directory.
+    """
     for name, service in stack.services.items():
         store, mount = is_stateful_service(service), _find_writable_local_mount(stack, service)
         if service.mode != "replicated" or service.task_count < 2 or not (store or mount):
@@ -425,7 +444,10 @@ def _has_clustered_replicas(stack: Stack, service: StackService) -> bool:
 
 
 def _find_single_replica_services(stack: Stack) -> Iterator[Finding]:
-    """Find services with one replica, which are down until Swarm reschedules the task."""
+    """Warn about services with only one replica.
+
+    If that replica fails, the service is down until Swarm starts a replacement.
+    """
     single_replica = [
         service
         for service in stack.services.values()
@@ -492,7 +514,10 @@ def _find_swarm_api_clients_on_workers(stack: Stack) -> Iterator[Finding]:
 
 
 def _find_relative_bind_mounts(stack: Stack) -> Iterator[Finding]:
-    """Find relative bind mounts, which exist only on the machine that deploys."""
+    """Warn about bind mounts with a relative source path such as `./config`.
+
+    Such a path usually exists only on the machine that runs `docker stack deploy`.
+    """
     mounts = [
         (service, mount)
         for service in stack.services.values()

@@ -67,7 +67,11 @@ class Stack:
         return external is not None and external.value not in (None, False)
 
     def get_external_name(self, section: str, name: str) -> str:
-        """Return the name that a resource has outside the stack, which defaults to its key."""
+        """Return the real Docker name of a network, volume, config or secret of the stack.
+
+        `section` is a top-level key such as "networks", and `name` is a key in that section. The
+        result is the entry's `name` setting if it has one, and otherwise the key itself.
+        """
         entry = self.resources_by_section[section].get(name)
         if entry is None:
             return name
@@ -80,7 +84,7 @@ class Stack:
         return name
 
     def list_shared_networks(self, first: str, other: str) -> list[str]:
-        """Return the external names of the networks that two services are both on."""
+        """Return the Docker names of the networks to which both named services are attached."""
         mine, theirs = (
             {self.get_external_name("networks", name) for name in self.services[service].networks}
             for service in (first, other)

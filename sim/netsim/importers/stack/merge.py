@@ -47,7 +47,7 @@ ZERO_DURATION_PATTERN = re.compile(r"(0+(\.0*)?(ns|us|µs|ms|s|m|h)?)+")
 def merge_services(
     base: dict[str, YamlEntry], override: dict[str, YamlEntry]
 ) -> dict[str, YamlEntry]:
-    """Merge the normalized services of a later file over those of an earlier one."""
+    """Merge the service definitions of two stack files. Settings in `override` take precedence."""
     services = dict(base)
     for name, entry in override.items():
         first = base.get(name)
@@ -123,9 +123,10 @@ def _get_logging_driver(logging: YamlNode) -> object:
 
 
 def _merge_lists_by_key(base: YamlNode, override: YamlNode, word: str) -> YamlNode:
-    """Merge two lists of mappings, replacing earlier items that have the same identifying field.
+    """Merge two YAML lists of mappings, such as the `ports` of a service in two stack files.
 
-    Ports are identified by number alone, so 53/udp replaces 53/tcp.
+    An item in `override` replaces the item in `base` that has the same value for the key `word`.
+    Ports are matched by number alone, so 53/udp replaces 53/tcp.
     """
     by_key: dict[str, YamlNode] = {}
     for item in (*get_list_items(base), *get_list_items(override)):

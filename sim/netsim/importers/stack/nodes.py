@@ -96,7 +96,11 @@ def estimate_cluster_nodes(stack: Stack, size: tuple[int, int] | None) -> Assume
 def _list_minimum_node_counts(
     services: list[StackService], hosts: list[str], cores: int
 ) -> list[tuple[str, int]]:
-    """Return each lower bound on the number of nodes, with its reason."""
+    """Return the minimum node counts that a stack's placement rules and reservations require.
+
+    Each item is a (reason, node count) pair. `hosts` holds the hostnames that placement constraints
+    name, and `cores` is the number of CPUs per node.
+    """
     needs = [(f"{len(hosts)} hosts are named in constraints", len(hosts))]
     for item in services:
         maximum = item.get_text("deploy", "placement", "max_replicas_per_node")
@@ -129,7 +133,11 @@ def _build_node_groups(
     *,
     workers: bool,
 ) -> dict[str, dict[str, object]]:
-    """Return the node groups. Small swarms are all managers unless the stack needs workers."""
+    """Divide `count` nodes into a manager group and a worker group for a scenario.
+
+    `workers` says whether the stack requires worker nodes. If it is false, up to seven nodes are
+    managers and only the rest are workers.
+    """
     managers = (1 if count < 5 else 3) if workers else min(count, 7)
     working = {
         v
@@ -160,10 +168,10 @@ def _build_node_groups(
 def _assign_required_node_labels(
     services: list[StackService], rules: dict[str, list[tuple[str, str, str, int]]], count: int
 ) -> dict[str, object]:
-    """Return the node labels that constraints require.
+    """Choose labels for a group of `count` nodes that satisfy the services' placement constraints.
 
-    A label for data stores goes on one node, a label with several values is spread over the nodes,
-    and any other label goes on all nodes.
+    If constraints require several values of a label, the values are spread over the nodes. A label
+    that only data stores require is put on one node. Any other label is put on all nodes.
     """
     values: dict[str, list[str]] = {}
     stores: dict[str, bool] = {}

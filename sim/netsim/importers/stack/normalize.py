@@ -28,7 +28,7 @@ def copy_node_with_value(
 
 
 def make_mapping_node(node: YamlNode, values: Mapping[str, Scalar]) -> YamlNode:
-    """Return a mapping node whose entries all have the position of `node`."""
+    """Convert a dictionary to a YAML mapping that has the same file position as `node`."""
     return copy_node_with_value(
         node,
         {
@@ -39,12 +39,12 @@ def make_mapping_node(node: YamlNode, values: Mapping[str, Scalar]) -> YamlNode:
 
 
 def get_mapping_entries(node: YamlNode | None) -> dict[str, YamlEntry]:
-    """Return the entries of a mapping node, or nothing for any other node."""
+    """Return the entries of a YAML mapping by key. The result is empty if `node` is no mapping."""
     return node.value if node is not None and isinstance(node.value, dict) else {}
 
 
 def get_list_items(node: YamlNode | None) -> list[YamlNode]:
-    """Return the items of a list node, or nothing for any other node."""
+    """Return the items of a YAML list. The result is empty if `node` is not a list."""
     return node.value if node is not None and isinstance(node.value, list) else []
 
 
@@ -174,7 +174,10 @@ class ServiceSyntaxNormalizer:
         return copy_node_with_value(node, settings)
 
     def _normalize_resources(self, node: YamlNode) -> YamlNode:
-        """Convert memory to bytes and CPUs to text."""
+        """Normalize a service's resource limits or reservations as the Docker CLI does.
+
+        `memory` is converted to a number of bytes. Both `memory` and `cpus` are stored as strings.
+        """
         settings = dict(get_mapping_entries(node))
         for key, entry in get_mapping_entries(node).items():
             if key == "memory":
@@ -328,7 +331,10 @@ def _normalize_healthcheck(node: YamlNode) -> YamlNode:
 
 
 def _split_volume_spec(text: str) -> list[str]:
-    """Split a volume specification at colons, except for that of a Windows drive."""
+    """Split a volume string of the form `SOURCE:TARGET:OPTIONS` into its parts.
+
+    The colon after a Windows drive letter, as in `C:/data`, is not a separator.
+    """
     parts = text.split(":") if len(text) > 2 else [text]
     if len(parts) > 1 and len(parts[0]) == 1 and parts[0].isalpha():
         parts = [f"{parts[0]}:{parts[1]}", *parts[2:]]
@@ -336,7 +342,10 @@ def _split_volume_spec(text: str) -> list[str]:
 
 
 def _parse_volume(node: YamlNode, parts: Sequence[str]) -> YamlNode:
-    """Convert `SOURCE:TARGET:OPTIONS` to a mapping. A path as the source is a bind mount."""
+    """Convert the parts of a `SOURCE:TARGET:OPTIONS` volume string to Compose's long syntax.
+
+    If the source is a file system path, the result is a bind mount. Otherwise, it is a volume.
+    """
     if len(parts) == 1:
         return make_mapping_node(node, {"type": "volume", "target": parts[0]})
     source, target = parts[0], parts[1]

@@ -75,7 +75,11 @@ def build_override_file(stack: Stack, advice: Sequence[Mapping[str, Any]]) -> St
 
 
 def _get_stack_keys(stack: Stack, path: str) -> tuple[str, ...] | None:
-    """Return the stack file keys for a dotted scenario path, or None if there are none."""
+    """Translate a scenario key path to the matching keys under `services` in a stack file.
+
+    For example, `services.web.replicas` becomes `("web", "deploy", "replicas")`. Returns None if a
+    stack file cannot express the setting.
+    """
     match = _SERVICE_KEY_PATH_PATTERN.fullmatch(path)
     if (
         match is None

@@ -25,7 +25,10 @@ MONITORING_ROLES = (
 
 
 def infer_service_role(service: StackService) -> str:
-    """Return the role of a service, or "app" if neither its image nor its name is known."""
+    """Classify a service by its image or name, for example as "proxy", "database" or "cache".
+
+    Returns "app" if neither the image nor the name is recognized.
+    """
     if entry := look_up_image(service.image)[0]:
         return str(entry["role"])
     name = service.name.lower()
@@ -53,6 +56,9 @@ def is_known_to_call_all_dependencies(service: StackService) -> bool:
 
 
 def is_stateful_service(service: StackService) -> bool:
-    """Return whether a service stores data itself, unlike a proxy such as PgBouncer."""
+    """Return whether a service is a data store, such as a database, cache or queue.
+
+    A proxy in front of a data store, such as PgBouncer, does not count.
+    """
     is_proxy = look_up_image(service.image)[0].get("data") == "elsewhere"
     return infer_service_role(service) in DATA_STORE_ROLES and not is_proxy

@@ -65,7 +65,10 @@ def _parse_integer(text: str) -> int:
 
 
 def _normalize_timestamp(text: str) -> str | None:
-    """Return an unquoted timestamp as Go prints it, or None if the text is not one."""
+    """Reformat a YAML timestamp as the Docker CLI, which is written in Go, prints it.
+
+    Returns None if the text is not a valid timestamp.
+    """
     match = _TIMESTAMP_PATTERN.fullmatch(text)
     if match is None or (match[4] and not match[9]) or (not match[4] and match[9]):
         return None

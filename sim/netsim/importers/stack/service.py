@@ -85,7 +85,10 @@ class StackService:
 
     @property
     def task_count(self) -> int:
-        """The desired number of tasks, unless the service is global. The default is 1."""
+        """The number of replicas that the stack file requests, which defaults to 1.
+
+        The value has no meaning for a global service, which runs one task per node.
+        """
         return 1 if self.replicas is None else self.replicas
 
     @property

@@ -402,7 +402,10 @@ class StackTranslator:
 
 
 def _drop_null_and_zero_values(node: YamlNode) -> dict[str, YamlEntry]:
-    """Return a YAML mapping's entries except nulls and zeros, for which Docker uses its default."""
+    """Return the entries of a YAML mapping without those that Docker treats as unset.
+
+    These are null values, zero durations such as `0s`, and `retries: 0`.
+    """
     return {
         key: entry
         for key, entry in get_mapping_entries(node).items()

@@ -28,9 +28,9 @@ _COMMENT_COLUMN = 56
 
 @dataclass(frozen=True, slots=True)
 class YamlBlock:
-    """Consecutive lines of a scenario, named like `nodes` or `services.web`.
+    """One section of a generated scenario file, such as the lines for `nodes` or `services.web`.
 
-    The header at the top of the file has an empty name.
+    `name` is the key path of the section. It is empty for the header at the top of the file.
     """
 
     name: str
@@ -201,7 +201,11 @@ def join_yaml_blocks_with_checksums(
 
 
 def split_into_yaml_blocks(text: str) -> tuple[list[YamlBlock], dict[str, str]]:
-    """Split an imported scenario into blocks, and return them with the stored checksums."""
+    """Split the text of a generated scenario file into sections such as `nodes` and `load`.
+
+    Also returns the checksums from the comments at the end of the file, by section name. They show
+    which sections the user has edited since the import.
+    """
     parts: list[tuple[str, list[str]]] = [("", [])]
     checksums: dict[str, str] = {}
     for line in text.splitlines():
@@ -241,10 +245,12 @@ def split_into_yaml_blocks(text: str) -> tuple[list[YamlBlock], dict[str, str]]:
 
 
 def merge_with_previous_import(new: Sequence[YamlBlock], text: str) -> tuple[str, list[str]]:
-    """Merge new blocks into an earlier import, preserving what the user edited or added.
+    """Merge newly generated scenario sections into the `text` of a previously imported file.
+
+    Sections that the user has edited or added in that file are preserved.
 
     Returns:
-        The new text and the names of the preserved blocks.
+        The new text and the names of the preserved sections.
     """
     old, checksums = split_into_yaml_blocks(text)
     there = {part.name: part for part in old}

@@ -41,10 +41,10 @@ _ATTACHMENT_MAPPING_SCHEMA = {
 
 
 class NetworkAttachment(str):
-    """A network name that also holds the options of the attachment.
+    """The name of a network that a service or container joins, plus options such as a static IP.
 
-    Being a string, it works wherever only the name matters. Attachments without options are plain
-    strings, so read the options with the `get_` functions of this module.
+    This subclass of `str` can be used wherever a network name is expected. An attachment without
+    options is a plain `str`, so read the options with functions such as `get_static_address`.
     """
 
     ipv4_address: str | None = None

@@ -176,8 +176,9 @@ class FaultSpec(ScheduledEvent):
 
     @property
     def downed_nodes_target(self) -> str | None:
-        """The name of the nodes that this fault takes down, or None if it takes none down.
+        """The fault's target, such as `worker-3`, if the fault takes whole nodes out of service.
 
-        A crash, a killed Docker daemon and the loss of a node's whole link take nodes down.
+        That applies to a crash, a killed Docker daemon and the loss of a node's entire network
+        link. The value is None for all other faults.
         """
         return self.crash or self.kill_daemon or (self.link_down if self.cable is None else None)

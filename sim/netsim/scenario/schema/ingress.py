@@ -38,7 +38,7 @@ class LoadBalancerHealthcheck(SchemaModel):
 
     @property
     def mean_detection_time_ps(self) -> int:
-        """The average time until a silent node is taken out of rotation."""
+        """The mean time from a node's failure until the load balancer stops using that node."""
         # The first check comes half an interval after the failure, on average.
         return (2 * self.failures - 1) * self.interval // 2 + self.timeout
 
@@ -139,7 +139,10 @@ class VrrpSpec(SchemaModel):
         return self.priorities.get(node, DEFAULT_VRRP_PRIORITY)
 
     def get_healthy_priority(self, node: str) -> int:
-        """Return a node's VRRP priority, including the weights of passing track scripts."""
+        """Return the VRRP priority that a node has while all keepalived health scripts succeed.
+
+        This is the configured priority plus the positive weights of the scripts in `track_script`.
+        """
         base = self.priority(node)
         if base == VRRP_OWNER_PRIORITY:
             return base

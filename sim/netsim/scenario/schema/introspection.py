@@ -18,7 +18,10 @@ def list_valid_keys_at_path(path: PathTuple) -> list[str] | None:
 
 
 def describe_key(path: PathTuple) -> str | None:
-    """Return the first sentence of a key's description, to be used as a help line."""
+    """Return a hint that tells the user to add a missing scenario key and what the key means.
+
+    Returns None if the schema has no description of the key.
+    """
     model = find_schema_model_at_path(path[:-1])
     field = model.get_fields_by_key().get(str(path[-1])) if model else None
     if field is None or not field.description:
@@ -28,7 +31,10 @@ def describe_key(path: PathTuple) -> str | None:
 
 
 def find_schema_model_at_path(path: PathTuple) -> type[SchemaModel] | None:
-    """Return the model of the mapping at a path, or None if the value there is not a model."""
+    """Return the Pydantic model class that validates the scenario value at a key path.
+
+    Returns None if the path is unknown or if its value is not a model, such as a number or a list.
+    """
     model: type[SchemaModel] | None = Scenario
     containers = 0  # Levels of lists and named entries between the current position and `model`.
     for part in path:
@@ -44,7 +50,11 @@ def find_schema_model_at_path(path: PathTuple) -> type[SchemaModel] | None:
 def _find_inner_model(
     annotation: Any, metadata: Sequence[Any]
 ) -> tuple[type[SchemaModel] | None, int]:
-    """Return the Pydantic model in a type annotation, and its nesting depth in dicts or tuples."""
+    """Find the Pydantic model class inside a type annotation such as `dict[str, NodeGroup]`.
+
+    Returns the class and the number of dict or tuple types that enclose it. Returns `(None, 0)` if
+    the annotation contains no model.
+    """
     for item in metadata:
         if isinstance(item, ParsedFromInputForm):
             return item.form, 0

@@ -274,7 +274,10 @@ class NodeGroup(SchemaModel):
         return apply_machine_defaults(value) if isinstance(value, dict) else value
 
     def label(self, key: str, index: int) -> str | None:
-        """Return the value of a label on the node at a zero-based index, if it is set."""
+        """Return the value of the node label `key` on the group's node number `index` (from 0).
+
+        Returns None if the group does not have that label.
+        """
         values = self.labels.get(key, ())
         return values[index % len(values)] if values else None
 

@@ -213,7 +213,7 @@ class Scenario(SchemaModel):
 
     @property
     def ignores_limits(self) -> bool:
-        """Whether the scenario may be simulated even though it exceeds a hard limit."""
+        """Whether to simulate the scenario even if it exceeds a hard limit, such as an MTU."""
         return self._ignores_limits
 
     def ignore_limits(self) -> None:
@@ -222,7 +222,7 @@ class Scenario(SchemaModel):
 
     @property
     def overrides(self) -> Overrides:
-        """The overrides and the load factor that were applied to the file."""
+        """The changes from `--set`, `--add` and `--load` that were applied to the scenario file."""
         return self._overrides
 
     @property
@@ -232,7 +232,10 @@ class Scenario(SchemaModel):
 
     @property
     def warmup_ps(self) -> int:
-        """The length of the warm-up, with the default applied."""
+        """The simulated time before measurement starts, in picoseconds.
+
+        If the scenario does not set `warmup`, this is 10% of `duration`, but at least 5 s.
+        """
         return max(5 * PS_PER_S, self.duration // 10) if self.warmup is None else self.warmup
 
     @property
@@ -270,7 +273,11 @@ class Scenario(SchemaModel):
 
     @property
     def has_only_connect_events(self) -> bool:
-        """Whether the only events, if any, are `connect` and `disconnect` operations."""
+        """Whether the only planned changes are containers joining or leaving networks.
+
+        This is also true if the scenario plans no changes at all. Faults, other operations, jobs
+        and autoscaling make it false.
+        """
         return (
             all(operation.verb in ("connect", "disconnect") for operation in self.operations)
             and not self.faults
@@ -300,7 +307,10 @@ class Scenario(SchemaModel):
         ]
 
     def release(self, group: str | None = None) -> str:
-        """Return the Docker Engine version of a node group, or the swarm's default for None."""
+        """Return the Docker Engine version that the named node group runs.
+
+        If `group` is None, return the default version of the whole swarm.
+        """
         return (
             (None if group is None else self.nodes[group].engine)
             or self.swarm.engine
@@ -336,11 +346,17 @@ class Scenario(SchemaModel):
         return tuple(dict.fromkeys((*self.containers[name].networks, *later)))
 
     def to_input_data(self) -> Any:
-        """Return the YAML input with overrides applied as plain data, or None if there was none."""
+        """Return the scenario's YAML input as dicts and lists, with overrides already applied.
+
+        Returns None if the scenario was not loaded from YAML.
+        """
         return None if self._tree is None else self._tree.to_python()
 
     def get_position(self, path: PathTuple) -> tuple[int, int]:
-        """Return the line and column of a value, or (0, 0) if it is not from the scenario file."""
+        """Return the line and column in the scenario file of the value at a key path.
+
+        Returns (0, 0) if the value comes from elsewhere, such as a stack file or a `--set` option.
+        """
         if self._tree is None:
             return (0, 0)
         file, line, col = self._tree.get_position(path)

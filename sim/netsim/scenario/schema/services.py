@@ -310,7 +310,11 @@ class ScaleTarget(SchemaModel):
 
     @property
     def target_value_per_task(self) -> float:
-        """The target per task: requests per second, or a fraction of the task's workers."""
+        """The load per task that the autoscaler aims for.
+
+        This is a rate in req/s if `requests` is set. If `workers` is set, it is the fraction of a
+        task's workers that are busy.
+        """
         return (self.requests if self.workers is None else self.workers) or 0.0
 
 

@@ -62,9 +62,10 @@ def make_schema_error(
 
 @dataclass(frozen=True, slots=True, eq=False)
 class ValueParser:
-    """Annotation that gives a field a parse function and the JSON Schema of what it accepts.
+    """A Pydantic field annotation that validates the field with a custom function.
 
-    The function raises `UnitError` for an invalid value.
+    `parse` converts the input and raises `UnitError` if it is invalid. `json_schema` describes the
+    inputs that `parse` accepts.
     """
 
     parse: Callable[[Any], Any]
@@ -125,7 +126,10 @@ def choice(*options: str) -> ValueParser:
 
 
 def make_name_parser(pattern: str, expected: str, max_chars: int = MAX_TEXT_CHARS) -> ValueParser:
-    """Return the parser of a name that matches `pattern`, which errors describe as `expected`."""
+    """Return a field validator for names that must match the regular expression `pattern`.
+
+    `expected` describes a valid name in error messages.
+    """
 
     def parse(value: Any) -> str:
         if not isinstance(value, str):
@@ -138,7 +142,7 @@ def make_name_parser(pattern: str, expected: str, max_chars: int = MAX_TEXT_CHAR
 
 
 def wrap_in_list(value: Any) -> Any:
-    """Accept a single value where a list is expected."""
+    """Wrap a single value in a list. A list or tuple is returned unchanged."""
     return value if isinstance(value, (list, tuple)) else [value]
 
 
@@ -152,7 +156,11 @@ def parse_text(value: Any) -> str:
 
 
 def _parse_threshold_text(value: Any) -> str:
-    """Accept a string, or `baseline: +5%`, which YAML reads as a mapping."""
+    """Return the text of one entry in a scenario's `thresholds` list.
+
+    YAML reads an unquoted `baseline: +5%` as a mapping, so such a mapping is converted back to
+    text.
+    """
     if not isinstance(value, dict):
         return parse_text(value)
     if set(value) != {"baseline"} or not isinstance(value["baseline"], (str, int, float)):
@@ -356,7 +364,10 @@ class SchemaModel(BaseModel):
 
     @classmethod
     def expand_short_form(cls, value: Any) -> Any:
-        """Convert a short notation to the full mapping. Subclasses that have one override this."""
+        """Expand a YAML shorthand, such as `8080:80` for a port, to a mapping of the model's keys.
+
+        This default returns the value unchanged. Models that have a shorthand override it.
+        """
         return value
 
     @model_validator(mode="before")
@@ -403,9 +414,10 @@ def require_single_key(mapping: Mapping[str, Any], valid_keys: Collection[str]) 
 
 @dataclass(frozen=True, slots=True)
 class ParsedFromInputForm:
-    """Annotation for a field that is written as an `InputForm` and stored as its resolved value.
+    """A Pydantic field annotation for values whose YAML notation differs from their stored form.
 
-    Errors and the JSON Schema refer to the form, because that is what the user writes.
+    The input is validated with the model `form`, and the field stores the result of that model's
+    `resolve` method. Errors and the JSON Schema describe the YAML notation.
     """
 
     form: type[InputForm]

@@ -154,7 +154,7 @@ class PoolForm(InputForm):
 
     @classmethod
     def expand_short_form(cls, value: Any) -> Any:
-        """Expand `new` to a connection that is closed after one request."""
+        """Expand the shorthand `connection: new` to `{requests: 1}`, one request per connection."""
         if value == "new":
             return {"requests": 1}
         if not isinstance(value, dict) or set(value) == {"new"}:
@@ -375,7 +375,11 @@ class CallSpec(SchemaModel):
 
     @classmethod
     def expand_short_form(cls, value: Any) -> Any:
-        """Expand `to: web/search` to `to` and `route`, or add the defaults of a `publish` call."""
+        """Expand the YAML shorthands of a call to its full set of keys.
+
+        A target such as `to: web/search` is split into `to` and `route`. A call that publishes to a
+        queue gets a placeholder for `to` and a default response size.
+        """
         if not isinstance(value, dict) or "publish" not in value:
             return split_url_route_from_target(value)
         if "to" in value or "route" in value:

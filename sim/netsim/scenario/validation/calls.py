@@ -38,7 +38,7 @@ _AwaitedCallsByHandler = dict[RouteHandlerKey, list[_AwaitedCall]]
 
 
 def check_calls(collector: ProblemCollector) -> None:
-    """Report the problems of all routes and calls."""
+    """Validate the URL routes of a scenario's services and the calls between services."""
     scenario = collector.scenario
     for name, spec in scenario.endpoints.items():
         _check_url_route_fractions(collector, name)

@@ -17,7 +17,7 @@ from netsim.scenario.yaml_tree import YamlNode
 
 
 class NetworkDriverChecker(Protocol):
-    """The checks and properties of a scenario's networks that depend on their drivers."""
+    """An interface for checks that depend on a network's driver, such as overlay or macvlan."""
 
     def check(self) -> None:
         """Report all problems of networks and attachments."""

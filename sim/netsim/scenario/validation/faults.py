@@ -50,7 +50,10 @@ def check_fault(collector: ProblemCollector, path: PathTuple, fault: FaultSpec) 
 
 
 def _check_bond_link(collector: ProblemCollector, path: PathTuple, target: str, cable: int) -> None:
-    """Check that a fault on one cable targets a node with at least `cable` bonded NIC links."""
+    """Check that the node `target` has a bonded NIC that includes link number `cable`.
+
+    This applies to a `link_down` fault that takes down a single link of a bond.
+    """
     groups = collector.scenario.nodes
     group = target.rpartition("-")[0]
     specs = [groups[group]] if group in groups else groups.values()
@@ -107,7 +110,10 @@ def _check_switch_down_target(
 
 
 def _check_has_healthcheck(collector: ProblemCollector, path: PathTuple, target: str) -> None:
-    """Check that the task's service has a health check, from the start or after an update."""
+    """Check that the target of an `unhealthy` fault belongs to a service with a health check.
+
+    A health check that a service update adds during the run also counts.
+    """
     service = check_task_target(collector, path, target)
     if service is None:
         return

@@ -50,7 +50,10 @@ def _check_address_pool(collector: ProblemCollector) -> None:
 def check_shared_network(
     collector: ProblemCollector, path: PathTuple, source: str, target: str
 ) -> None:
-    """Report a problem at `path` unless one endpoint can resolve and reach another."""
+    """Check that `source` can reach `target` by name over a Docker network that both are on.
+
+    Both are names of services or containers. A failure is reported at the key path `path`.
+    """
     scenario = collector.scenario
     source_networks, target_networks = (
         scenario.list_container_networks(name)

@@ -41,7 +41,11 @@ def translate_schema_errors(
 
 
 def find_error_key_path(tree: YamlNode, error: ErrorDetails, base: PathTuple = ()) -> PathTuple:
-    """Return the key path of an error, without the union branches that Pydantic inserts."""
+    """Return the key path of the YAML value that a Pydantic validation error refers to.
+
+    Pydantic's error location can include parts that are not in the file, such as the names of union
+    members. Those parts are left out.
+    """
     path = base
     for part in error["loc"]:
         if tree.find((*path, part)) is not None:

@@ -14,7 +14,10 @@ TASK_NAME_PATTERN = re.compile(r"(.+)\.([1-9][0-9]{0,6})")
 
 
 def check_multi_node_target(collector: ProblemCollector, path: PathTuple, target: str) -> None:
-    """Check a target that is a hypervisor, a label such as `rack=a`, or a single node."""
+    """Check that the target of a fault refers to at least one existing node.
+
+    The target can be a hypervisor, a node label such as `rack=a`, or a single node.
+    """
     if "=" in target:
         labels = {
             f"{key}={group.label(key, index)}"
@@ -34,7 +37,11 @@ def check_multi_node_target(collector: ProblemCollector, path: PathTuple, target
 
 
 def check_single_node_target(collector: ProblemCollector, path: PathTuple, target: str) -> None:
-    """Check a target that selects one node: by name, as `leader`, at random, or by a task on it."""
+    """Check that the target of a fault or operation refers to one existing node.
+
+    The target can be a node name, `leader` or `random(GROUP)`. It can also be a service or a task
+    such as `web.1`, which stands for the node that runs the task.
+    """
     scenario = collector.scenario
     groups, names = [*scenario.nodes, *scenario.services], [*scenario.node_names(), "leader"]
     if match := RANDOM_TARGET_PATTERN.fullmatch(target):
@@ -55,7 +62,7 @@ def check_single_node_target(collector: ProblemCollector, path: PathTuple, targe
 def check_task_target(
     collector: ProblemCollector, path: PathTuple, target: str, containers: tuple[str, ...] = ()
 ) -> str | None:
-    """Check a target that selects a task or one of the given containers.
+    """Check that the target of a fault names an existing task or one of the given containers.
 
     Returns:
         The name of the task's service, or None if the target is a container or is invalid.

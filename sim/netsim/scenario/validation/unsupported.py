@@ -66,7 +66,10 @@ def report_unsupported_features(collector: ProblemCollector) -> None:
 
 
 def _get_port_publish_modes(spec: EndpointSpec | None, port: str) -> set[str]:
-    """Return the modes in which an endpoint publishes a port, or any port if `port` is empty."""
+    """Return the modes ("ingress" or "host") in which a service or container publishes a port.
+
+    If `port` is empty, the result covers all of its published ports.
+    """
     ports = spec.ports if spec is not None else ()
     return {entry.mode for entry in ports if port in ("", str(entry.published))}
 
@@ -135,7 +138,7 @@ def _iter_source_target_pairs(scenario: Scenario) -> Iterator[tuple[PathTuple, s
 
 
 def _iter_updates_breaking_connectivity(scenario: Scenario) -> Iterator[UnsupportedFeature]:
-    """Yield the updates after which a service shares no network with a caller or a callee."""
+    """Yield the service updates that would leave a caller and its callee with no common network."""
     networks = {name: set(service.networks) for name, service in scenario.services.items()}
     networks |= {name: set(scenario.list_container_networks(name)) for name in scenario.containers}
     connected_pairs = dict.fromkeys(
