@@ -48,7 +48,11 @@ class SwarmContext:
         self.kv_nodes = frozenset(model.nodes[name].index for name in kv_names)
 
     def log(self, event: str, subject: str, detail: Message | None = None) -> None:
-        """Add an event to the timeline. `event` is a stable identifier, such as "node down"."""
+        """Add an event to the run's timeline at the current simulated time.
+
+        `event` is a stable identifier, such as "node down". `subject` names the node, task or
+        service that the event concerns.
+        """
         self.timeline.append(
             {"t_s": self.env.now / PS_PER_S, "what": event, "who": subject, "detail": detail}
         )

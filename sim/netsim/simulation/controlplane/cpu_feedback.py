@@ -64,9 +64,10 @@ class SpareCpu:
         return min(max(0, bisect_right(self.edges_ps, now_ps) - 1), len(self._idle_fraction) - 1)
 
     def get_satisfied_demand_fraction(self, now_ps: int, demand_cores: float) -> float:
-        """Return the fraction of `demand_cores` that dockerd can get alongside the requests.
+        """Return the fraction of its CPU demand that dockerd gets while requests are served.
 
-        The work gets the idle CPU or, on a saturated machine, a fair share by number of threads.
+        dockerd asks for `demand_cores` cores and normally gets only CPU time that requests leave
+        idle. On a saturated machine it gets a fair share based on the number of runnable threads.
         """
         interval = self._find_interval(now_ps)
         idle = self._idle_fraction[interval]
@@ -101,14 +102,22 @@ class CpuUsageRecorder:
     def advance_and_sample(
         self, plane: DataPlane, until_ps: int, run_until: Callable[[DataPlane, int], None]
     ) -> None:
-        """Run the data plane with `run_until`, sampling at every full second and at the end."""
+        """Advance the data plane to `until_ps`, and sample its CPU usage along the way.
+
+        A sample is taken at every full second and at the end. `run_until` is the function that
+        advances the data plane to a given time.
+        """
         while not plane.stopped and plane.now_ps < until_ps:
             run_until(plane, min((plane.now_ps // PS_PER_S + 1) * PS_PER_S, until_ps))
             self.edges_ps.append(plane.now_ps)
             self.samples.append(plane.sample_cpu_usage())
 
     def would_shift_task_timing(self, machines: Sequence[tuple[DockerdCpu, BusyThreadCpu]]) -> bool:
-        """Return whether the measured usage would noticeably shift container starts or job ends."""
+        """Return whether the CPU usage of requests would noticeably change the timing of tasks.
+
+        This is the case if starting a container or finishing a job would take a different time than
+        the control plane simulated. `machines` holds the CPU models of each machine.
+        """
         if not machines:
             return False
         usage = self.build_trace(machines)
@@ -133,11 +142,15 @@ class CpuUsageRecorder:
         )
 
     def _get_job_cpu_ps(self) -> Floats:
-        """Return the cumulative CPU time of busy threads, by machine and sample."""
+        """Return the cumulative CPU time of CPU-bound container threads, by machine and sample."""
         return np.array([sample[:, 1] for sample in self.samples], np.float64).T
 
     def build_trace(self, machines: Sequence[tuple[DockerdCpu, BusyThreadCpu]]) -> CpuUsageTrace:
-        """Convert the samples to a trace, given the CPU demand of jobs on each machine."""
+        """Convert the recorded CPU samples to a trace of CPU usage by interval and machine.
+
+        `machines` holds the CPU models of each machine, which tell how much CPU time the CPU-bound
+        container threads asked for.
+        """
         samples, edges_ps = np.array(self.samples), np.array(self.edges_ps)
         capacity_ps = np.diff(edges_ps)[:, None].astype(np.float64) * self.cores
         used = np.diff(samples[..., 0] - samples[..., 1] - samples[..., 2], axis=0) / capacity_ps

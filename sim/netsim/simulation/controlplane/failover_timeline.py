@@ -68,12 +68,15 @@ class FailoverRecord:
 
     @property
     def is_awaiting_recovery(self) -> bool:
-        """Whether the swarm has yet to recover from the event."""
+        """Whether the swarm has not yet recovered from this fault or operation."""
         return "recovered_s" not in self.milestone_times_s and not self.is_operation_refused
 
 
 class FailoverTimeline(SwarmComponent):
-    """Keeps the failover records of a run and updates their milestones as events occur.
+    """Records how long the swarm takes to recover from each fault and operation of a run.
+
+    Each one gets a `FailoverRecord` with the times of its milestones, such as the node being marked
+    Down or its tasks being replaced.
 
     Attributes:
         record_added: Triggers when the next record is added.
@@ -97,7 +100,7 @@ class FailoverTimeline(SwarmComponent):
         return record
 
     def has_unrecovered_failovers(self) -> bool:
-        """Return whether the swarm has yet to recover from any event."""
+        """Return whether the swarm is still recovering from any fault or operation."""
         return any(record.is_awaiting_recovery for record in self.records)
 
     def _reach_milestone(self, record: FailoverRecord, milestone: str) -> None:
@@ -140,7 +143,10 @@ class FailoverTimeline(SwarmComponent):
                     self._reach_milestone(record, "node_back_s")
 
     def on_leader_elected(self) -> None:
-        """Record an election for the faults that took down the previous leader."""
+        """Record that a new Raft leader has been elected.
+
+        Every fault that took down a leader reaches its `leader_elected_s` milestone.
+        """
         for record in self.records:
             if record.took_down_leader:
                 self._reach_milestone(record, "leader_elected_s")
@@ -148,8 +154,9 @@ class FailoverTimeline(SwarmComponent):
     def on_vip_moved(self, previous: int | None, holder: int | None) -> None:
         """Record the `takeover_s` milestone when the VRRP virtual IP moves to a new node.
 
-        The milestone goes to the faults that hit the previous holder or, if there are none, to the
-        latest fault or operation.
+        `previous` and `holder` are the nodes that have the IP before and after the move; None means
+        no node. The milestone is recorded for the faults that took down the previous node. If there
+        are none, it is recorded for the latest fault or operation.
         """
         if previous is not None:
             self._last_vip_holder = previous
@@ -170,7 +177,12 @@ class FailoverTimeline(SwarmComponent):
                 record.backend_removed_at_ps_by_node.setdefault(node, self.env.now)
 
     def on_member_dead(self, observers: Ints) -> None:
-        """Record when each observer node has declared all the failed nodes of a fault dead."""
+        """Update the failover records after the nodes in `observers` have declared a node dead.
+
+        For each fault, this records when an observer first considers all of the fault's failed
+        nodes dead. Once every surviving node does, the fault reaches its `gossip_removed_s`
+        milestone.
+        """
         for record in self.records:
             failed = list(record.failed_nodes - self.context.kv_nodes)
             if not failed or "gossip_removed_s" in record.milestone_times_s:
@@ -220,7 +232,11 @@ class FailoverTimeline(SwarmComponent):
         )
 
     def update_recovery_milestones(self, has_converged: Callable[[], bool]) -> None:
-        """Set `recovered_s` once tasks are replaced, a leader exists and gossip has converged."""
+        """Record the `recovered_s` milestone of each fault or operation that is now overcome.
+
+        Recovery requires that the lost tasks have been replaced, that a lost Raft leader has a
+        successor, and that gossip has converged, which the callback `has_converged` reports.
+        """
         for record in self.records:
             reached = record.milestone_times_s
             awaits_gossip = record.failed_nodes - self.context.kv_nodes and not (

@@ -53,7 +53,11 @@ class CommandJournal:
             self.record_api_task_listing(task, is_running=True)
 
     def record_task_start(self, task: StoredTask, addresses: dict[str, str]) -> None:
-        """Register a new container, which starts listening after its startup time."""
+        """Record for the data plane that a task's container has started.
+
+        The container accepts connections after its startup time. `addresses` maps each of its
+        networks to its IP address.
+        """
         assert task.node is not None
         name, node = f"{task.name}.{task.id}", self.underlay.names[task.node]
         self._register_task(task, name)
@@ -92,13 +96,16 @@ class CommandJournal:
                 self._record_exit(task)
 
     def record_container_event(self, kind: CommandKind, name: str, delay_ps: int = 0) -> None:
-        """Record an event of the named container that takes effect after `delay_ps`."""
+        """Record a data plane command, such as an exit, for the container called `name`.
+
+        The command takes effect `delay_ps` from now.
+        """
         self.commands.append(DataPlaneCommand(kind, name, self.env.now + delay_ps))
 
     def record_slot_removal(self, service: str, slot: int) -> None:
-        """Record that scaling down has removed a replica slot of a service.
+        """Record that scaling down has removed replica number `slot` of a service.
 
-        The requests that the replica sends stop when its last process has exited.
+        The replica stops sending its own requests once its last process has exited.
         """
         self._removed_slots.add((service, slot))
         self._end_removed_slot_if_empty(service, slot)
@@ -134,7 +141,10 @@ class CommandJournal:
         )
 
     def record_background_traffic_rate(self, source: str, group: int, rate_bps: int) -> None:
-        """Record the bandwidth that a source ("pulls" or "gossip") uses on a transmitter group."""
+        """Record the bandwidth that image pulls or gossip now use on a group of parallel links.
+
+        `source` is "pulls" or "gossip". `group` is the index of the links in `TransmitterGroups`.
+        """
         rates_bps = self._background_bps.setdefault(group, {})
         rates_bps[source] = rate_bps
         self.commands += self.underlay.transmitters.build_background_traffic_commands(

@@ -31,8 +31,7 @@ class LinkLoadTrace:
         delay_resolution_ps: The resolution of queueing delays.
         gossip_interval_ps: The gossip interval.
         congestion_changes: An entry for each change: its time (ps), each group's queueing delay in
-            steps, and
-            the number of samples in the previous tick that found the group's queue full.
+            steps, and the number of samples in the previous tick that found its queue full.
         received_bps: The rate at which each node received data in each tick from time 0.
     """
 
@@ -44,9 +43,10 @@ class LinkLoadTrace:
     received_bps: list[BitRatesByNode] = field(default_factory=list)
 
     def enforce_fifo_order(self) -> LinkLoadTrace:
-        """Cap the delays in place so that no message arrives after one that was sent later.
+        """Lower the recorded queueing delays so that messages arrive in the order they were sent.
 
         This matters when a slow link regains its rate and its backlog drains faster than expected.
+        The trace is changed in place and returned.
         """
         for k in range(len(self.congestion_changes) - 2, -1, -1):
             (at_ps, steps, full), (next_at_ps, next_steps, _) = self.congestion_changes[k : k + 2]
@@ -58,7 +58,7 @@ class LinkLoadTrace:
         return self
 
     def find_longest_delay(self, transmitters: TransmitterGroups) -> tuple[int, str]:
-        """Return the longest queueing delay (ps) and the name of its transmitter."""
+        """Return the longest queueing delay (ps) and the NIC or switch port where it occurred."""
         steps = max(
             (steps for _, steps, _ in self.congestion_changes), key=lambda steps: int(steps.max())
         )
@@ -66,7 +66,7 @@ class LinkLoadTrace:
         return int(steps[group]) * self.delay_resolution_ps, transmitters.resources[group][0]
 
     def has_same_congestion(self, other: LinkLoadTrace) -> bool:
-        """Return whether both traces affect control messages in the same way."""
+        """Return whether this trace and `other` record the same queueing delays and drops."""
         return len(self.congestion_changes) == len(other.congestion_changes) and all(
             mine[0] == theirs[0]
             and np.array_equal(mine[1], theirs[1])
@@ -88,9 +88,11 @@ class LinkLoadTrace:
 class LinkLoadRecorder:
     """Samples the links of a running data plane into a `LinkLoadTrace`.
 
-    It samples once per tick, `LINK_SAMPLES_PER_GOSSIP_TICK` times while a queue is building up, and
-    less often while all links are nearly idle. `record_rates` also records receive rates, for image
-    pulls.
+    Links are normally sampled once per gossip interval. They are sampled more often while a queue
+    is building up, and less often while all links are nearly idle.
+
+    With `record_rates`, the rate at which each node receives data is recorded too. It determines
+    how much bandwidth is left for image pulls.
     """
 
     def __init__(
@@ -160,7 +162,12 @@ class LinkLoadRecorder:
         self.delay_steps, self.full_in_last_tick = steps, full
 
     def _adapt_sample_interval(self, now_ps: int, max_sent_bytes: int) -> None:
-        """Double the time between samples while no link carries 1% of the slowest NIC's rate."""
+        """Adjust the time between link samples, so that idle links are sampled less often.
+
+        `max_sent_bytes` is what the busiest link has sent since the previous sample. If that is
+        below 1% of the slowest NIC's rate, the time doubles, up to a limit. Otherwise it returns to
+        one gossip interval.
+        """
         slowest_bps = self.transmitters.slowest_nic_bps
         is_busy = 100 * 8 * max_sent_bytes * PS_PER_S >= slowest_bps * self.sample_gap_ps
         max_gap_ps = self.tick_ps * (

@@ -20,7 +20,10 @@ MAX_CAUSES_REPORTED = 2
 
 
 def evaluate_recovery_outcomes(swarm: SwarmCluster) -> list[RecoveryOutcome]:
-    """Return the current outcome of each fault and operation, in the order in which they began."""
+    """Return how well the swarm has recovered from each fault and operation so far.
+
+    The outcomes are in the order in which the faults and operations began.
+    """
     is_settled, outcomes = _has_no_future_events(swarm), []
     for record in swarm.failovers.records:
         incomplete = [
@@ -53,9 +56,13 @@ def evaluate_recovery_outcomes(swarm: SwarmCluster) -> list[RecoveryOutcome]:
 def _classify_recovery(
     swarm: SwarmCluster, record: FailoverRecord, incomplete: Sequence[str], *, awaits_leader: bool
 ) -> tuple[Literal["recovered", "degraded", "not_recovered"] | None, Cause | None]:
-    """Return whether the swarm is recovered, degraded or not recovered after an event, and why.
+    """Classify the swarm after a fault or operation as recovered, degraded or not recovered.
 
-    The state is None if the run ended while recovery was still in progress.
+    `incomplete` names the services that still lack replicas, and `awaits_leader` says whether a new
+    Raft leader has yet to be elected.
+
+    Returns the classification and its cause, if any. The classification is None if the run ended
+    while recovery was still in progress.
     """
     cause = (
         record.cause
@@ -85,7 +92,10 @@ def _classify_recovery(
 
 
 def _explain_degradation(swarm: SwarmCluster, record: FailoverRecord) -> Cause | None:
-    """Return why the swarm is worse off than before an event, although all its tasks run."""
+    """Return why a fault or operation has left the swarm degraded although all tasks run.
+
+    An example is a node that could not rejoin. Returns None if the swarm is not degraded.
+    """
     for name in record.affected_services:
         failure = swarm.blockers.last_failures.get(name)
         if (
@@ -112,7 +122,11 @@ def _explain_degradation(swarm: SwarmCluster, record: FailoverRecord) -> Cause |
 def _explain_missing_replicas(
     swarm: SwarmCluster, record: FailoverRecord, incomplete: Sequence[str]
 ) -> Cause | None:
-    """Return why services still lack replicas, naming first the cause that affects the most."""
+    """Return why the services in `incomplete` still lack replicas after a fault or operation.
+
+    If there are several causes, the one that affects the most services is named first. Returns None
+    if nothing blocks any of the services.
+    """
     causes = {
         name: cause
         for name in incomplete
@@ -203,7 +217,10 @@ def _has_unreachable_node(swarm: SwarmCluster, nodes: frozenset[int]) -> bool:
 
 
 def _has_caused_quorum_loss(swarm: SwarmCluster, record: FailoverRecord) -> bool:
-    """Return whether an event was the last one before the managers lost their quorum."""
+    """Return whether a fault or operation is to blame for the current loss of the Raft quorum.
+
+    The blame goes to the last fault or operation that began before the quorum was lost.
+    """
     lost_at_ps = swarm.blockers.quorum_lost_at_ps
     return (
         lost_at_ps is not None
@@ -212,7 +229,10 @@ def _has_caused_quorum_loss(swarm: SwarmCluster, record: FailoverRecord) -> bool
 
 
 def _has_no_future_events(swarm: SwarmCluster) -> bool:
-    """Return whether a longer run would change nothing, because no event is still to come."""
+    """Return whether nothing that could change the swarm's state is still to come.
+
+    Such a change could come from a fault, an operation, the autoscaler or a task that exits.
+    """
     scenario, now_ps, boot_ps = swarm.scenario, swarm.env.now, swarm.constants.boot_ps
     return not (
         any(

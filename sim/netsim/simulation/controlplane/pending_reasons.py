@@ -38,7 +38,10 @@ class TaskFailure:
 
 
 def add_consequence(cause: Cause, consequence: Message) -> Cause:
-    """Return a copy of a cause whose message reads "consequence: reason"."""
+    """Return a copy of a failure cause with its consequence added to the message.
+
+    The new message has the form "consequence: original message".
+    """
     combined = message("cause.because", consequence=consequence, reason=cause.message)
     return Cause(code=cause.code, where=cause.where, message=combined)
 
@@ -78,7 +81,7 @@ class RecoveryBlockers(SwarmComponent):
             self._log_once(task.service, self._explain_no_address(task))
 
     def _log_once(self, service: str, cause: Cause | None) -> None:
-        """Log each kind of cause once per service, however often its tasks are retried."""
+        """Log why a service's tasks are pending, unless that kind of cause is already logged."""
         if cause is not None and (service, cause.code) not in self._logged_codes:
             self._logged_codes.add((service, cause.code))
             self.log("pending", service, cause.message)
@@ -86,7 +89,11 @@ class RecoveryBlockers(SwarmComponent):
     def report_failure(
         self, task: StoredTask, code: str, reason: Message, *, is_final: bool = False
     ) -> None:
-        """Record why a task that should be running has exited or is about to."""
+        """Record why a task that should be running has exited or is about to exit.
+
+        `code` identifies the kind of failure, such as "memory". `is_final` means that the task will
+        not be restarted.
+        """
         cause = Cause(code=code, where=task.service, message=reason)
         self.last_failures[task.service] = TaskFailure(self.env.now, task.id, cause, is_final)
 
@@ -115,7 +122,10 @@ class RecoveryBlockers(SwarmComponent):
             self.log("no majority", self.context.raft_group, cause.message)
 
     def explain_lost_quorum(self) -> Cause | None:
-        """Return why there is no quorum, or None if there is one, even during an election."""
+        """Return why the managers have lost their Raft quorum.
+
+        Returns None if a majority of them is connected, even if they are still electing a leader.
+        """
         peers, manager = self.raft.peers, self.raft.find_best_connected_peer()
         connected = 0 if manager is None else self.raft.count_connected_peers(manager)
         if connected >= self.raft.quorum_size:
@@ -202,7 +212,10 @@ class RecoveryBlockers(SwarmComponent):
         return Cause(code=_CAUSE_CODE_BY_FILTER[refusals[0]], where=task.service, message=reason)
 
     def _explain_no_address(self, task: StoredTask) -> Cause | None:
-        """Return which of a task's networks has run out of addresses, if any."""
+        """Return a cause that names the task's network that has run out of IP addresses.
+
+        Returns None if all of the task's networks have a free address.
+        """
         exhausted = self.allocator.find_exhausted_network(task)
         if exhausted is None:
             return None
@@ -220,7 +233,11 @@ class RecoveryBlockers(SwarmComponent):
         return task.node is not None and self.store.nodes[task.node].state == "down"
 
     def _explain_stalled_job(self, service: StoredService) -> Cause | None:
-        """Return a cause if a job has tasks on a down node, since SwarmKit does not move them."""
+        """Explain that a job cannot finish because some of its tasks are on a node that is down.
+
+        SwarmKit does not move the tasks of jobs. Returns None if the service is not a job or has no
+        such tasks.
+        """
         stalled = {t.node for t in service.tasks if t.is_runnable and self._is_on_down_node(t)}
         if not service.spec.is_job or not stalled:
             return None

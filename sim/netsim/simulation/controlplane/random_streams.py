@@ -30,11 +30,17 @@ class SwarmRandomStreams:
         self._draw_counts: Counter[tuple[str, str]] = Counter()
 
     def derive_stream_key(self, entity: str, purpose: str) -> int:
-        """Return the key that seeds a stream."""
+        """Return the integer seed of the random stream that `entity` and `purpose` identify.
+
+        `entity` says who draws, such as a node name. `purpose` says what for, such as "heartbeat".
+        """
         return make_stream_key(self.seed, self.replication, entity, f"swarm {purpose}")
 
     def uniform(self, entity: str, purpose: str, low: float = 0.0, high: float = 1.0) -> float:
-        """Draw a uniformly distributed number between `low` and `high`."""
+        """Draw a uniformly distributed number between `low` and `high`.
+
+        `entity` (such as a node name) and `purpose` (such as "heartbeat") select the random stream.
+        """
         stream = (entity, purpose)
         if stream not in self._keys:
             self._keys[stream] = self.derive_stream_key(entity, purpose)
@@ -42,7 +48,10 @@ class SwarmRandomStreams:
         return low + (high - low) * uniform(self._keys[stream], self._draw_counts[stream])
 
     def randrange(self, entity: str, purpose: str, stop: int) -> int:
-        """Draw an integer from 0 to `stop - 1`."""
+        """Draw an integer from 0 to `stop - 1`.
+
+        `entity` (such as a node name) and `purpose` (such as "election") select the random stream.
+        """
         return min(int(self.uniform(entity, purpose) * stop), stop - 1)
 
     def choice(self, entity: str, purpose: str, items: Sequence[ItemT]) -> ItemT:
@@ -71,5 +80,8 @@ class SwarmRandomStreams:
         return distribution.mean
 
     def create_generator(self, entity: str) -> np.random.Generator:
-        """Create a NumPy generator, for drawing values for all nodes at once."""
+        """Create a reproducible NumPy random generator, for drawing many values at once.
+
+        `entity` is a name, such as "memberlist", from which the generator's seed is derived.
+        """
         return np.random.Generator(np.random.Philox(key=self.derive_stream_key(entity, "arrays")))

@@ -32,7 +32,11 @@ class FabricState(Row, line=False):
 
 
 class UnderlayArrays(NamedTuple):
-    """The arrays of `netsim.simulation.controlplane.underlay.Underlay`, for compiled code."""
+    """The state of the physical network (power, links, loss, delay) as NumPy arrays.
+
+    Compiled code cannot use the `Underlay` class, so it receives that object's arrays in this
+    tuple.
+    """
 
     fabric: FabricState
     powered: Bools
@@ -100,7 +104,10 @@ def get_extra_delay_ps(links, src, dst):
 
 @entry_point
 def get_delay_ps(links, src, dst):
-    """Return the total one-way delay of a datagram, which is 1 ps from a node to itself."""
+    """Return the total one-way delay of a datagram from node `src` to node `dst`.
+
+    The delay from a node to itself is 1 ps.
+    """
     if src == dst:
         return 1
     rack_ps = links.fabric.cross_rack_delay_ps if links.rack_ids[src] != links.rack_ids[dst] else 0

@@ -136,8 +136,8 @@ class SwarmCluster(SwarmComponent):
     def on_task_end(self, task: StoredTask) -> None:
         """Have the orchestrator replace a task that has ended or whose node is unavailable.
 
-        A task that is still waiting to start is replaced only when its delay is over (SwarmKit
-        orchestrator/restart/restart.go, waitRestart).
+        If the task is itself a replacement that is still waiting for its restart delay, it is
+        replaced only after that delay (SwarmKit orchestrator/restart/restart.go, waitRestart).
         """
         if task.is_start_delayed:
             task.needs_replacement = True
@@ -197,7 +197,10 @@ class SwarmCluster(SwarmComponent):
             self.failovers.on_leader_elected()
 
     def on_vip_moved(self, previous: int | None, holder: int | None) -> None:
-        """Record that the VRRP address has moved to `holder`, or to no node if that is None."""
+        """Record that the VRRP virtual IP has moved from node `previous` to node `holder`.
+
+        In both arguments, None means that no node has the IP.
+        """
         names = self.underlay.names
         self.journal.vip_holders.append((self.env.now, "" if holder is None else names[holder]))
         if self.env.now > -self.scenario.warmup_ps:
@@ -209,7 +212,10 @@ class SwarmCluster(SwarmComponent):
             self.failovers.on_vip_moved(previous, holder)
 
     def on_member_dead(self, observers: Ints, member: int) -> None:
-        """Remove a member's tasks from the load balancers of the nodes that declared it dead."""
+        """Handle that the nodes in `observers` have declared the node `member` dead.
+
+        Each observer removes the dead node's tasks from its load balancers.
+        """
         self.views.remove_node_tasks(observers, member)
         self.networkdb.attachments.forget_member(observers, member)
         self.failovers.on_member_dead(observers)
@@ -250,7 +256,10 @@ class SwarmCluster(SwarmComponent):
             self.networkdb.write_entry(entry_id, node)
 
     def _get_endpoint_id(self, container: str, network: str) -> int:
-        """Return the ID of a container's NetworkDB entry: negative, to differ from task IDs."""
+        """Return the ID of the NetworkDB entry for a container's endpoint on a network.
+
+        These IDs are negative, so that they cannot collide with task IDs.
+        """
         return self._endpoint_ids.setdefault((container, network), -1 - len(self._endpoint_ids))
 
     def select_containers_to_restart(
@@ -267,7 +276,10 @@ class SwarmCluster(SwarmComponent):
         return False
 
     def has_converged(self) -> bool:
-        """Return whether the nodes that the leader reaches agree on members and backends."""
+        """Return whether all nodes agree on which nodes are alive and which backends exist.
+
+        Only the nodes that the Raft leader can reach are considered.
+        """
         nodes = self.underlay.find_reachable_nodes(self.raft.leader_with_quorum)
         return (
             self.members.has_consistent_membership(nodes)

@@ -24,7 +24,11 @@ class TcpDelayModel:
         self.min_rto_ps = load_tcp_constants().rto_min_ps
 
     def draw_extra_delay_ps(self, purpose: str, *path: int) -> int:
-        """Draw the delay, beyond that of an idle network, of a message relayed along `path`."""
+        """Draw how much longer a TCP message takes than it would on an idle, healthy network.
+
+        `path` lists the nodes that the message passes, from sender to receiver. `purpose` selects
+        the random stream.
+        """
         return sum(
             self.underlay.get_extra_delay_ps(src, dst)
             + self.draw_retransmission_delay_ps(purpose, src, dst)

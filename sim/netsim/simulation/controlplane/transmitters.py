@@ -112,7 +112,10 @@ class TransmitterGroups:
     def build_background_traffic_commands(
         self, group: int, rate_bps: int, at_ps: int
     ) -> Iterator[DataPlaneCommand]:
-        """Yield the data plane commands that set the background traffic of a group."""
+        """Yield the data plane commands that put background traffic on a group of parallel links.
+
+        `group` is the index of the group. The rate `rate_bps` is split evenly among its links.
+        """
         if group < 2 * self.node_count:
             link = LinkState(direction="sends" if group < self.node_count else "receives")
             node = self.node_names[group % self.node_count]

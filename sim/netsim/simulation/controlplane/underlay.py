@@ -110,7 +110,10 @@ class Underlay:
         )
 
     def set_congestion(self, queue_delay_ps: Ints, queue_drop_rate: Floats) -> bool:
-        """Set the state of all queues, and return True if the network has just become congested."""
+        """Set the queueing delay and the drop rate of every NIC and switch port.
+
+        Returns True if the network is congested now and was not before.
+        """
         was_congested = self._is_congested
         self.queue_delay_ps[:], self.queue_drop_rate[:] = queue_delay_ps, queue_drop_rate
         self._is_congested = bool(queue_delay_ps.any() or queue_drop_rate.any())
@@ -187,7 +190,10 @@ class Underlay:
         return int(reachability.get_delay_ps(self.arrays, src, dst))
 
     def find_reachable_nodes(self, origin: int | None) -> Bools:
-        """Return a mask of the live nodes connected to `origin`, or of all live nodes if None."""
+        """Return a boolean mask of the live nodes that the node `origin` can reach.
+
+        If `origin` is None, the mask contains all live nodes.
+        """
         if origin is None:
             return self.live.copy()
         same_side = self.partition_side == self.partition_side[origin]

@@ -72,7 +72,11 @@ class Agents(SwarmComponent):
         return None if task.node is None else self.containers[task.node].get(task)
 
     def handle_assignment(self, task: StoredTask) -> None:
-        """Start a controller for a new task, or notify the controller of a changed one."""
+        """Let a node's agent act on a task that the managers have assigned or changed.
+
+        For a new task, this starts the SimPy process that creates and manages the container. If the
+        container already exists, its process is woken to react to the change.
+        """
         if container := self.get_container(task):
             self._wake_controller(container)
         elif task.state < TaskState.RUNNING and task.is_runnable and task not in self.final_states:
@@ -131,7 +135,11 @@ class Agents(SwarmComponent):
             self._stop_controller(container)
 
     def on_daemon_start(self, node: int, *, live_restore: bool) -> None:
-        """Resume the containers that outlived dockerd, or kill them without live-restore."""
+        """Handle the containers that kept running while a node's dockerd was down.
+
+        With `live_restore`, dockerd resumes managing them. Otherwise it kills them and reports to
+        the managers that their tasks have ended.
+        """
         for task, container in list(self.containers[node].items()):
             if live_restore:
                 container.controller_process = self.env.process(self._resume_controller(container))
@@ -162,10 +170,11 @@ class Agents(SwarmComponent):
         container.is_unchanged_since_start, container.controller_process = False, None
 
     def _on_process_start(self, container: TaskContainer, startup_ps: int = 0) -> None:
-        """Reserve a new container process's memory and threads, and schedule its exit, if any.
+        """Account for the memory and CPU-bound threads of a container process that has started.
 
-        The process exits after its run time even if dockerd is down. For a process with busy
-        threads, the run time is CPU time.
+        If the image has a limited run time, the process's exit is scheduled too, and happens even
+        if dockerd is down. For a process with CPU-bound threads, the run time is CPU time, and the
+        threads start after `startup_ps`.
         """
         task, node, spec = container.task, container.node, container.task.spec
         name, on_oom_kill = self.journal.task_names[task], partial(self._on_oom_kill, task)
@@ -338,7 +347,10 @@ class Agents(SwarmComponent):
         container.is_attached_to_networks = False
 
     def _terminate_process(self, container: TaskContainer) -> Generator[simpy.Event, object, bool]:
-        """Send SIGTERM, and SIGKILL after the grace period. Return whether SIGTERM was enough."""
+        """Stop a container's process with SIGTERM, followed by SIGKILL after the grace period.
+
+        Returns True if the process exited within the grace period and did not need SIGKILL.
+        """
         task = container.task
         grace_ps, shutdown_ps = task.spec.stop_grace_period, task.spec.image.shutdown_time
         if shutdown_ps is not None:  # Otherwise the process ignores SIGTERM.
@@ -352,7 +364,7 @@ class Agents(SwarmComponent):
         return shutdown_ps is not None and shutdown_ps <= grace_ps
 
     def _remove_unused_networks(self, container: TaskContainer) -> ProcessSteps:
-        """Remove the networks that no other container on the node uses."""
+        """Remove a stopped container's networks from its node if no other container uses them."""
         neighbors = self.containers[container.node].values()
         for network in container.task.spec.networks:
             if not any(

@@ -22,8 +22,7 @@ class TaskContainer:
         is_attached_to_networks: Whether the container has endpoints on its networks.
         is_unhealthy: Whether enough consecutive health checks have failed.
         is_unchanged_since_start: Whether the container has been running since the start without any
-            event. It
-            needs no controller until then.
+            event. It needs no controller until then.
         exit_state: The state in which the process exited by itself or was killed.
         controller_process: The SimPy process that manages the container.
         health_check_process: The SimPy process that runs the health checks while they fail.

@@ -69,7 +69,11 @@ class BusyThreadCpu(MachineCpu):
         return self.env.process(self._run_threads(job, on_done, delay_ps))
 
     def stop_threads(self, process: simpy.Process | None) -> None:
-        """Stop a container's threads, unless they have already finished."""
+        """Stop the CPU-bound threads of a container.
+
+        `process` is the value that `start_threads` returned. Nothing happens if it is None or has
+        already finished.
+        """
         if process is not None and process.is_alive and process is not self.env.active_process:
             process.interrupt()
 
@@ -91,9 +95,9 @@ class BusyThreadCpu(MachineCpu):
             on_done()
 
     def get_time_to_rate_change_ps(self) -> float:
-        """Return the time until the CPU available to the threads changes.
+        """Return the time until the CPU capacity available to CPU-bound threads next changes.
 
-        The time is infinite if no thread ever finishes, because a change then has no effect.
+        Returns infinity if all threads run forever, because their speed then affects no event.
         """
         has_finite_job = any(job.remaining_work < math.inf for job in self.jobs.values())
         return super().get_time_to_rate_change_ps() if has_finite_job else math.inf
@@ -101,7 +105,10 @@ class BusyThreadCpu(MachineCpu):
     def compute_cumulative_cpu_demand_ps(
         self, times_ps: list[int], *, granted_only: bool = False
     ) -> Floats:
-        """Return the CPU time (ps) that the threads demanded, or were granted, up to each time."""
+        """Return the total CPU time that CPU-bound threads had asked for by each of `times_ps`.
+
+        With `granted_only`, only the CPU time that the threads were actually given is counted.
+        """
         end_ps = max(times_ps[-1], self.env.now)
         edges_ps = np.array([*(at_ps for at_ps, _, _ in self.demand_history), end_ps], np.float64)
         rates = [

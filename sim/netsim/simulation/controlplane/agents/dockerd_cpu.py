@@ -56,7 +56,11 @@ class BackgroundThreads:
         return int(self._rng.poisson(self.mean_count))
 
     def sample_thread_count(self, now_ps: int) -> int:
-        """Draw the current number of threads: survivors of the last sample plus new arrivals."""
+        """Draw how many background threads are running at `now_ps`.
+
+        The count consists of the previously sampled threads that are still running, plus the
+        threads that have started since.
+        """
         if now_ps > self._sampled_at_ps:
             survival = math.exp((self._sampled_at_ps - now_ps) / self.lifetime_ps)
             survivors = self._rng.binomial(self._thread_count, survival)
@@ -67,7 +71,10 @@ class BackgroundThreads:
         return self._thread_count
 
     def get_sample_interval_ps(self) -> float:
-        """Return a time in which the number of threads is unlikely to change."""
+        """Return how long to wait before sampling the number of background threads again.
+
+        The interval is so short that the number is unlikely to change within it.
+        """
         if not self.mean_count:
             return math.inf
         return self.lifetime_ps / (
@@ -106,9 +113,10 @@ class MachineCpu(FairShareResource):
         )
 
     def scale_rates_for_contention(self, demand_cores: float, granted_fraction: float) -> None:
-        """Slow all jobs down to the fraction of CPU that request processing leaves them.
+        """Slow down all CPU jobs on the machine because they compete with request processing.
 
-        The demand and the granted fraction are also appended to `demand_history`.
+        The jobs together ask for `demand_cores` cores and get `granted_fraction` of that. Both
+        values are also appended to `demand_history`.
         """
         self.demand_history.append((self.env.now, demand_cores, granted_fraction))
         if granted_fraction < 1:
@@ -151,9 +159,10 @@ class DockerdCpu(MachineCpu):
         yield from self.run_job(FairShareJob(node, float(work_ps), max_cores))
 
     def estimate_contention_delays(self, spare: SpareCpu) -> Iterator[tuple[float, float]]:
-        """Estimate how much dockerd's work is delayed if it gets only the CPU in `spare`.
+        """Estimate how much longer dockerd's work takes on the CPU that requests leave unused.
 
-        Yields the length and the additional time (ps) of each period in which dockerd was busy.
+        For each period in which dockerd was busy, yields the length of the period and the
+        additional time that the work would take, both in ps.
         """
         busy_ps = delay_ps = 0.0
         history = [*self.demand_history, (self.env.now, 0.0, 1.0)]
@@ -168,7 +177,11 @@ class DockerdCpu(MachineCpu):
         yield busy_ps, delay_ps
 
     def allocate_rates(self) -> None:
-        """Divide the cores max-min fairly between daemons, and by demand within each daemon."""
+        """Divide the machine's cores among the running dockerd operations.
+
+        The daemons get max-min fair shares. Each daemon's share is then split among its operations
+        in proportion to the cores that they can use.
+        """
         demands: dict[int, float] = {}
         for job in self.jobs.values():
             demands[job.node] = demands.get(job.node, 0.0) + job.max_rate

@@ -68,7 +68,7 @@ class FairShareResource(ABC):
 
     @abstractmethod
     def get_time_to_rate_change_ps(self) -> float:
-        """Return how long the current rates stay valid if no job starts or ends."""
+        """Return how long each job's share of the resource stays valid if no job starts or ends."""
 
     def run_job(self, job: FairShareJob) -> ProcessSteps:
         """Add a job to the shared resource, and wait until its work is done."""
@@ -87,7 +87,7 @@ class FairShareResource(ABC):
                 self._allocate_rates_and_set_timer()
 
     def reallocate_rates(self) -> None:
-        """Recompute the rates after a change of the capacity or of a job's limit."""
+        """Recompute each job's share of the resource after its capacity or a job limit changed."""
         self._update_remaining_work()
         self._allocate_rates_and_set_timer()
 
@@ -97,7 +97,10 @@ class FairShareResource(ABC):
             job.remaining_work -= elapsed_ps * job.rate
 
     def _allocate_rates_and_set_timer(self) -> None:
-        """Allocate the rates and set a timer for the next completion or change."""
+        """Divide the capacity among the running jobs, and schedule the next reallocation.
+
+        The next reallocation is due when a job finishes or the available capacity changes.
+        """
         self._allocation_count += 1
         if self.jobs:
             self.allocate_rates()

@@ -28,7 +28,11 @@ def get_healthcheck(container: TaskContainer) -> Healthcheck | None:
 
 
 class HealthMonitor(SwarmComponent):
-    """Runs the health checks of all containers, and calls `on_unhealthy` with the reason."""
+    """Runs the Docker health checks of all containers.
+
+    When a container becomes unhealthy, the `on_unhealthy` callback receives the container and the
+    reason.
+    """
 
     def __init__(
         self,
@@ -41,7 +45,11 @@ class HealthMonitor(SwarmComponent):
         self._on_unhealthy = on_unhealthy
 
     def adopt_initial_container(self, container: TaskContainer) -> None:
-        """Pick a random time for the last health check of a container that exists at the start."""
+        """Set up the health checks of a container that is running when the simulation starts.
+
+        The time of its last check is chosen at random, so that containers are not all checked at
+        once.
+        """
         if check := get_healthcheck(container):
             age_ps = self.rng.uniform(container.task.name, "health phase", 0, check.interval)
             container.last_healthy_check_at_ps = self.env.now - round(age_ps)
@@ -87,9 +95,11 @@ class HealthMonitor(SwarmComponent):
         self.simulate_checks_if_failing(container)
 
     def stop_failing_checks(self, container: TaskContainer, check_duration_ps: int) -> ProcessSteps:
-        """Let a container's health checks pass again.
+        """End a fault that made a container's health checks fail.
 
-        Waits until the next check succeeds or the container has been marked unhealthy.
+        `check_duration_ps` identifies the fault: it is the value passed to `start_failing_checks`.
+        If no other such fault is active, this waits until the next check succeeds or the container
+        is marked unhealthy.
         """
         container.failing_check_durations_ps.remove(check_duration_ps)
         monitor = container.health_check_process
@@ -97,7 +107,10 @@ class HealthMonitor(SwarmComponent):
             yield monitor
 
     def simulate_checks_if_failing(self, container: TaskContainer) -> None:
-        """Start simulating a container's checks if a fault makes them fail."""
+        """Start simulating a container's health checks if an active fault makes them fail.
+
+        Health checks that keep passing change nothing, so they are not simulated.
+        """
         monitor = container.health_check_process
         if container.failing_check_durations_ps and (monitor is None or not monitor.is_alive):
             container.health_check_process = self.env.process(self._run_failing_checks(container))

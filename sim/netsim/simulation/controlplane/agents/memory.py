@@ -88,7 +88,10 @@ def select_oom_victims(
 
 
 class OomKiller(SwarmComponent):
-    """Models the kernel's out-of-memory killer for the memory that idle processes use.
+    """Models the kernel's out-of-memory killer for the containers on all nodes.
+
+    It checks only the base memory of each process. `MemoryUsageMonitor` finds the kills caused by
+    the additional memory that requests use.
 
     Attributes:
         processes: All processes that have used memory during the run.
@@ -153,7 +156,10 @@ class OomKiller(SwarmComponent):
 
 
 class MemoryUsageMonitor:
-    """Samples the memory that requests hold in a data plane, to find new OOM kills."""
+    """Finds the out-of-memory kills that are caused by the memory use of in-flight requests.
+
+    It periodically samples how many requests each container is handling in the data plane.
+    """
 
     def __init__(
         self, model: Model, processes: Sequence[ContainerProcess], known_kills: Sequence[OomKills]
@@ -170,9 +176,10 @@ class MemoryUsageMonitor:
         return range(0, duration_ps if is_needed and can_kill else 0, MEMORY_SAMPLE_INTERVAL_PS)
 
     def sample_new_oom_kills(self, plane: DataPlane, at_ps: int) -> OomKills | None:
-        """Measure memory usage, and return the out-of-memory kills that it causes.
+        """Measure memory usage at `at_ps`, and return the out-of-memory kills that it causes.
 
-        Returns None if no process is killed, or if an earlier pass has already covered this time.
+        Returns None if no process is killed. It also returns None if `at_ps` is not later than the
+        kills that are already known from an earlier simulation pass.
         """
         usage_bytes = {}
         for process in self.processes:

@@ -49,9 +49,10 @@ class NodeCpus(SwarmComponent):
         self.busy_threads = [by_name[node.machine][1] for node in nodes]
 
     def _set_message_delays(self, nodes: list[int], slowdowns: dict[int, float]) -> None:
-        """Set how long control messages wait for the busy dockerd of each given node.
+        """Set how long control messages wait for a busy dockerd on each of `nodes`.
 
-        Delays are rounded down to the resolution that is used for queueing delays on links.
+        `slowdowns` maps each busy node to the factor by which its dockerd is slowed down. Delays
+        are rounded down to the resolution of queueing delays on links.
         """
         underlay, step_ps = self.underlay, self.constants.queue_delay_step_ps
         for node in nodes:
@@ -94,7 +95,11 @@ class NodeCpus(SwarmComponent):
         )
 
     def start_container(self, node: int, overlay_count: int) -> ProcessSteps:
-        """Run the work of starting a container that joins the given number of overlay networks."""
+        """Wait while a node's dockerd spends the CPU time needed to start a container.
+
+        `overlay_count` is the number of overlay networks that the container joins. Each one adds to
+        the time.
+        """
         # The measured start time already includes one overlay network.
         attach_ps = (overlay_count - 1) * self.constants.attach_work_ps
         mean_ps = self.context.engines[node].start_work_ps + attach_ps

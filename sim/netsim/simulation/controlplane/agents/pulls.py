@@ -23,7 +23,8 @@ from netsim.simulation.controlplane.reachability import DIRECTION_RX
 class ImagePulls(FairShareResource):
     """Simulates image downloads, which share the registry's bandwidth equally.
 
-    The pulls of one node together are limited by what faults and the load leave of its link.
+    The downloads of one node are also limited by the bandwidth of its link, which faults and
+    application traffic can reduce.
 
     Attributes:
         link_load: The load on the links, if an earlier data plane pass has measured it.
@@ -83,7 +84,11 @@ class ImagePulls(FairShareResource):
             job.rate = min(share_bps, self._get_available_bps(job.node) / counts[job.node])
 
     def get_time_to_rate_change_ps(self) -> float:
-        """Return the time until the next measurement of application traffic; infinite if none."""
+        """Return the time until the bandwidth left for image pulls may next change.
+
+        That is at the next sample of application traffic. Returns infinity if no traffic was
+        measured.
+        """
         if self.link_load is None or not self.link_load.received_bps:
             return math.inf
         return float(

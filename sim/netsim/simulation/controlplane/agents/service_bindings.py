@@ -25,7 +25,10 @@ from netsim.simulation.controlplane.managers.store import StoredTask
 
 
 class ServiceBindings(SwarmComponent):
-    """Keeps a service's backends unusable on a node until dockerd has programmed its VIP there."""
+    """Models the time that dockerd needs to set up a service's virtual IP (VIP) on a node.
+
+    Until the setup is complete, the node cannot use the service's backends.
+    """
 
     def __init__(
         self, context: SwarmContext, views: BackendViews, traffic: GossipTraffic, cpus: NodeCpus
@@ -41,11 +44,11 @@ class ServiceBindings(SwarmComponent):
         self._queues: dict[int, deque[tuple[str, int]]] = {}
 
     def has_unprogrammed_services(self) -> bool:
-        """Return whether any live node has yet to program a service that it has learned of."""
+        """Return whether any live node is still setting up the VIP rules of a service."""
         return any(self.underlay.is_live(node) for node, _ in self._held_tasks)
 
     def on_daemon_start(self, node: int) -> None:
-        """Discard the backends that awaited VIP rules on a node whose dockerd restarted."""
+        """Forget the backends that were waiting for VIP rules on a node whose dockerd restarted."""
         self._held_tasks = {key: tasks for key, tasks in self._held_tasks.items() if key[0] != node}
 
     def join_networks(self, task: StoredTask, node: int) -> ProcessSteps:
@@ -67,9 +70,10 @@ class ServiceBindings(SwarmComponent):
         self.traffic.leave_network(node, network)
 
     def _select_nodes_with_service_vip(self, task: StoredTask, nodes: Ints) -> Ints:
-        """Return the nodes that can use a new backend at once.
+        """Return those of `nodes` that can start using `task` as a backend immediately.
 
-        The other nodes must program the service's VIP first, which is queued here.
+        A node that has no backend of the task's service yet must first set up the service's VIP.
+        This method queues that work.
         """
         if task.spec.endpoint_mode != "vip" or not task.spec.networks:
             return nodes
@@ -92,7 +96,10 @@ class ServiceBindings(SwarmComponent):
         return sum(node in members.get(network, ()) for network in task.spec.networks)
 
     def _find_new_services(self, network: str, node: int) -> Iterator[tuple[str, list[StoredTask]]]:
-        """Yield each VIP service that a node reaches only via `network`, with its backends."""
+        """Yield the VIP services that a node gains access to by joining `network`.
+
+        Each item is the name of a service and the list of its backend tasks.
+        """
         for name, service in self.store.services.items():
             spec = service.spec
             if (

@@ -123,7 +123,10 @@ class StandaloneContainers(SwarmComponent):
         self.env.process(self._start(container, container.restart_backoff_ps))
 
     def shut_down(self, node: int) -> list[simpy.Process]:
-        """Stop a node's containers gracefully, and return a process for each that is running."""
+        """Start a graceful stop of all running standalone containers on a node.
+
+        Returns one SimPy process for each container, which ends when the container has exited.
+        """
         return [self.env.process(self._stop(c)) for c in self.list_on_node(node) if c.is_running]
 
     def _stop(self, container: StandaloneContainer) -> ProcessSteps:
@@ -148,11 +151,11 @@ class StandaloneContainers(SwarmComponent):
             container.restart_generation += 1
 
     def on_daemon_start(self, node: int, *, live_restore: bool) -> list[StandaloneContainer]:
-        """Handle a dockerd start, and return the containers that its restart policies start.
+        """Return the stopped containers that dockerd should restart when it starts on a node.
 
-        Containers that outlived the previous dockerd are killed unless `live_restore` is set.
-
-        The `on-failure` policy does not apply when the daemon restarts (Docker documentation).
+        Without `live_restore`, containers that are still running are killed first. Only the restart
+        policies `always` and `unless-stopped` apply here; `on-failure` does not (Docker
+        documentation).
         """
         containers = self.list_on_node(node)
         for container in containers:

@@ -75,7 +75,10 @@ class FaultInjector(SwarmComponent):
         )
 
     def link_down(self, fault: FaultSpec, nodes: list[int]) -> ProcessSteps:
-        """Take down the network links of the nodes, or one link of their bonds."""
+        """Take down the network links of the given nodes for the duration of the fault.
+
+        If the fault names a `cable`, only that link of each node's bonded NIC goes down.
+        """
         if fault.cable is None:
             self._start_failover_record(fault.label, nodes)
             self._set_node_link_state(nodes, up=False, one_way=fault.one_way)
@@ -91,7 +94,10 @@ class FaultInjector(SwarmComponent):
             self.bonds.set_link_state(node, fault.cable, up=True)
 
     def flap(self, fault: FaultSpec, nodes: list[int]) -> ProcessSteps:
-        """Take the links of the nodes down for the first half of each period."""
+        """Take the network links of the given nodes down and up repeatedly.
+
+        The links are down for the first half of each `fault.period` and up for the second half.
+        """
         period_ps = fault.period or DEFAULT_FLAP_PERIOD_PS
         cycles = DEFAULT_FLAP_CYCLES if fault.for_ is None else max(1, fault.for_ // period_ps)
         self._start_failover_record(fault.label, nodes)
@@ -186,7 +192,10 @@ class FaultInjector(SwarmComponent):
             self.log("healthy again", task.name)
 
     def random(self, fault: FaultSpec) -> ProcessSteps:
-        """Crash random nodes of a group, or kill random tasks of a service, repeatedly.
+        """Inject repeated failures at random times into the fault's target.
+
+        If the target is a service, random tasks of it are killed. Otherwise the matching nodes
+        crash and are repaired.
 
         The times between failures and the repair times are exponentially distributed.
         """
@@ -248,7 +257,10 @@ class FaultInjector(SwarmComponent):
     def _start_failover_record(
         self, label: str, nodes: Iterable[int] = (), tasks: Iterable[StoredTask] = ()
     ) -> FailoverRecord:
-        """Log a fault and start timing the recovery from the loss of `nodes` and `tasks`."""
+        """Log a fault, and return a new record that times the swarm's recovery from it.
+
+        `nodes` are the nodes that the fault takes down, and `tasks` are the tasks that it kills.
+        """
         swarm, failed, killed = self.swarm, frozenset(nodes), tuple(tasks)
         services = self.store.find_services_on(failed) | {task.service for task in killed}
         hits_leader = swarm.raft.leader in failed

@@ -115,7 +115,10 @@ class OperationRunner(SwarmComponent):
         self.env.process(orchestrator.scale(name, replicas))
 
     def _update_service(self, name: str, changes: Mapping[str, Any]) -> None:
-        """Apply `docker service update`. A change of `replicas` alone replaces no tasks."""
+        """Start a service update with the given changes, like `docker service update`.
+
+        If only `replicas` changes, the service is scaled and its existing tasks are not replaced.
+        """
         record, service = self._track_rollout(f"update {name}", name), self.store.services[name]
         parsed = ServiceSpec.model_validate(dict(changes))
         spec = service.spec.model_copy(

@@ -73,7 +73,10 @@ class NodePower(SwarmComponent):
             self._leave_swarm(node)
 
     def start_daemon(self, node: int) -> None:
-        """Start dockerd, which kills the surviving containers unless live-restore is enabled."""
+        """Start dockerd on a node where it was killed, and let the node rejoin the swarm.
+
+        Without live-restore, dockerd first kills the containers that kept running in its absence.
+        """
         if self.underlay.daemon_running[node]:
             return
         self.underlay.set_node_state(node, daemon_running=True)

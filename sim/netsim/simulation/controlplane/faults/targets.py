@@ -38,7 +38,11 @@ def resolve_node(swarm: SwarmCluster, target: str) -> int | None:
 
 
 def resolve_task(swarm: SwarmCluster, target: str) -> StoredTask | None:
-    """Return the running task named `web.3`, or a random one for `web` or `random(web)`."""
+    """Return the running task that a fault's target refers to, or None if there is none.
+
+    A target such as `web.3` names one task. `web` and `random(web)` both select a random task of
+    the service `web`.
+    """
     name, services = RANDOM_TARGET_PATTERN.sub(r"\1", target), swarm.store.services
     if name in services:
         running = sorted(services[name].running_tasks, key=lambda task: task.id)

@@ -46,14 +46,21 @@ def load_vrrp_constants() -> VrrpConstants:
 
 
 def compute_skew_time_ps(config: VrrpSpec, priority: int) -> int:
-    """Return Skew_Time, which makes backups with a lower priority take over later."""
+    """Return VRRP's Skew_Time, the extra time that a backup waits before it becomes master.
+
+    It is longer for a lower priority, so that the backup with the highest priority takes over
+    first.
+    """
     constants = load_vrrp_constants()
     unit_ps = constants.skew_unit_ps if config.version == 2 else config.advert_int
     return (constants.skew_steps - priority) * unit_ps // constants.skew_steps
 
 
 def compute_master_down_interval_ps(config: VrrpSpec, priority: int) -> int:
-    """Return Master_Down_Interval, the silence after which a backup takes over."""
+    """Return how long a VRRP backup waits without advertisements before it becomes master.
+
+    RFC 5798 calls this time Master_Down_Interval.
+    """
     return load_vrrp_constants().adverts_missed * config.advert_int + compute_skew_time_ps(
         config, priority
     )
@@ -72,7 +79,8 @@ class VrrpState(IntEnum):
 class TrackScriptState:
     """The state of one keepalived health check script (`track_script`) on one node.
 
-    `is_ok` flips after enough consecutive results that contradict it.
+    `is_ok` becomes False after `config.fall` consecutive failures, and True again after
+    `config.rise` consecutive successes.
     """
 
     config: TrackScript
@@ -114,7 +122,11 @@ class VrrpInstance:
 
     @property
     def election_rank(self) -> tuple[int, int]:
-        """The sort key for elections. The higher address breaks ties (RFC 5798, 6.4.3)."""
+        """The key that decides which node becomes VRRP master: the highest one wins.
+
+        It is the priority followed by the node index, which stands in for the IP address that
+        breaks ties (RFC 5798, 6.4.3).
+        """
         return self.priority, self.node
 
     def deactivate(self, state: VrrpState) -> None:
@@ -196,7 +208,11 @@ class VrrpGroup(SwarmComponent):
             self._wake_event.succeed()
 
     def stop_keepalived(self, node: int) -> None:
-        """Stop keepalived gracefully, so that a backup waits only Skew_Time (RFC 5798, 6.4.3)."""
+        """Stop keepalived gracefully on a node.
+
+        If the node is the VRRP master, it announces that it is stepping down. A backup then takes
+        over after only the short Skew_Time (RFC 5798, 6.4.3).
+        """
         self._fast_forward_timers()
         for instance in self._list_masters():
             if instance.node == node:
@@ -288,7 +304,11 @@ class VrrpGroup(SwarmComponent):
                 self._become_master(instance)
 
     def _update_fault_state(self, instance: VrrpInstance) -> None:
-        """Enter or leave the FAULT state according to the interface and the track scripts."""
+        """Move a VRRP instance into or out of the FAULT state.
+
+        An instance is in that state while its NIC has no link or a track script without a weight
+        has failed.
+        """
         is_ok = self.underlay.has_carrier(instance.node) and all(
             script.is_ok or script.config.weight for script in instance.track_scripts
         )
@@ -332,7 +352,7 @@ class VrrpGroup(SwarmComponent):
             self._update_fault_state(instance)
 
     def _can_reach_raft_leader(self, node: int) -> bool:
-        """Return whether `docker node ls` succeeds on a node."""
+        """Return whether a node can reach the Raft leader, so that `docker node ls` succeeds."""
         leader, peers = self.raft.get_known_leader(node), self.raft.peers
         if leader is None or leader not in peers or peers[leader].role != ROLE_LEADER:
             return False
@@ -407,9 +427,11 @@ class VrrpGroup(SwarmComponent):
                 self.env.process(self._expire_arp_entry())
 
     def _expire_arp_entry(self) -> ProcessSteps:
-        """Let a router that got no gratuitous ARP find the new master by itself.
+        """Let the upstream router find the new VRRP master after its ARP entry has expired.
 
-        Its entry goes stale, is probed, and is resolved by broadcast (Linux net/core/neighbour.c).
+        This matters if the master's gratuitous ARP did not arrive. The router's entry for the
+        virtual IP goes stale, is probed, and is then resolved by broadcast (Linux
+        net/core/neighbour.c).
         """
         constants = load_vrrp_constants()
         yield self.env.timeout(

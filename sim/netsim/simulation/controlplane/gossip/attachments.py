@@ -43,18 +43,25 @@ class NetworkAttachments:
             self.mark_member_entries_lost(observers, member)
 
     def mark_member_entries_lost(self, observers: Ints, member: int) -> None:
-        """Record that the observers have deleted or ignored entries of a member."""
+        """Record that the nodes in `observers` lack the NetworkDB entries of the node `member`.
+
+        Observers whose Docker version keeps the entries of dead nodes are not affected.
+        """
         self.members.get_beliefs(member)["lacks_networkdb_entries"][
             observers[~self.keeps_entries[observers]]
         ] = 1
 
     def on_daemon_start(self, node: int) -> None:
-        """Clear the flags of a restarted node, which rejoins and copies all entries."""
+        """Mark a restarted node as having all NetworkDB state again, because it rejoins.
+
+        The other nodes also no longer count as having lost the restarted node's network attachments
+        or entries.
+        """
         for beliefs in (self.members.get_beliefs(node), self.members.state.beliefs[:, node]):
             beliefs["has_forgotten_attachments"] = beliefs["lacks_networkdb_entries"] = 0
 
     def find_members_with_recoverable_entries(self, receiver: int, sender: int) -> list[int]:
-        """Return the members whose lost NetworkDB entries `receiver` can get from `sender`."""
+        """Return the nodes whose NetworkDB entries `receiver` lacks and can get from `sender`."""
         members, beliefs = self._get_tracked_beliefs()
         lacks = beliefs["lacks_networkdb_entries"]
         accepts = beliefs["has_forgotten_attachments"][:, receiver] == 0
@@ -62,15 +69,17 @@ class NetworkAttachments:
         return recoverable
 
     def find_members_forgotten_by(self, node: int) -> Ints:
-        """Return the members whose attachments a node has forgotten."""
+        """Return the nodes for which `node` no longer knows which networks they are attached to."""
         members, beliefs = self._get_tracked_beliefs()
         forgotten: Ints = members[beliefs["has_forgotten_attachments"][:, node] != 0]
         return forgotten
 
     def find_members_with_belief_flag(self, nodes: Bools, flag: str) -> list[int]:
-        """Return the members in the mask `nodes` about which another of these nodes has a flag.
+        """Return the nodes whose NetworkDB state at least one other node has lost.
 
-        `flag` names a field of `MemberBelief`, such as `lacks_networkdb_entries`.
+        `flag` selects the kind of loss. It is the `MemberBelief` field `has_forgotten_attachments`
+        or `lacks_networkdb_entries`. Only nodes in the boolean mask `nodes` are considered, on both
+        sides.
         """
         if self.is_lossless:
             return []
@@ -79,14 +88,21 @@ class NetworkAttachments:
         return flagged
 
     def has_missing_attachments_or_entries(self, nodes: Bools) -> bool:
-        """Return whether a given node lacks another's network attachments or NetworkDB entries."""
+        """Return whether any node lacks the network attachments or NetworkDB entries of another.
+
+        Only nodes in the boolean mask `nodes` are considered.
+        """
         return any(
             self.find_members_with_belief_flag(nodes, flag)
             for flag in ("has_forgotten_attachments", "lacks_networkdb_entries")
         )
 
     def _get_tracked_beliefs(self) -> tuple[Ints, Any]:
-        """Return the members that were ever suspected or restarted, and all beliefs about them."""
+        """Return the nodes that were ever suspected or restarted, and how all nodes view them.
+
+        The second array has a `MemberBelief` record for each of these nodes and each observing
+        node.
+        """
         state = self.members.state
         slots = slice(1, state.queues.counters.message_count)
         return state.member_by_slot[slots], state.beliefs[slots]

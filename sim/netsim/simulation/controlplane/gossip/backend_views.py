@@ -44,7 +44,10 @@ class BackendTable(NamedTuple):
 def create_backend_table(
     task_count: int, node_count: int, old: BackendTable | None = None
 ) -> BackendTable:
-    """Create a `BackendTable` for the given numbers of tasks and nodes, copying `old` into it."""
+    """Create a `BackendTable` with room for the given numbers of tasks and nodes.
+
+    To enlarge an existing table, pass it as `old`. Its contents are copied into the new table.
+    """
     table = BackendTable(
         np.zeros((task_count, node_count), np.bool_),
         np.zeros(task_count, np.bool_),
@@ -59,11 +62,11 @@ def create_backend_table(
 
 @entry_point
 def add_backends_to_node_views(table, members, task_ids, nodes, start, now_ps):
-    """Add task `task_ids[i]` as a backend on node `nodes[i]`, for each i from `start` on.
+    """Add task `task_ids[i]` to the load balancer of node `nodes[i]`, for each i from `start`.
 
-    Returns the first index that the caller must handle itself, or `len(nodes)` if none is left.
-
-    This fast path handles only a new backend of a service that the node already has.
+    This compiled fast path handles only the common case, in which the node already has other
+    backends of the task's service. It stops at the first index that it cannot handle, and returns
+    that index for the caller to process. It returns `len(nodes)` when it is done.
     """
     for index in range(start, len(nodes)):
         task_id, node = task_ids[index], nodes[index]
@@ -87,9 +90,9 @@ def add_backends_to_node_views(table, members, task_ids, nodes, start, now_ps):
 def remove_backends_from_node_views(table, task_ids, nodes, start, now_ps):
     """Remove the tasks `task_ids[start:]` from the load balancers of the given nodes.
 
-    Returns the first index that the caller must handle itself, or `len(task_ids)` if none is left.
-
-    This fast path handles only tasks whose latest removal command has no time for the nodes yet.
+    This compiled fast path can only write removal times into an existing data plane command. It
+    stops at the first task that needs a new command, and returns that task's index for the caller
+    to process. It returns `len(task_ids)` when it is done.
     """
     for index in range(start, len(task_ids)):
         task_id = task_ids[index]
@@ -113,7 +116,9 @@ def remove_backends_from_node_views(table, task_ids, nodes, start, now_ps):
 
 
 class BackendViews(SwarmComponent):
-    """Tracks the backends that each node has, and writes the changes to the journal.
+    """Tracks which tasks each node's load balancers currently have as backends.
+
+    Every change is recorded in the journal as a command for the data plane.
 
     Attributes:
         backend_counts: For each service, the number of its backends that each node has.
@@ -190,10 +195,11 @@ class BackendViews(SwarmComponent):
     def write_forwarding_entry(
         self, container: str, network: str, node: int, entry_id: int, event_delay_ps: int
     ) -> None:
-        """Record a container's new address on an overlay without swarm mode.
+        """Record a container's new address on an overlay network that runs without swarm mode.
 
-        Only its own node can reach the address at first. Nodes that learn of it from a Serf event
-        can do so `event_delay_ps` after receiving the event.
+        At first only the container's own `node` can reach the address. Any other node can do so
+        `event_delay_ps` after it receives the Serf event that announces the address. `entry_id`
+        identifies that announcement in `deliver_entry`.
         """
         times_ps = np.full(self._node_count, self.env.now, np.int64)
         times_ps[node] = NEVER_PS
@@ -234,8 +240,9 @@ class BackendViews(SwarmComponent):
     ) -> None:
         """Apply the latest version of a NetworkDB entry on the nodes that have just received it.
 
-        A node ignores a new backend if it considers the owner dead or unattached. A reply to a
-        query takes effect without the delay of Serf events.
+        A node ignores a new backend if it considers the backend's node dead or not attached to the
+        network. `is_query_reply` means that the nodes asked Serf for the entry, so the usual delay
+        of Serf events does not apply.
         """
         kind, times_ps = self._latest_entries[entry_id]
         task, receivers = self._tasks.get(entry_id), np.asarray(nodes, np.int64)
@@ -270,9 +277,10 @@ class BackendViews(SwarmComponent):
         return all(times_ps[node] <= now_ps and is_missing[node] != is_added for node in nodes)
 
     def find_entries_needing_redelivery(self, entry_ids: Ints) -> Bools:
-        """Return a mask of the NetworkDB entries that some node received but has not applied.
+        """Return a boolean mask of the NetworkDB entries that a bulk sync should deliver again.
 
-        A node may have ignored such an entry, or undone it after declaring its owner dead.
+        These are entries that some node has received but does not apply, for example because it has
+        declared the node that wrote them dead.
         """
         # Endpoint entries have negative IDs. They map to 0, which no task has.
         irregular: Bools = self._table.needs_redelivery[entry_ids.clip(0)]
@@ -283,7 +291,7 @@ class BackendViews(SwarmComponent):
         return task.id in self._tasks and not self._table.is_missing_on_node[task.id, node]
 
     def remove_node_tasks(self, observers: Ints, dead_node: int) -> None:
-        """Remove all backends on a node from the observers that have declared it dead."""
+        """Remove the tasks of `dead_node` from the load balancers of the nodes in `observers`."""
         tasks, start = self.journal.tasks_by_node.get(dead_node, []), 0
         task_ids = np.array([task.id for task in tasks], np.int64)
         while (
@@ -305,10 +313,11 @@ class BackendViews(SwarmComponent):
                 self._change_backend_without_gossip(CommandKind.BACKEND_ADD, task, observer)
 
     def on_daemon_start(self, node: int) -> None:
-        """Give a restarted node all current backends, and remove its old tasks everywhere.
+        """Update the load balancer backends after dockerd has restarted on a node.
 
-        Tasks whose removal is already spreading are left to gossip (Moby
-        networkdb/event_delegate.go, purgeReincarnation).
+        The node learns all current backends, and all nodes drop the tasks that it no longer runs.
+        If the removal of such a task is already spreading by gossip, nodes drop it only when that
+        message arrives (Moby networkdb/event_delegate.go, purgeReincarnation).
         """
         for task in self._tasks.values():
             is_missing = self._table.is_missing_on_node[task.id]
@@ -352,9 +361,10 @@ class BackendViews(SwarmComponent):
     def _change_backend_without_gossip(
         self, kind: CommandKind, task: StoredTask, nodes: int | Ints
     ) -> None:
-        """Add or remove a backend on the given nodes immediately, without a NetworkDB entry.
+        """Add or remove a backend on the given nodes immediately, without waiting for gossip.
 
-        The task's previous command of this kind is reused if none of the nodes has applied it.
+        `kind` says whether the task is added or removed. To keep the journal short, the previous
+        such command for the task is reused if it has not been applied on any of these nodes.
         """
         times_ps = self._local_changes.get((kind, task))
         if times_ps is None or (times_ps[nodes] != NEVER_PS).any():
@@ -366,9 +376,10 @@ class BackendViews(SwarmComponent):
         self._update_views(kind, task, nodes)
 
     def _add_backend_command(self, kind: CommandKind, task: StoredTask) -> Ints:
-        """Append a backend change to the journal, and return its array of times by node.
+        """Append a data plane command that adds, drains or removes a task as a backend.
 
-        All times start as `NEVER_PS`. The caller fills them in as nodes apply the change.
+        Returns the command's array of times at which each node applies the change. All times start
+        as `NEVER_PS`, and the caller fills them in.
         """
         times_ps = np.full(self._node_count, NEVER_PS, np.int64)
         name, weight = self.journal.task_names[task], int(kind == CommandKind.BACKEND_ADD)

@@ -39,7 +39,7 @@ class DelayedMessage(Row, line=False):
 
 
 class QueueCounters(Row, line=False):
-    """The message counts and the message size that all `BroadcastQueues` of a protocol share."""
+    """Counters that the gossip queues of all nodes share, and the size of one message."""
 
     message_count: int  # All message indices in use are below this.
     delayed_message_count: int
@@ -83,7 +83,10 @@ def create_queues(
 
 
 def pad_with_zeros(array: Any, length: int, axis: int = 0) -> Any:
-    """Return the array if it has at least `length` along `axis`, or else a padded copy."""
+    """Return a copy of an array that is padded with zeros to `length` along `axis`.
+
+    If the array is already long enough, it is returned itself.
+    """
     if array.shape[axis] >= length:
         return array
     padded = np.zeros((*array.shape[:axis], length, *array.shape[axis + 1 :]), array.dtype)
@@ -92,9 +95,10 @@ def pad_with_zeros(array: Any, length: int, axis: int = 0) -> Any:
 
 
 def grow_queues(queues: BroadcastQueues, message_count: int, packet_count: int) -> BroadcastQueues:
-    """Return broadcast queues with room for `message_count` messages and `packet_count` packets.
+    """Return gossip queues whose arrays are enlarged as needed, with their contents kept.
 
-    The packets are in addition to those that are already in flight.
+    The result can hold `message_count` different messages. It also has room for `packet_count` more
+    packets in flight than there are now.
     """
     delayed_count = queues.counters.delayed_message_count + packet_count * len(
         queues.last_packet_messages
@@ -107,7 +111,10 @@ def grow_queues(queues: BroadcastQueues, message_count: int, packet_count: int) 
 
 
 def has_room_for_messages(queues, message_count, packet_count):
-    """Return whether the queues are large enough without a call of `grow_queues`."""
+    """Return whether the gossip queues are large enough for the next simulation step.
+
+    They must hold `message_count` different messages and `packet_count` more packets in flight.
+    """
     delayed_count = queues.counters.delayed_message_count + packet_count * len(
         queues.last_packet_messages
     )
@@ -118,7 +125,10 @@ def has_room_for_messages(queues, message_count, packet_count):
 
 @entry_point
 def set_transmits_left(queues, node, message, count):
-    """Queue a message on a node for `count` more transmissions; 0 removes it."""
+    """Set how many more times a node will transmit a queued gossip message.
+
+    A `count` of 0 removes the message from the node's queue.
+    """
     previous = queues.transmits_left[node, message]
     queues.transmits_left[node, message] = count
     queues.message_count_by_transmits_left[node, previous] -= 1
@@ -127,7 +137,9 @@ def set_transmits_left(queues, node, message, count):
 
 
 def pick_distinct_random_indices(queues, count, population):
-    """Draw `count` distinct integers below `population` into `picked_tie_indices`, sorted.
+    """Draw `count` distinct random integers from 0 to `population - 1`.
+
+    They are written to `queues.picked_tie_indices` in ascending order.
 
     This is Floyd's sampling algorithm (CACM 30:9, 1987).
     """
@@ -198,7 +210,7 @@ def add_delayed_message(queues, arrival_ps, receiver, message, version):
 
 
 def remove_arrived_messages(queues, now_ps):
-    """Compact the delayed messages, keeping those that are still in flight."""
+    """Remove the messages that have arrived by `now_ps` from the list of messages in flight."""
     count = 0
     for index in range(queues.counters.delayed_message_count):
         old, new = queues.delayed_messages[index], queues.delayed_messages[count]

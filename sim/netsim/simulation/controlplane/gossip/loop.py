@@ -20,9 +20,10 @@ from netsim.simulation.controlplane.gossip.networkdb import NetworkDB
 
 
 class MembershipLoop(SwarmComponent):
-    """Runs memberlist's steps and passes their results on to NetworkDB.
+    """Runs the memberlist gossip protocol step by step, and passes its results to NetworkDB.
 
-    `on_member_dead` receives the nodes that have just declared a member dead, and that member.
+    When nodes declare another node dead, the `on_member_dead` callback receives the declaring nodes
+    and the dead node.
     """
 
     def __init__(

@@ -36,9 +36,10 @@ PACKETS_PER_PROBE = 2
 
 @entry_point
 def count_belief_slots_needed(state):
-    """Return how many members may need per-node belief storage after the next step.
+    """Return how many rows the `state.beliefs` array may need after the next step.
 
-    The count assumes that every open probe fails and that one more member is added.
+    A row holds every node's view of one member that was ever suspected, left or restarted. The
+    count assumes that every unanswered probe fails and that one more member needs a row.
     """
     count = state.queues.counters.message_count + 1
     for node in range(len(state.nodes)):
@@ -109,7 +110,11 @@ def run_memberlist_step(state, due_nodes, now_ps):
 
 
 def run_due_timers(state, now_ps):
-    """Expire suspicions and advance state exchanges on all nodes, and return `STEP_*` flags."""
+    """Handle the expired suspicion timeouts and the due TCP state exchanges of all nodes.
+
+    Returns a combination of `STEP_*` bit flags, which tell the caller whether a node was declared
+    dead or alive and whether a bulk sync was requested.
+    """
     flags = 0
     for node in range(len(state.nodes)):
         local = state.nodes[node]
@@ -127,7 +132,7 @@ def run_due_timers(state, now_ps):
 
 @entry_point
 def is_quiescent(state):
-    """Return whether nothing is queued or in flight, and all live nodes have correct views."""
+    """Return whether no gossip is pending and every live node knows which nodes are alive."""
     for node in range(len(state.nodes)):
         local = state.nodes[node]
         if (
@@ -161,7 +166,9 @@ def _build_config(
 
 
 class Memberlist(SwarmComponent):
-    """The memberlist instances of all nodes. `MembershipLoop` runs them.
+    """Simulates memberlist, the gossip protocol with which nodes detect each other's failure.
+
+    This class holds the protocol state of all nodes, and `MembershipLoop` advances it.
 
     Attributes:
         state: The input of the compiled functions. It is replaced whenever its arrays grow.
@@ -219,7 +226,11 @@ class Memberlist(SwarmComponent):
         return nodes
 
     def get_beliefs(self, members: int | Ints) -> Any:
-        """Return each node's `MemberBelief` record about a member, or about each of several."""
+        """Return how every node views the given cluster member: alive, suspect or dead.
+
+        The result is an array of `MemberBelief` records, indexed by the observing node. If
+        `members` is an array, the result has one such row for each member.
+        """
         return self.state.beliefs[self.state.slot_by_member[members]]
 
     def find_nodes_considering_dead(self, members: Ints) -> Bools:
@@ -260,7 +271,11 @@ class Memberlist(SwarmComponent):
         ] = NEVER_PS
 
     def on_daemon_start(self, node: int) -> None:
-        """Reset a restarted node's memberlist: raise its incarnation and mark all members alive."""
+        """Reset the memberlist state of a node whose dockerd has restarted.
+
+        The node considers all members alive. It also raises its incarnation number, so that its own
+        announcements override older reports of its death.
+        """
         slot, local = self.assign_belief_slot(node), self.nodes[node]
         self.state.beliefs["state"][:, node] = MEMBER_ALIVE
         self.state.beliefs["incarnation"][slot, node] += 1
@@ -287,7 +302,11 @@ class Memberlist(SwarmComponent):
         return int(views.assign_belief_slot(self.state, member))
 
     def run_step(self, due_nodes: Ints) -> int:
-        """Advance memberlist by one time step, and return a combination of the `STEP_*` flags."""
+        """Advance memberlist by one time step, in which the nodes in `due_nodes` gossip.
+
+        Returns a combination of `STEP_*` bit flags, which tell the caller whether to call
+        `pop_state_changes` and `pop_sync_requests`.
+        """
         while (
             flags := run_memberlist_step(self.state, due_nodes, self.env.now)
         ) == STEP_NEEDS_LARGER_ARRAYS:
@@ -295,7 +314,11 @@ class Memberlist(SwarmComponent):
         return int(flags)
 
     def pop_state_changes(self) -> Iterator[tuple[int, Ints, Ints]]:
-        """Yield each changed member, the nodes that declared it dead, and those that revived it."""
+        """Yield and clear the changes in which nodes are considered dead or alive.
+
+        Each item holds a member, the nodes that have newly declared it dead, and the nodes that now
+        consider it alive again.
+        """
         state = self.state
         for slot in state.has_belief_changes.nonzero()[0].tolist():
             changes = state.beliefs["unprocessed_change_flags"][slot]
@@ -305,7 +328,10 @@ class Memberlist(SwarmComponent):
             yield int(state.member_by_slot[slot]), dead, alive
 
     def pop_sync_requests(self) -> list[tuple[int, int]]:
-        """Return each node that has reconnected to a peer and now wants a bulk sync with it."""
+        """Return and clear the pending requests for a NetworkDB bulk sync.
+
+        Each request is a pair of a node and the peer to which it has just reconnected.
+        """
         peers = self.nodes["bulk_sync_peer"]
         requests = [(node, int(peers[node])) for node in np.flatnonzero(peers != NO_NODE).tolist()]
         peers[:] = NO_NODE

@@ -33,7 +33,7 @@ STEP_NEEDS_LARGER_ARRAYS = -1
 
 
 class EntryUpdate(Row, line=False):
-    """A message that carries the latest version of an entry."""
+    """A gossip message that carries the latest version of one NetworkDB entry."""
 
     entry_id: int
     owner_node: int  # The node that wrote the entry; `NO_NODE` if the message index is unused.
@@ -50,10 +50,12 @@ class NetworkDbTable(NamedTuple):
 
 
 def receive_update(table, members, node, message, delivery_count):
-    """Let a node accept a gossiped NetworkDB update, and queue the update for retransmission.
+    """Let a node accept a gossiped NetworkDB update, and queue it to be passed on.
 
-    Duplicates and updates from a forgotten owner are ignored. Returns `delivery_count`, plus one if
-    the update was accepted.
+    The node ignores an update that it already has. It also ignores updates written by a node whose
+    network attachments it has forgotten.
+
+    `delivery_count` is the number of updates accepted so far in this step. Returns the new number.
     """
     if (
         table.is_received_by_node[node, message]
@@ -138,7 +140,10 @@ def remove_message_from_all_nodes(table, message):
 
 @entry_point
 def has_undelivered_updates(table, members, nodes):
-    """Return whether any of the nodes lacks an update that it would accept from another."""
+    """Return whether a NetworkDB update has yet to reach a node that would accept it.
+
+    Only nodes in the boolean mask `nodes` are considered, both as writers and as receivers.
+    """
     for node in range(len(nodes)):
         for message in range(table.queues.counters.message_count if nodes[node] else 0):
             owner = table.updates[message].owner_node
@@ -217,7 +222,7 @@ class NetworkDB(SwarmComponent):
             )
 
     def unpublish_task(self, task: StoredTask) -> None:
-        """Delete a task's entry, if it has one."""
+        """Announce that a task is no longer a backend of its service, if it was published."""
         if task.is_published_as_backend:
             self._write_task(CommandKind.BACKEND_REMOVE, task)
             task.is_published_as_backend = False
@@ -228,7 +233,10 @@ class NetworkDB(SwarmComponent):
         self.write_entry(task.id, task.node)
 
     def write_entry(self, entry_id: int, owner: int) -> None:
-        """Start spreading a new version of an entry from its owner, replacing any earlier one."""
+        """Start gossiping a new version of a NetworkDB entry, written by the node `owner`.
+
+        Any earlier version of the entry stops spreading.
+        """
         self._stop_gossiping_entry(entry_id)
         counters = self.table.queues.counters
         if not self._free_messages:
@@ -251,7 +259,10 @@ class NetworkDB(SwarmComponent):
             remove_message_from_all_nodes(self.table, self._free_messages[-1])
 
     def grow_table(self, due_node_count: int) -> None:
-        """Enlarge the arrays for all messages and a step in which `due_node_count` nodes send."""
+        """Enlarge the NetworkDB arrays so that they can hold all current messages.
+
+        Room is also reserved for the packets that `due_node_count` nodes send in one step.
+        """
         table, packet_count = self.table, due_node_count * self.constants.gossip_nodes
         queues = broadcasts.grow_queues(
             table.queues, table.queues.counters.message_count, packet_count
@@ -269,7 +280,11 @@ class NetworkDB(SwarmComponent):
         return bool(has_undelivered_updates(self.table, self.members.state, nodes))
 
     def has_lost_backends(self, nodes: Bools) -> bool:
-        """Return whether any of the nodes has lost the entries of tasks that run on another."""
+        """Return whether a node lacks the NetworkDB entries of tasks that run on another node.
+
+        This happens after it has declared that node dead. Only nodes in the boolean mask `nodes`
+        are considered.
+        """
         owners = self.attachments.find_members_with_belief_flag(nodes, "lacks_networkdb_entries")
         return any(self.views.has_serving_tasks(owner) for owner in owners)
 
@@ -311,7 +326,10 @@ class NetworkDB(SwarmComponent):
             self.views.deliver_entries(self.table.updates["entry_id"][messages], nodes)
 
     def run_due_bulk_syncs(self) -> None:
-        """Let each node whose timer has expired exchange all entries with a random peer."""
+        """Run the periodic bulk syncs that are due now.
+
+        In a bulk sync, a node exchanges all of its NetworkDB entries with a random peer.
+        """
         now_ps, interval_ps = self.env.now, self.constants.bulk_sync_interval_ps
         if now_ps < self._earliest_sync_ps:
             return
@@ -340,7 +358,10 @@ class NetworkDB(SwarmComponent):
         received[node] = received[peer] = union
 
     def recover_lost_entries(self, node: int, peer: int) -> None:
-        """Let two syncing nodes restore the entries that they deleted when a member seemed dead."""
+        """Let two nodes in a bulk sync copy from each other the NetworkDB entries they have lost.
+
+        A node loses the entries of another node when it declares that node dead.
+        """
         if (
             self.attachments.is_lossless
             or self.members.get_beliefs(peer)["has_forgotten_attachments"][node]

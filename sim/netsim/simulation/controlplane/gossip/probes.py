@@ -42,7 +42,10 @@ def find_prime_at_least(minimum: int) -> int:
 
 
 def pick_probe_target(state, node):
-    """Return the next member of the node's probe round that is not dead, or `NO_NODE`.
+    """Return the member that a node pings next to check whether it is alive.
+
+    Members are visited in a random order, skipping those that the node considers dead. Returns
+    `NO_NODE` if there is no member to ping.
 
     memberlist shuffles its list for each round. A random offset and stride modulo a prime need no
     memory, and give each pair of members the same distribution of positions as a shuffle (Carter
@@ -70,7 +73,8 @@ def pick_probe_target(state, node):
 def start_probe(state, node, now_ps):
     """Start a node's next failure detection probe by pinging one member.
 
-    A probe without a timely ack stays open. Its deadline grows with the node's awareness score.
+    If the reply does not arrive in time, `continue_probe` takes over. The worse the node's own
+    Lifeguard health score is, the longer it waits before it suspects the member.
     """
     local, config = state.nodes[node], state.config
     probe, interval_ps = local.probe, config.probe_interval_ps
@@ -95,10 +99,13 @@ def start_probe(state, node, now_ps):
 
 
 def send_ping(state, node, target, now_ps):
-    """Send a ping, and return the time until its ack (ps) or `NEVER_PS`.
+    """Send a memberlist ping from `node` to `target`, and return the round-trip time (ps).
 
-    Both packets piggyback queued messages (net.go, sendMsg). A ping to a suspect carries the
-    suspicion instead, so that the suspect can refute it.
+    Returns `NEVER_PS` if the ping or its reply is lost.
+
+    Both packets also carry queued gossip messages (net.go, sendMsg). If the node suspects the
+    target of having failed, the ping carries that suspicion instead, so that the target can refute
+    it.
     """
     links, rng = state.links, state.queues.rng
     ping_ps = (
@@ -124,7 +131,11 @@ def mark_probe_successful(local):
 
 
 def continue_probe(state, node, now_ps):
-    """Advance an open probe: try indirect pings and TCP, and suspect the target at the deadline."""
+    """Continue a node's failure detection probe whose first ping got no timely reply.
+
+    The node asks other members to ping the target, and also tries TCP. If nothing succeeds by the
+    probe's deadline, the node suspects the target of having failed.
+    """
     local = state.nodes[node]
     probe, target = local.probe, local.probe.target
     if probe.indirect_pings_at_ps <= now_ps:
@@ -162,10 +173,11 @@ def draw_is_round_trip_delivered(state, src, dst):
 
 
 def send_indirect_pings(state, node, now_ps):
-    """Have other members ping the target, and count the nacks that will not arrive in time.
+    """Ask a few other members to ping the target of a node's unanswered probe.
 
-    Missing nacks suggest that the probing node itself is at fault (Lifeguard). Having no relay at
-    all counts as one missing nack.
+    Each of them should send a negative acknowledgment (nack) if the target does not reply. Nacks
+    that do not arrive in time are counted, because they suggest that the probing node itself is at
+    fault (Lifeguard). Having no member to ask counts as one missing nack.
     """
     probe, config, links = state.nodes[node].probe, state.config, state.links
     count = pick_random_members(

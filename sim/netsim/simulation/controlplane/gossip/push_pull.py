@@ -31,7 +31,11 @@ STAGE_DIALING, STAGE_STREAMING_STATE, STAGE_ANNOUNCING_JOIN = range(3)
 
 
 def start_due_connections(state, node, now_ps):
-    """Start a node's reconnect attempt and its periodic exchange if their timers have expired."""
+    """Start a node's periodic TCP connections for exchanging membership state, if they are due.
+
+    One timer makes the node try to reconnect to a member that it considers dead. Another makes it
+    exchange its state with a random live member.
+    """
     local, config = state.nodes[node], state.config
     if local.reconnect.next_start_ps <= now_ps and local.reconnect.next_stage_at_ps == NEVER_PS:
         local.reconnect.next_start_ps = now_ps + config.reconnect_interval_ps
@@ -119,7 +123,10 @@ def merge_remote_state(state, node, peer, now_ps):
 
 
 def is_exchange_in_progress(state, node, connection):
-    """Return whether a connection is open or about to succeed."""
+    """Return whether a node's TCP connection for exchanging membership state is active.
+
+    A connection that is still being dialed counts only if the peer is reachable.
+    """
     if connection.next_stage_at_ps == NEVER_PS:
         return False
     return connection.stage != STAGE_DIALING or can_connect(state.links, node, connection.peer)

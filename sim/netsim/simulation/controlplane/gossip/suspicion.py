@@ -47,7 +47,11 @@ def compute_timeout_range_ps(
 
 
 def compute_timeout_ps(min_ps: int, max_ps: int, confirmations: int, max_confirmations: int) -> int:
-    """Return the suspicion timeout after some confirmations (suspicion.go)."""
+    """Return how long a node waits before it declares a suspected member dead (suspicion.go).
+
+    The timeout falls from `max_ps` to `min_ps` as the number of other nodes that confirm the
+    suspicion rises from 0 to `max_confirmations`.
+    """
     if max_confirmations < 1:
         return min_ps
     progress = math.log(confirmations + 1.0) / math.log(max_confirmations + 1.0)
@@ -55,10 +59,11 @@ def compute_timeout_ps(min_ps: int, max_ps: int, confirmations: int, max_confirm
 
 
 def build_timeout_tables(constants: SwarmConstants, member_count: int) -> tuple[Ints, Ints]:
-    """Precompute memberlist's suspicion parameters for every cluster size.
+    """Precompute memberlist's suspicion timeouts for every cluster size up to `member_count`.
 
-    Returns the confirmations that give the shortest timeout, by cluster size, and the timeouts
-    (ps), by cluster size and number of confirmations.
+    Returns two arrays. The first, indexed by cluster size, holds how many confirmations from other
+    nodes reduce the timeout to its minimum. The second holds the timeout (ps), indexed by cluster
+    size and number of confirmations.
     """
     multipliers = constants.suspicion_multiplier, constants.suspicion_max_multiplier
     expected = constants.suspicion_multiplier - 2
@@ -73,13 +78,13 @@ def build_timeout_tables(constants: SwarmConstants, member_count: int) -> tuple[
 
 
 def broadcast_belief(state, node, member):
-    """Queue a message with the node's current belief about a member."""
+    """Queue a gossip message that says whether `node` considers `member` alive, suspect or dead."""
     transmits = state.retransmit_limits[state.nodes[node].cluster_size]
     set_transmits_left(state.queues, node, state.slot_by_member[member], transmits)
 
 
 def is_among_accusers(belief, accuser):
-    """Return whether `accuser` has already started or confirmed a suspicion."""
+    """Return whether the node `accuser` is already known to suspect the member in `belief`."""
     for index in range(min(3, belief.suspicion_confirmations + 1)):  # noqa: SIM110
         if (
             belief.packed_accuser_ids >> (BITS_PER_ACCUSER_ID * index) & LAST_ACCUSER_MASK
@@ -90,7 +95,11 @@ def is_among_accusers(belief, accuser):
 
 
 def suspect_member(state, node, member, incarnation, accuser, since_ps):
-    """Start suspecting a member, or shorten the timeout if a new accuser confirms the suspicion."""
+    """Make `node` suspect that `member` has failed, as reported by the node `accuser`.
+
+    If the node already suspects the member, a report from a new accuser shortens the time until the
+    member is declared dead. Reports with an outdated incarnation number are ignored.
+    """
     belief, local = state.beliefs[assign_belief_slot(state, member), node], state.nodes[node]
     if incarnation < belief.incarnation or belief.state == MEMBER_DEAD:
         return
@@ -113,7 +122,11 @@ def suspect_member(state, node, member, incarnation, accuser, since_ps):
 
 
 def mark_dead(state, node, member, incarnation, now_ps):
-    """Declare a member dead, unless the node knows of a later incarnation."""
+    """Make `node` consider `member` dead, and gossip that to the other nodes.
+
+    Nothing happens if the node knows a higher incarnation number of the member, because the report
+    is then outdated.
+    """
     belief = get_belief(state, node, member)
     if belief.state == MEMBER_DEAD or incarnation < belief.incarnation:
         return
@@ -125,7 +138,11 @@ def mark_dead(state, node, member, incarnation, now_ps):
 
 
 def mark_alive(state, node, member, incarnation):
-    """Consider a member alive again if `incarnation` is later than the one the node knows."""
+    """Make `node` consider `member` alive, and gossip that to the other nodes.
+
+    This takes effect only if `incarnation` is higher than the member's incarnation number that the
+    node already knows.
+    """
     belief = get_belief(state, node, member)
     if incarnation <= belief.incarnation or state.nodes[member].is_leaving:
         return
@@ -138,7 +155,10 @@ def mark_alive(state, node, member, incarnation):
 
 
 def refute_own_failure(state, node, incarnation):
-    """Make a node that is reported as suspect or dead announce a higher incarnation."""
+    """Make a node announce that it is alive after it has been reported as suspect or dead.
+
+    The announcement has a higher incarnation number than the report, so it overrides the report.
+    """
     belief, local = get_belief(state, node, node), state.nodes[node]
     if incarnation >= belief.incarnation and not local.is_leaving:
         belief.incarnation = incarnation + 1
@@ -147,7 +167,11 @@ def refute_own_failure(state, node, incarnation):
 
 
 def handle_message(state, node, slot, member_state, incarnation, accuser, now_ps):
-    """Apply a message which says that the member in `slot` is alive, suspect or dead."""
+    """Let a node process a gossip message that reports a member as alive, suspect or dead.
+
+    `slot` is the member's index in `state.beliefs`, and `member_state` is the reported state.
+    `accuser` is the node that raised a suspicion.
+    """
     member = state.member_by_slot[slot]
     if member == node:
         if member_state != MEMBER_ALIVE:
@@ -163,7 +187,8 @@ def handle_message(state, node, slot, member_state, incarnation, accuser, now_ps
 def send_belief(state, sender, receiver, slot, delay_ps, now_ps):
     """Send one node's view of a member (alive, suspect or dead) to another node.
 
-    `slot` identifies the member. The message is stored for later if its delay exceeds one step.
+    `slot` is the member's index in `state.beliefs`. The message is processed immediately if
+    `delay_ps` is at most one simulation step. Otherwise it is stored until it arrives.
     """
     belief = state.beliefs[slot, sender]
     accuser = belief.packed_accuser_ids & LAST_ACCUSER_MASK

@@ -34,7 +34,9 @@ def build_idle_gossip_commands(
 
 
 class GossipTraffic(SwarmComponent):
-    """Turns the bits that nodes send in one gossip interval into a rate for the next interval.
+    """Converts the gossip packets that nodes send into background traffic for the data plane.
+
+    The bits sent in one gossip interval determine the traffic rate for the next interval.
 
     Gossip uses at most a fixed fraction of a link, and the excess is carried over. Small changes of
     the rate are not reported to the data plane.
@@ -127,7 +129,11 @@ class GossipTraffic(SwarmComponent):
         self._is_running = False
 
     def _record_changed_rates(self, rates_bps: Floats) -> None:
-        """Record the rates that have changed significantly or returned to their idle value."""
+        """Send the data plane the new gossip traffic rate of each group of links.
+
+        A rate is sent only if it has changed significantly or has returned to that of an idle
+        swarm.
+        """
         is_idle_again = (rates_bps == self._idle_bps) & (self._reported_bps != self._idle_bps)
         has_changed = np.abs(rates_bps - self._reported_bps) >= self._thresholds_bps
         for group in np.flatnonzero(has_changed | is_idle_again).tolist():

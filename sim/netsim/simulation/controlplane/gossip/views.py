@@ -130,7 +130,7 @@ class MemberlistState(NamedTuple):
 
 
 def get_belief(state, node, member):
-    """Return a node's `MemberBelief` about a member."""
+    """Return the record of whether `node` considers `member` alive, suspect or dead."""
     return state.beliefs[state.slot_by_member[member], node]
 
 
@@ -172,7 +172,12 @@ def can_pick_member(state, node, member, member_set, picked_count, now_ps):
 
 
 def pick_random_member(state, rng, node, member_set, picked_count, now_ps):
-    """Return a random peer of a node from `member_set`, or `NO_NODE` if none is eligible."""
+    """Pick a random cluster member for a node to contact.
+
+    `member_set` is a `PICK_FROM_*` constant that says which members are eligible. The first
+    `picked_count` members in `state.picked_members` are excluded. Returns `NO_NODE` if no member is
+    eligible.
+    """
     member_count = len(state.nodes)
     for _ in range(MAX_RANDOM_PICKS_BEFORE_SCAN):
         member = draw_integer_below(rng, member_count)
@@ -188,7 +193,10 @@ def pick_random_member(state, rng, node, member_set, picked_count, now_ps):
 
 
 def pick_random_members(state, rng, node, member_set, max_count, now_ps):
-    """Write distinct random members to `state.picked_members`, and return their number.
+    """Pick up to `max_count` different random members for a node to contact.
+
+    `member_set` is a `PICK_FROM_*` constant that says which members are eligible. The members are
+    written to `state.picked_members`, and their number is returned.
 
     Sources: kRandomNodes in memberlist's util.go, and mRandomNodes in Moby's networkdb/cluster.go.
     """

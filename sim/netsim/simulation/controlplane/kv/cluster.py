@@ -75,10 +75,12 @@ class KvCluster(SwarmCluster):
     def select_containers_to_restart(
         self, node: int, containers: list[StandaloneContainer]
     ) -> list[StandaloneContainer]:
-        """Return the containers that start with dockerd, and clear the node's stale addresses.
+        """Return those of the given containers that dockerd can restart when it starts on a node.
 
-        Containers on an overlay stay exited if the store is unavailable, or if a power loss has
-        left their sandboxes behind.
+        Containers on an overlay network cannot restart if the key-value store is unavailable, or if
+        a power loss has left their network sandboxes behind.
+
+        This also clears the node's outdated forwarding entries for containers on other hosts.
         """
         for container, network in self.addresses.clear_stale_entries(node):
             self.views.deliver_entry(
@@ -109,7 +111,11 @@ class KvCluster(SwarmCluster):
             record.cause = cause
 
     def on_node_down(self, node: int) -> None:
-        """Expire a host's registration. Its containers' endpoints stay in the store."""
+        """Mark a host as down because its key in the key-value store has expired.
+
+        The network endpoints of its containers stay in the store, which is recorded as lasting
+        damage from the fault.
+        """
         super().on_node_down(node)
         if names := [container.name for container in self._list_overlay_containers(node)]:
             reason = message("cause.endpoints_stay", containers=names)
@@ -118,7 +124,10 @@ class KvCluster(SwarmCluster):
             )
 
     def on_node_ready(self, node: int) -> None:
-        """Register a host again, which makes its leftover endpoints valid again."""
+        """Mark a host as ready after it has registered in the key-value store again.
+
+        The endpoints that it left in the store then no longer count as damage from the fault.
+        """
         super().on_node_ready(node)
         for record in self.failovers.records:
             if (
@@ -129,7 +138,11 @@ class KvCluster(SwarmCluster):
                 record.cause = None
 
     def on_connectivity_change(self) -> None:
-        """Handle a connectivity change, and end the watches of hosts cut off from the store."""
+        """React to a change in which nodes can reach each other.
+
+        Hosts that can no longer reach the key-value store also lose their subscription to its
+        updates.
+        """
         super().on_connectivity_change()
         self.watches.end_broken_watches()
 
@@ -189,7 +202,11 @@ class KvCluster(SwarmCluster):
         record.cause = add_consequence(cause, message("cause.refused", operation=record.label))
 
     def _get_store_timeout_ps(self, node: int, *, is_connect: bool) -> int:
-        """Return how long a host waits for a store that has no quorum, is stopped or is cut off."""
+        """Return how long `docker network connect` or `disconnect` takes to fail on a node.
+
+        The time depends on why the key-value store is unavailable: it may have no quorum, refuse
+        connections or be unreachable.
+        """
         underlay, kv = self.underlay, self.kv_constants
         reachable = [
             member
@@ -228,9 +245,11 @@ class KvCluster(SwarmCluster):
     def _deliver_container_name(
         self, node: int, name_id: int, address_id: int | None
     ) -> ProcessSteps:
-        """Let a host learn a container's name from the store, and then its address from Serf.
+        """Let a host learn a container's name from the key-value store, and then its address.
 
-        The query spreads by gossip, and the reply comes directly.
+        The host asks for the address with a Serf query, which spreads by gossip and is answered
+        directly. `name_id` and `address_id` identify the two entries. If `address_id` is None, the
+        host learns only the name.
         """
         self._undelivered_names[node] += 1
         yield from self.watches.wait_until_watching(node)

@@ -61,11 +61,14 @@ class KvDiscovery(SwarmComponent):
             self._epochs[node] += 1
 
     def on_daemon_resume(self, node: int) -> None:
-        """Send the overdue registration of a host that was frozen."""
+        """Refresh a host's key immediately when its frozen virtual machine runs again."""
         self.on_daemon_start(node)
 
     def get_path_to_leader(self, node: int) -> tuple[int, ...]:
-        """Return the host and the store's leader; empty if the store cannot commit."""
+        """Return the route of a host's writes: the host itself and the key-value store's leader.
+
+        The result is empty if the store has no leader with a quorum.
+        """
         leader = self.raft.leader_with_quorum
         return () if leader is None else (node, leader)
 

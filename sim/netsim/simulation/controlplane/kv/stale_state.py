@@ -68,7 +68,10 @@ class OverlayAddresses(SwarmComponent):
         ]
 
     def clear_stale_entries(self, node: int) -> list[tuple[str, str]]:
-        """Drop a restarted node's stale entries, and return the endpoints that it can now reach."""
+        """Drop the outdated overlay forwarding entries of a node whose dockerd has restarted.
+
+        Returns the (container, network) pairs that the node can reach again as a result.
+        """
         endpoints = [
             e for e in self.list_endpoints() if node in self.find_nodes_with_stale_entry(*e)
         ]

@@ -82,9 +82,10 @@ class AddressAllocator(SwarmComponent):
         self._scheduled_tasks.update(tasks)
 
     def allocate(self, task: StoredTask) -> bool:
-        """Give a task an IP address on each of its swarm networks, and return True.
+        """Try to give a task an IP address on each of its swarm networks.
 
-        If a network has no free address, the task is queued and the result is False.
+        Returns True on success. If a network has no free address, the task is added to
+        `waiting_tasks` and the result is False.
         """
         addresses: dict[str, int] = {}
         for network in self._get_networks(task):
@@ -110,7 +111,10 @@ class AddressAllocator(SwarmComponent):
         return any(key in self._waiting_balancers for key in self._list_load_balancer_keys(task))
 
     def release(self, task: StoredTask) -> list[StoredTask]:
-        """Free a task's swarm addresses, and return the waiting tasks that this unblocks."""
+        """Free the IP addresses that a task has on swarm networks.
+
+        Returns the tasks that were waiting for an address and have now received one.
+        """
         if task in self.waiting_tasks:
             self.waiting_tasks.remove(task)
         if task not in self.swarm_addresses:
@@ -128,7 +132,10 @@ class AddressAllocator(SwarmComponent):
         return unblocked
 
     def find_exhausted_network(self, task: StoredTask) -> tuple[str, int] | None:
-        """Return the name and size of the task's first network without a free address, if any."""
+        """Find the first of a task's networks that has no free IP address.
+
+        Returns the network's name and its total number of addresses, or None if no network is full.
+        """
         for network in self._get_networks(task):
             if network.driver.scope == "swarm":
                 pool = self._get_pool(network.name)
@@ -141,7 +148,10 @@ class AddressAllocator(SwarmComponent):
         return None
 
     def allocate_node_local_addresses(self, task: StoredTask) -> bool:
-        """Give a starting container an address on each local network; False if one is full."""
+        """Give a task's container an IP address on each node-local network, such as a bridge.
+
+        Returns False, and allocates nothing, if one of the networks has no free address.
+        """
         addresses = self.local_addresses[task] = {}
         for network in self._get_networks(task):
             if network.driver.scope != "swarm":

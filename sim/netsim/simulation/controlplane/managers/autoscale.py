@@ -28,7 +28,10 @@ _MEMORY_SAMPLE_PLACEHOLDER_NAME = ""
 
 
 class ScalingDecision(NamedTuple):
-    """The autoscaler's new replica count for a service, with the reason for the timeline."""
+    """A decision of the autoscaler to change the number of replicas of a service.
+
+    `timeline_detail` explains the decision in the run's event timeline.
+    """
 
     at_ps: int
     service: str
@@ -91,7 +94,8 @@ class LoadTriggeredEventFinder:
     ) -> LoadTriggeredEvent | None:
         """Run the data plane until the load triggers a new scaling decision or OOM kill.
 
-        `advance` moves the data plane forward. Returns the event, or None if the run ends first.
+        `advance` is the function that runs the data plane up to a given time. Returns the decision
+        or the kills, or None if the run ends first.
         """
         duration_ps = self.model.scenario.duration
         samples = [
@@ -117,7 +121,10 @@ class LoadTriggeredEventFinder:
     def _evaluate_autoscaling_rule(
         self, plane: DataPlane, at_ps: int, name: str
     ) -> ScalingDecision | None:
-        """Return the scaling decision for a service's load since the previous sample, if any."""
+        """Apply the autoscaling rule of service `name` to its load since the previous sample.
+
+        Returns the decision to scale, or None if there is no new decision.
+        """
         rule, replicas = self.rules[name], self.replicas[name]
         counters = [plane.get_worker_counters(task.name) for task in self.model.services[name]]
         arrivals, busy_ps = sum(n for n, _ in counters), sum(ps for _, ps in counters)

@@ -42,7 +42,10 @@ class AgentSession:
 
 
 class SessionTracker(Protocol):
-    """Tracks which nodes are alive: the dispatcher, or discovery through a key-value store."""
+    """The interface of a component that tracks which nodes are alive through heartbeats.
+
+    `Dispatcher` implements it for swarm mode, and `KvDiscovery` for an external key-value store.
+    """
 
     def on_daemon_start(self, node: int) -> None:
         """Register a node whose dockerd has started."""
@@ -54,17 +57,21 @@ class SessionTracker(Protocol):
         """Resume the heartbeats of a node that was frozen."""
 
     def get_path_to_leader(self, node: int) -> tuple[int, ...]:
-        """Return the nodes on the way from a node to the leader; empty without a session."""
+        """Return the nodes that a message passes from `node` to the Raft leader, including both.
+
+        The result is empty if the node has no session or there is no leader.
+        """
 
     def is_connected(self, node: int) -> bool:
         """Return whether a node can exchange messages with the leader."""
 
 
 class Dispatcher(SwarmComponent):
-    """Runs the sessions of all agents. The leader hosts them, and other managers act as proxies.
+    """Models SwarmKit's dispatcher, which keeps a heartbeat session with each node's agent.
 
-    `on_node_down` is called when a node's grace period expires, and `on_node_ready` when a node
-    has registered.
+    The dispatcher runs on the Raft leader, and other managers forward sessions to it.
+    `on_node_down` is called when a node's heartbeats have been missing for too long, and
+    `on_node_ready` when a node has registered.
     """
 
     def __init__(
@@ -100,10 +107,11 @@ class Dispatcher(SwarmComponent):
         self.sessions[node].connection_generation += 1
 
     def on_daemon_resume(self, node: int) -> None:
-        """Resume a frozen node's session, or reconnect if the dispatcher has dropped it.
+        """Resume the heartbeats of a node whose virtual machine was frozen and now runs again.
 
-        A leader that was frozen finds expired deadlines, including its own, and marks those nodes
-        Down.
+        The node reconnects if it has lost its session in the meantime. If the node is the Raft
+        leader, it first marks Down every node whose heartbeat deadline has passed, which can
+        include itself.
         """
         session = self.sessions[node]
         if self.raft.leader == node:
@@ -117,7 +125,10 @@ class Dispatcher(SwarmComponent):
             self.env.process(self._send_heartbeats(session, 1))
 
     def get_path_to_leader(self, node: int) -> tuple[int, ...]:
-        """Return the node, its manager and the leader; empty without a session or a leader."""
+        """Return the route of an agent's messages: its node, its manager and the Raft leader.
+
+        The result is empty if the agent has no session or there is no leader.
+        """
         manager, leader = self.sessions[node].manager, self.raft.leader
         return () if manager is None or leader is None else (node, manager, leader)
 
@@ -151,9 +162,10 @@ class Dispatcher(SwarmComponent):
         return managers[-1]
 
     def _update_manager_preference(self, session: AgentSession, observation: int) -> None:
-        """Adjust an agent's preference for its manager after a successful or failed exchange.
+        """Adjust how likely an agent is to choose its current manager when it next connects.
 
-        The preference weight moves halfway toward `observation`.
+        `observation` is positive after a successful exchange and negative after a failed one. The
+        manager's weight moves halfway toward that value.
         """
         if session.manager is not None:
             weight = session.manager_preference_weights.get(session.manager, 0.0)
@@ -167,7 +179,10 @@ class Dispatcher(SwarmComponent):
         )
 
     def _is_session_current(self, session: AgentSession, epoch: int) -> bool:
-        """Return whether the node is live and its session has not been reset since `epoch`."""
+        """Return whether an agent's node is live and still uses the same connection.
+
+        `epoch` is the session's `connection_generation` at the time when the caller started.
+        """
         return session.connection_generation == epoch and self.underlay.is_live(session.node)
 
     def _send_heartbeats(self, session: AgentSession, wait_ps: int) -> ProcessSteps:
@@ -194,7 +209,10 @@ class Dispatcher(SwarmComponent):
         self._reconnect(session, session.reconnect_backoff_ps)
 
     def _send_heartbeat(self, session: AgentSession) -> Generator[simpy.Event, object, int | None]:
-        """Send one heartbeat; return the time to the next (ps), or None if the RPC times out."""
+        """Send one heartbeat from an agent to the dispatcher, and wait for the response.
+
+        Returns the time until the next heartbeat is due (ps), or None if this one failed.
+        """
         if self.underlay.is_ideal:
             return self._renew_heartbeat_deadline(session)
         path, timeout_ps = self.get_path_to_leader(session.node), self.constants.rpc_timeout_ps
@@ -211,7 +229,10 @@ class Dispatcher(SwarmComponent):
         return None if request_ps + response_ps > timeout_ps else period_ps
 
     def _renew_heartbeat_deadline(self, session: AgentSession) -> int:
-        """Restart a node's grace period, and return the time to its next heartbeat (ps)."""
+        """Postpone the time at which a node is marked Down, because it has just been heard from.
+
+        Returns the time until the node's next heartbeat is due (ps).
+        """
         period_ps = self._draw_heartbeat_period_ps(session.node)
         self._set_heartbeat_deadline(session, self.constants.grace_multiplier * period_ps)
         return period_ps
@@ -303,7 +324,11 @@ class Dispatcher(SwarmComponent):
             self._on_node_down(session.node)
 
     def _on_leader_change(self, leader: int | None) -> None:
-        """End all sessions. A new leader marks nodes Unknown and doubles their grace period."""
+        """Make all agents reconnect after the Raft leader has changed or been lost.
+
+        A new leader also marks the Ready nodes Unknown, and gives all nodes twice the usual time to
+        send a heartbeat.
+        """
         if leader == self._leader:
             return
         self._leader = leader

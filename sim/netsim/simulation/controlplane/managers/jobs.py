@@ -36,7 +36,10 @@ class JobOrchestrator(SwarmComponent):
         self.failovers = failovers
 
     def handle_task_end(self, task: StoredTask) -> None:
-        """Count a task's success or failure, and schedule a reconciliation of its job."""
+        """Count a job's task as succeeded or failed after it has ended.
+
+        After a Raft commit, the job then creates any further tasks that it needs.
+        """
         service = self.store.services[task.service]
         job = service.job
         if task not in job.active_tasks:
@@ -93,7 +96,10 @@ class JobOrchestrator(SwarmComponent):
         self._reconcile_job(service)
 
     def scale(self, name: str, replicas: int) -> ProcessSteps:
-        """Change a job's number of completions. Surplus tasks that are running are not stopped."""
+        """Set how many tasks of the job `name` must complete successfully.
+
+        If more tasks are running than the job now needs, they are not stopped.
+        """
         yield from self.raft.commit()
         service = self.store.services[name]
         service.replicas = replicas
@@ -101,7 +107,7 @@ class JobOrchestrator(SwarmComponent):
         self.failovers.update_replacement_milestones()
 
     def _reconcile_job(self, service: StoredService) -> None:
-        """Create as many tasks as the job still needs and may run at the same time."""
+        """Create the tasks that a job still needs, up to its limit of concurrent tasks."""
         job = service.job
         if not self.store.is_job_complete(service):
             job.completed_at_ps = None
@@ -116,7 +122,10 @@ class JobOrchestrator(SwarmComponent):
             job.active_tasks.add(self.tasks.create_task(service, slot))
 
     def _reconcile_global_job(self, service: StoredService) -> None:
-        """Abandon tasks on down or drained nodes, and add one to each node that has had none."""
+        """Create a task of a global job on each eligible node that has not run one yet.
+
+        The job's unfinished tasks on down or drained nodes are shut down first.
+        """
         active = service.job.active_tasks
         for task in sorted(active, key=lambda task: task.id):
             if self.store.nodes[task.slot].is_down_or_drained and task.state <= TaskState.RUNNING:

@@ -51,7 +51,10 @@ class RaftTransport(SwarmComponent):
         return node not in self.stopped_nodes and self.underlay.is_live(node)
 
     def reset_connections(self, node: int) -> None:
-        """Give a restarted manager new outgoing connections, and drop what was queued for it."""
+        """Reset the Raft connections of a manager that has restarted.
+
+        All queued messages from that manager and to it are dropped.
+        """
         for src, dst in list(self.backlogs):
             if src == node:
                 del self.backlogs[src, dst]
@@ -59,7 +62,11 @@ class RaftTransport(SwarmComponent):
                 self.backlogs[src, dst].clear()
 
     def send(self, src: int, dst: int, deliver: MessageDeliveryCallback) -> None:
-        """Send a message. It is dropped if retransmissions take longer than the send timeout."""
+        """Send a Raft message from manager `src` to manager `dst`, and call `deliver` on arrival.
+
+        If the connection is broken, the message is queued until it works again. The message is
+        dropped if TCP retransmissions would take longer than the send timeout.
+        """
         if not self.is_running(src):
             return
         retransmission_ps = self.context.tcp.draw_retransmission_delay_ps("raft", src, dst)

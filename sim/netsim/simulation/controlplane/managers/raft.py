@@ -87,10 +87,10 @@ class RaftPeer:
         return self.leader is not None and (not lease_ticks or self.elapsed_ticks < lease_ticks)
 
     def tick_election_timer(self) -> bool:
-        """Advance the election timer, and return whether the peer should start a campaign.
+        """Advance the election timer by one tick, and return whether to start an election.
 
-        In hashicorp/raft, which has no lease, a follower checks for the leader's silence only
-        when its free-running timer expires.
+        In hashicorp/raft, which has no leader lease, heartbeats do not reset the timer. A follower
+        checks how long the leader has been silent only when the timer expires.
         """
         if self.group.constants.lease_ticks or self.role == ROLE_CANDIDATE:
             return self.elapsed_ticks >= self.timeout_ticks
@@ -104,7 +104,9 @@ class RaftPeer:
 
 
 class RaftGroup(SwarmComponent):
-    """The Raft peers of all managers, starting with an elected leader.
+    """The Raft cluster of all managers, which elects a leader and commits changes.
+
+    A leader is already elected when the simulation starts.
 
     Attributes:
         peers: The members, by node index.
@@ -187,18 +189,21 @@ class RaftGroup(SwarmComponent):
         return max(live, key=self.count_connected_peers, default=None)
 
     def find_reachable_nodes(self) -> Bools:
-        """Return a mask of the nodes that the best-connected member reaches."""
+        """Return a boolean mask of the nodes that are connected to the main group of managers.
+
+        Reachability is judged from the manager that can reach the most other managers.
+        """
         return self.underlay.find_reachable_nodes(self.find_best_connected_peer())
 
     def announce_election(self, peer: RaftPeer) -> None:
-        """Notify the listeners that a peer has won its term."""
+        """Tell the `on_leader_change` callbacks that `peer` has been elected leader."""
         winner = self.leader_by_term.setdefault(peer.term, peer.node)
         assert winner == peer.node, f"term {peer.term} has two leaders"
         for callback in self.on_leader_change:
             callback(peer.node)
 
     def announce_step_down(self) -> None:
-        """Notify the listeners if no leader is left after one has stepped down."""
+        """Call the `on_leader_change` callbacks with None if no running leader remains."""
         if self.leader is None:
             for callback in self.on_leader_change:
                 callback(None)
@@ -226,7 +231,7 @@ class RaftGroup(SwarmComponent):
             peer.reset_election_timeout()
 
     def commit(self) -> ProcessSteps:
-        """Wait until a proposal is on the disks of the leader and a quorum.
+        """Wait until one Raft log entry has been written to disk by the leader and a quorum.
 
         Without a quorum this waits indefinitely, because SwarmKit's components retry. An isolated
         leader still appends the entry to its own log, which matters in the next election.
@@ -273,7 +278,11 @@ class RaftGroup(SwarmComponent):
     def _broadcast(
         self, sender: RaftPeer, handle: Callable[[int, int, LogPosition, RaftPeer], None]
     ) -> None:
-        """Send a peer's node, term and log position to all other peers."""
+        """Send a Raft message from `sender` to all other managers.
+
+        On arrival, `handle` is called with the sender's node index, term and last log position, and
+        with the receiving peer.
+        """
         handle_at_receiver = partial(handle, sender.node, sender.term, sender.last_log)
         for node in self.peers:
             if node != sender.node:
@@ -349,7 +358,11 @@ class RaftGroup(SwarmComponent):
         )
 
     def _count_vote(self, voter: int, term: int, candidate: RaftPeer, *, granted: bool) -> None:
-        """Make a candidate the leader or a follower once a quorum has voted for or against it."""
+        """Count one manager's vote for or against a candidate in a Raft election.
+
+        The candidate becomes the leader once a quorum has voted for it. It becomes a follower once
+        a quorum has voted against it.
+        """
         if candidate.role != ROLE_CANDIDATE or candidate.term != term:
             return
         votes = candidate.votes_granted if granted else candidate.votes_rejected

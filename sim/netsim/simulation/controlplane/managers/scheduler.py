@@ -123,7 +123,10 @@ class TaskScheduler(SwarmComponent):
                 callback(task)
 
     def _find_best_nodes(self, task: StoredTask, allowed: list[SwarmNode]) -> list[SwarmNode]:
-        """Return the nodes that tie for the best rank; empty if the task fits nowhere."""
+        """Return the nodes among `allowed` that are equally the best choice for a task.
+
+        The list is empty if no node can take the task.
+        """
         nodes, replicas = self.store.nodes, self.replicas_by_node[task.service]
         candidates = allowed if task.node is None else [self.ranking.nodes[task.node]]
         available = [node for node in candidates if nodes[node.index].accepts_tasks]
@@ -146,7 +149,10 @@ class TaskScheduler(SwarmComponent):
         return self.rng.choice("scheduler", "alike", tied)
 
     def _find_faulty_nodes(self, service: StoredService, version: int) -> dict[str, int]:
-        """Return the nodes on which tasks of a service version keep failing, with their counts."""
+        """Return the nodes on which tasks of one version of a service have failed repeatedly.
+
+        The result maps each node's name to its number of recent failures.
+        """
         since_ps, faulty = self.env.now - self.constants.failure_window_ps, {}
         for (node, failed_version), times_ps in service.failure_times_ps.items():
             count = sum(at_ps > since_ps for at_ps in times_ps)

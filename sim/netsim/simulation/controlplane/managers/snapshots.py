@@ -45,7 +45,7 @@ class RaftSnapshots(SwarmComponent):
             self.log("snapshot", self.context.raft_group, detail)
 
     def on_member_stop(self, node: int) -> None:
-        """Remember how far a manager's log went when it stopped."""
+        """Remember the Raft log index at which a manager stopped, to know later what it missed."""
         self._log_index_at_stop.setdefault(node, self.log_index)
 
     def send_snapshot_if_behind(self, node: int, leader: int | None) -> None:
@@ -61,11 +61,14 @@ class RaftSnapshots(SwarmComponent):
         self.log("snapshot sent", self.underlay.names[node], detail)
 
     def is_caught_up(self, node: int) -> bool:
-        """Return whether a manager can accept entries because it is not receiving a snapshot."""
+        """Return whether a manager can accept new Raft log entries.
+
+        It cannot while it is still receiving a snapshot.
+        """
         return self.env.now >= self._restoring_until_ps.get(node, self.env.now)
 
     def _count_stored_tasks(self) -> int:
-        """Count the tasks in the store, including the retained history of each slot."""
+        """Count the tasks in the managers' store, including old tasks kept as task history."""
         total = 0
         for service in self.store.services.values():
             attempts = service.spec.restart_policy.max_attempts

@@ -74,7 +74,10 @@ class StoredTask:
 
     @property
     def has_service_binding(self) -> bool:
-        """Whether the task is on a network or the routing mesh, and so gets NetworkDB entries."""
+        """Whether the task is announced to other nodes as a backend of its service.
+
+        This is the case if it is attached to a network or publishes a port on the routing mesh.
+        """
         return bool(self.spec.networks) or any(port.mode == "ingress" for port in self.spec.ports)
 
 
@@ -138,7 +141,10 @@ class StoredService:
         return min(remaining, self.spec.max_concurrent or remaining)
 
     def has_other_task_in_slot(self, task: StoredTask) -> bool:
-        """Return whether another runnable task occupies the slot of `task`."""
+        """Return whether another task is running, or due to run, as the same replica as `task`.
+
+        A slot is a replica number, or a node for a global service.
+        """
         runnable = [
             other for other in self.possibly_runnable_tasks_by_slot[task.slot] if other.is_runnable
         ]
@@ -147,7 +153,10 @@ class StoredService:
         return any(other is not task for other in runnable)
 
     def group_runnable_tasks_by_slot(self) -> dict[int, list[StoredTask]]:
-        """Return the runnable tasks by slot."""
+        """Return the tasks that have not ended and are not being shut down, grouped by slot.
+
+        A slot is a replica number, or a node index for a global service.
+        """
         by_slot: dict[int, list[StoredTask]] = {}
         for task in self.tasks:
             if task.is_runnable:
@@ -195,7 +204,10 @@ class SwarmStore:
         self.last_task_id = 0
 
     def add_task(self, service: StoredService, slot: int) -> StoredTask:
-        """Create a task in the state NEW from the current spec of a service."""
+        """Create a task in the state NEW from the current spec of a service, and return it.
+
+        `slot` is the task's replica number, or its node index for a global service.
+        """
         self.last_task_id += 1
         suffix = self.ranking.nodes[slot].name if service.spec.is_global else slot
         name = f"{service.name}.{suffix}"
@@ -231,7 +243,7 @@ class SwarmStore:
         return task.node is not None and self.nodes[task.node].availability == "drain"
 
     def has_stopping_tasks(self, service: StoredService) -> bool:
-        """Return whether a Ready node is shutting down a task of the service."""
+        """Return whether any task of a service is being shut down on a node that is Ready."""
         return any(
             task.desired_state > TaskState.RUNNING
             and TaskState.ASSIGNED <= task.state <= TaskState.RUNNING

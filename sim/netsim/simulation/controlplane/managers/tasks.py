@@ -18,7 +18,7 @@ EXTRA_TASKS_BEFORE_PRUNING = 64
 
 
 class TaskLifecycle(SwarmComponent):
-    """Changes the desired and observed states of tasks, and applies the side effects.
+    """Manages tasks on the manager side: creation, assignment, status updates and shutdown.
 
     `on_assignment` is called when an assignment reaches a task's agent, and `on_task_end` when an
     orchestrator must decide whether to replace a task.

@@ -35,7 +35,10 @@ class ServiceUpdater(SwarmComponent):
         self.failovers = failovers
 
     def update(self, name: str, spec: ServiceSpec) -> ProcessSteps:
-        """Start a rolling update of a service to a new spec. A job is run again with that spec."""
+        """Perform a rolling update of the service `name` to a new spec.
+
+        If the service is a job, it is instead run again with the new spec.
+        """
         yield from self.raft.commit()
         service = self.store.services[name]
         if service.spec.is_job:
@@ -57,7 +60,11 @@ class ServiceUpdater(SwarmComponent):
             yield from self._roll_out(service, is_rollback=True)
 
     def _roll_out(self, service: StoredService, *, is_rollback: bool) -> ProcessSteps:
-        """Replace the tasks that do not have the current spec, and apply the failure action."""
+        """Replace a service's outdated tasks with tasks of its current spec, a few at a time.
+
+        If too many new tasks fail, the configured `failure_action` decides whether to pause,
+        continue or roll back.
+        """
         version = service.spec_version = service.spec_version + 1
         config = service.spec.rollback_config if is_rollback else service.spec.update_config
         monitor_ps = config.monitor if config.delay < config.monitor else config.delay + PS_PER_S
@@ -113,7 +120,11 @@ class ServiceUpdater(SwarmComponent):
     def _create_successor(
         self, service: StoredService, old_tasks: list[StoredTask], order: str
     ) -> StoredTask:
-        """Create a slot's new task. With stop-first, it starts after the old task has stopped."""
+        """Create the task that replaces `old_tasks` in a rolling update, and return it.
+
+        With the order "stop-first", the old tasks are shut down and the new task waits for that.
+        With "start-first", the old tasks keep running for now.
+        """
         if order == "start-first":
             return self.tasks.create_task(service, old_tasks[0].slot)
         for task in old_tasks:
@@ -137,7 +148,7 @@ class ServiceUpdater(SwarmComponent):
 
 
 def _has_failed_within(task: StoredTask, monitor_ps: int) -> bool:
-    """Return whether a task exited by itself before it had run for the monitoring period."""
+    """Return whether a task failed or exited by itself within `monitor_ps` of starting."""
     return (
         task.ended_at_ps is not None
         and task.state != TaskState.SHUTDOWN
