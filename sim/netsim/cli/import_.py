@@ -23,8 +23,8 @@ def import_scenario(
         list[Path] | None,
         typer.Argument(
             metavar="[SOURCE]...",
-            help="Stack files, in the order of docker stack deploy -c, and at most one directory "
-            "written by netsim record. Optional with --live.",
+            help="Stack files, in the order you pass them to docker stack deploy -c, and at most "
+            "one directory written by netsim record. Optional with --live.",
         ),
     ] = None,
     *,

@@ -52,8 +52,8 @@ RequestsOption = Annotated[
     Path | None,
     declare_option(
         "--requests FILE",
-        "Read request rates, sizes and latencies from an access log of the edge proxy, k6 or "
-        "Locust output, or a HAR file. With --prometheus, this can also be the name of a counter, "
+        "Read request rates, sizes and latencies from a proxy access log, a k6 or Locust results "
+        "file, or a HAR file. With --prometheus, this can also be the name of a counter, "
         "such as traefik_entrypoint_requests_total.",
         TRAFFIC_HELP_HEADING,
     ),

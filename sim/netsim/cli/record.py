@@ -43,8 +43,8 @@ def record_swarm(
     """Record the topology and metrics of a running swarm.
 
     Use the recording with netsim import and netsim verify, on this or another machine. The swarm
-    is not modified. The recording never contains values of environment variables, tokens, commands
-    or client addresses.
+    is not modified. The recording never contains tokens, commands, client addresses or environment
+    variable values.
 
     Examples:
         netsim record recording --host ssh://manager-1 --host ssh://worker-1 --duration 5m

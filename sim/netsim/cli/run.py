@@ -128,8 +128,8 @@ def run_scenario(
     """Simulate a scenario and report its capacity, latency and bottleneck.
 
     Exits with code 0 if all thresholds pass, 99 if one fails and 98 if one is inconclusive, which
-    means that its confidence interval spans the limit. Exits with code 4 without simulating if a
-    hard limit, such as the size of a subnet, would prevent the deployment.
+    means that the threshold lies within the confidence interval. Exits with code 4 without
+    simulating if a hard limit, such as the size of a subnet, would prevent the deployment.
 
     Examples:
         netsim run scenario.yaml -o out

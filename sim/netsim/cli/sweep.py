@@ -46,7 +46,7 @@ def run_sweep(
         str | None,
         declare_option(
             "--sensitivity METHOD",
-            "Rank the varied values by their effect on a metric: morris (quick screening) or "
+            "Rank the swept parameters by their effect on a metric: morris (quick screening) or "
             'sobol (variance decomposition). Requires the "sensitivity" extra.',
             SENSITIVITY_HELP_HEADING,
         ),

@@ -126,7 +126,10 @@ def _check_options(
     for key, value in network.options.items():
         path = ("networks", name, "options", key)
         if key not in driver.options:
-            problem = f'the {network.driver} driver has no option "{format_yaml_value(key)}"'
+            problem = (
+                f'netsim does not accept "{format_yaml_value(key)}" under "options" '
+                f"for the {network.driver} driver"
+            )
             collector.report(path, "UNKNOWN_OPTION", problem, _help_for_unknown_option(key, driver))
         if key == MTU_OPTION and network.mtu is not None:
             collector.report(
@@ -182,7 +185,7 @@ def _check_single_ingress(collector: ProblemCollector) -> None:
         collector.report(
             ("networks", name, "ingress"),
             "INGRESS_TWICE",
-            f'a swarm has only one ingress network, and that is already "{names[0]}"',
+            f'only one ingress network is allowed, and "{names[0]}" is already the ingress network',
             'remove "ingress" from one of them',
         )
 

@@ -18,7 +18,7 @@ def check_reachability(model: Model, problems: ModelProblems) -> None:
             try:
                 resolve_target(model, name, target)
             except UnreachableError as error:
-                problem = f"{source} cannot reach {format_target_for_display(target)}"
+                problem = f'"{source}" cannot reach "{format_target_for_display(target)}"'
                 problems.report(path, "NO_WAY", problem, str(error))
                 break
 

@@ -18,14 +18,14 @@ pool: >-
   raise the connection pool {% if callee %}from {{ client }} to {{ callee }}{% else %}of load generator "{{ client }}"{% endif %}
   to {{ new | number }} connections instead of {{ old | number }}
 keep_alive: >-
-  enable keep-alive for {% if is_workload %}the clients of "{{ client }}"{% else %}the calls made by {{ client }}{% endif %}
+  enable keep-alive for {% if is_workload %}clients in the "{{ client }}" workload{% else %}the calls made by {{ client }}{% endif %}
   (a pool of {{ size | plural("connection") }})
 timeout: >-
   raise the timeout of {% if callee %}calls from {{ client }} to {{ callee }}{% else %}workload "{{ client }}"{% endif %}
   to {{ new_s | duration }} instead of {{ old_s | duration }}
 call_timeouts: add a {{ timeout_s | duration }} timeout to the calls made by {{ callers | listed }}
 retries: >-
-  let the clients of {{ "workloads" if workloads[1:] else "workload" }} "{{ workloads | join('", "') }}" retry up to {{ retries }} times
+  let clients in the "{{ workloads | join('", "') }}" {{ "workloads" if workloads[1:] else "workload" }} retry up to {{ retries }} times
 dns_cache: cache DNS responses in {{ services | listed }}
 mtu: set the MTU of network {{ network }} to {{ mtu }}
 subnet: enlarge network {{ network }} from /{{ old }} to /{{ new }}

@@ -1,15 +1,15 @@
 # Why a load is not sustained: clauses that start in lower case and have no final period.
 threshold: threshold {{ threshold }} is not met
-errors: requests of workload "{{ workload }}" fail ({{ errors | join(", ") }})
+errors: requests from the "{{ workload }}" workload fail ({{ errors | join(", ") }})
 hard_limit: >-
-  requests of workload "{{ workload }}" fail ({{ errors | join(", ") }}) because a limit is exceeded at
+  requests from the "{{ workload }}" workload fail ({{ errors | join(", ") }}) because a limit is exceeded at
   {{ where }} ({{ limit }}: {{ used | number }} of {{ maximum | number }})
 nothing_completed: >-
-  no request of workload "{{ workload }}" succeeds{% if errors %} ({{ errors | join(", ") }}){% endif %}
+  no request from the "{{ workload }}" workload succeeds{% if errors %} ({{ errors | join(", ") }}){% endif %}
 saturated: the {{ resource }} is saturated
-backlog: requests of workload "{{ workload }}" pile up ({{ growth | percent(2) }} are not served)
+backlog: requests from the "{{ workload }}" workload pile up ({{ growth | percent(2) }} are not served)
 queue: >-
-  queue {{ queue }} keeps growing (its consumers cannot process {{ growth | percent(2) }} of the messages)
+  the "{{ queue }}" queue keeps growing (its consumers cannot process {{ growth | percent(2) }} of the messages)
 after_minutes: this limit is reached after some minutes, later than these runs end
 no_value: threshold {{ threshold }} has no measured value{% if reason %} ({{ reason }}){% endif %}
 invalid: "the scenario is invalid: {{ problem }}"

@@ -58,8 +58,8 @@ needs_label: >-
   a node has {{ key }} == {{ value }}.
 no_common_network: "{{ caller }} calls {{ callee }}, but they have no network in common."
 pinned_data: >-
-  {{ service }} is pinned to one node and keeps its data there ({{ source }}). It is down whenever
-  that node is down.
+  {{ service }} is pinned to one node and keeps its data in the local mount "{{ source }}". It is
+  down whenever that node is down.
 local_data: >-
   {{ service }} keeps its data in the local {{ "volume" if is_volume else "directory" }}
   {{- ' "%s"' % source if source }}. If it moves to another
@@ -89,7 +89,7 @@ replicas_split_volume: >-
   Replicas on different nodes do not see each other's files.
 single_replica: >-
   {{ services | listed(limit=6) }} {{ "has" if services | length == 1 else "each have" }} a single
-  replica. A node failure takes such a service down for 15-21 s plus startup time, or indefinitely
+  replica. A node failure takes the service down for 15-21 s plus startup time, or indefinitely
   if no other node can run it.
 open_port: >-
   {{ service }} publishes port {{ ports | listed }} on every node, which exposes

@@ -64,7 +64,8 @@ pin_or_share: >-
   shared storage.
 pin_data: >-
   Pin {{ service }} to one node (constraints: [node.hostname == NODE]), or use shared storage.
-  Pinning prevents a start with no data, but not the outage while that node is down.
+  Pinning keeps {{ service }} with its data, but {{ service }} is still unavailable while that node
+  is down.
 start_first: >-
   {% if stateless %}Set update_config.order to start-first and add a health check for
   {{ stateless | listed(limit=6) }}.{% endif %}
@@ -82,7 +83,7 @@ add_replicas: >-
   {% if stateless %}Set replicas: 2 for {{ stateless | listed(limit=6) }}.{% endif %}
   {{- " " if stateless and stateful }}
   {%- if stateful %}For {{ stateful | listed(limit=6) }}, use built-in database
-  replication or shared storage. Raising replicas gives each one separate data.{% endif %}
+  replication or shared storage. Do not just add replicas: they would not share data.{% endif %}
 unpublish_port: >-
   Remove the published port. Other services can reach {{ service }}:{{ port }} without it, and ufw
   does not block it.

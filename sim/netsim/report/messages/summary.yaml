@@ -2,6 +2,6 @@
 at_peak: Workload "{{ workload }}" varies over time and is counted at its peak of {{ peak_rps | rps }}.
 before_scaling: These figures apply before {{ service }} is scaled to {{ replicas | plural("replica") }}.
 no_think_time: >-
-  The users of workload "{{ workload }}" have no think time, so they send as fast as they can.
+  Clients in the "{{ workload }}" workload have no think time, so they send as fast as they can.
   {% if resource %}They saturate the {{ resource }}, so the current load is the maximum.
   {%- else %}Nothing is saturated, so more users would raise the throughput.{% endif %}

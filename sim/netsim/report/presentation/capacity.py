@@ -88,7 +88,7 @@ def describe_bottleneck(result: ResultData) -> KeyFigure | None:
         utilization = summary.capacity.utilization
         detail = f"{format_percent(utilization, 2)} utilized at {load}" if utilization else ""
         if utilization and utilization > 1:
-            detail = f"{load} needs {format_percent(utilization, 2)} of the limit"
+            detail = f"{format_percent(utilization - 1, 2)} over capacity at {load}"
         return KeyFigure("Bottleneck", render(summary.capacity.cause.message), detail)
     if busiest.resource is None or not result.workload_metrics:
         return None
@@ -140,9 +140,12 @@ def _describe_excess_load(capacity: Capacity) -> str | None:
         return _EFFECT_BY_CALCULATED_LIMIT.get(code)
     # These two messages include a growth rate, which is valid only for the load of one trial.
     if limit.code == "overload.backlog":
-        return f'requests of workload "{limit.params["workload"]}" pile up and latency keeps rising'
+        return (
+            f'requests from the "{limit.params["workload"]}" workload pile up '
+            "and latency keeps rising"
+        )
     if limit.code == "overload.queue":
-        return f"the backlog in queue {limit.params['queue']} keeps growing"
+        return f'the backlog in the "{limit.params["queue"]}" queue keeps growing'
     return render(limit)
 
 
@@ -177,7 +180,8 @@ def describe_next_step(summary: Summary) -> str:
         if assumed.at_low_per_s and assumed.at_high_per_s:
             low, high = sorted((assumed.at_low_per_s, assumed.at_high_per_s))
             effect = (
-                f"The max load varies {format_number(high / low, 2)}-fold with this assumption."
+                "Depending on this value, the max load is between "
+                f"{format_number(low, 2)} and {format_number(high, 2)} req/s."
             )
             if assumed.kind == "cpu_time":
                 return (

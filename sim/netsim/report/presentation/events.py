@@ -141,7 +141,7 @@ def _describe_node_failure(result: ResultData, failure: NodeFailure) -> EventsVi
     cause = f"After the crash, {render(failure.cause.message)}." if failure.cause else ""
     notes, flags = [], ""
     if failure.stranded_services:
-        text, tone = "down until the node returns", "bad"
+        text, tone = "service down until the node recovers", "bad"
         cause = f"No other node can run {format_list(failure.stranded_services)}."
         notes.append(f"Failed requests are counted for the first {observed} only.")
     elif failure.outcome == "not_recovered":

@@ -78,7 +78,7 @@ def _list_effects(
         else:
             label += f" after {event}"
     elif recommendation.goal == "node_failure" and failure is not None:
-        label += f" in the first {format_duration(failure.observed_s)} without {failure.node}"
+        label += f" in the {format_duration(failure.observed_s)} after {failure.node} crashes"
     if before.failed_requests is not None and after.failed_requests is not None:
         yield RecommendationEffect(
             label,

@@ -23,12 +23,12 @@ from netsim.scenario.findings import FINDING_WILL_NOT_DEPLOY
 
 # A workload with at least this error rate is mentioned in the verdict.
 MIN_ERROR_RATE_IN_VERDICT = 0.01
-_LABEL_BY_RUN_QUANTILE = {0.5: "median run", 0.95: "in 95% of runs", 1.0: "worst run"}
+_LABEL_BY_RUN_QUANTILE = {0.5: "median run", 1.0: "worst run"}
 # Threshold metrics that limit failed requests.
 _ERROR_METRIC_SUFFIXES = (".errors", ".failed", ".outage")
 _MEANING_BY_FAILOVER_METRIC = {
     "exit_detected": "the exit is detected",
-    "gossip_removed": "the lost tasks leave load balancing",
+    "gossip_removed": "the failed tasks are removed from the load balancer",
     "node_down": "the node is marked Down",
     "leader_elected": "a new leader is elected",
     "replaced": "the new tasks are running",
@@ -57,6 +57,8 @@ def describe_measurement(threshold: ThresholdResult) -> str:
         format_change(number) if threshold.relative else format_quantity(number, threshold.unit)
         for number in (threshold.value, threshold.low, threshold.high)
     )
+    if threshold.run_quantile == 0.95:
+        value = f"at most {value} in 95% of runs"
     has_interval = threshold.low is not None and threshold.high is not None
     details = [
         threshold.worst_match,
@@ -84,7 +86,10 @@ def explain_throughput_gap(result: ResultData, name: str) -> str:
     throughput_per_s = workload.throughput_per_s.value or 0.0
     if not is_shown or math.isclose(throughput_per_s, succeeded_per_s, rel_tol=0.01):
         return ""
-    return f'"Succeeded" counts requests by start time; {name}.throughput counts them by end time.'
+    return (
+        '"Succeeded" counts requests that started during the measurement; '
+        f"{name}.throughput counts those that finished during it."
+    )
 
 
 def describe_verdict(result: ResultData) -> Verdict:

@@ -87,7 +87,7 @@ def describe_verdict(sweep: SweepData) -> tuple[str, str]:
         return "FAIL", "No point could be simulated (exit code 3)."
     if (ranking := sweep.sensitivity) is not None:
         if not ranking.fields[0].effect:
-            return "DONE", f"None of the varied values affects {ranking.metric}."
+            return "DONE", f"None of the swept parameters affects {ranking.metric}."
         return "DONE", f"{ranking.fields[0].path} has the largest effect on {ranking.metric}."
     results = Counter(point.result for point in sweep.simulated_points)
     if set(results) == {None}:

@@ -49,7 +49,7 @@ from netsim.scenario.yaml_tree import YamlNode
 
 def _parse_scenario_format_version(value: Any) -> int:
     if type(value) is not int or value != 1:
-        raise UnitError("VERSION", "1, the only version of the scenario language")
+        raise UnitError("VERSION", "scenario version 1")
     return 1
 
 

@@ -66,13 +66,13 @@ def _check_call(collector: ProblemCollector, path: PathTuple, caller: str, call:
     target = name.removeprefix(TASKS_DNS_PREFIX)
     if target != name and target in scenario.containers:
         text = f'"{TASKS_DNS_PREFIX}" works only for services, but {target} is a container'
-        collector.report(to_path, "UNKNOWN_SERVICE", text, f"write to: {target}")
+        collector.report(to_path, "UNKNOWN_SERVICE", text, f'use "to: {target}"')
     elif target in scenario.services or collector.check_reference(
         to_path, name, scenario.endpoints, "service"
     ):
         if call.discovery is not None and target == name:
             text = '"discovery" requires the tasks of a service as the target'
-            collector.report(to_path, "BAD_VALUE", text, f"write to: {TASKS_DNS_PREFIX}{call.to}")
+            collector.report(to_path, "BAD_VALUE", text, f'use "to: {TASKS_DNS_PREFIX}{call.to}"')
         check_url_route_exists(collector, path, target, call.route)
         check_shared_network(collector, to_path, caller, target)
 

@@ -26,8 +26,9 @@ def check_fault(collector: ProblemCollector, path: PathTuple, fault: FaultSpec) 
             collector.report(
                 (*path, option),
                 "BAD_VALUE",
-                f"{option} does not apply to {fault.verb} faults",
-                f"remove it; it is valid only in {', '.join(verbs)} faults",
+                f'"{option}" is not valid for fault type "{fault.verb}"',
+                "remove it; it is valid only for fault type "
+                + " or ".join(f'"{verb}"' for verb in verbs),
             )
     target_path = (*path, fault.verb)
     if fault.kind.targets_nodes:
@@ -122,11 +123,11 @@ def _check_has_healthcheck(collector: ProblemCollector, path: PathTuple, target:
     if (healthcheck is None or healthcheck.disable) and not any(
         "healthcheck" in update for update in updates
     ):
-        hint = f"add a health check to {service}, such as healthcheck: {{interval: 10s}}"
+        hint = f'add a health check to "{service}", such as healthcheck: {{interval: 10s}}'
         collector.report(
             path,
             "BAD_VALUE",
-            f"{target} cannot become unhealthy because it has no health check",
+            f'"{target}" cannot become unhealthy because it has no health check',
             hint,
         )
 

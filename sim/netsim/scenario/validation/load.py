@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from netsim.core.formatting import format_list
+from netsim.core.formatting import format_count, format_list
 from netsim.scenario.call_graph import find_port_owner
 from netsim.scenario.problems import PathTuple, suggest_valid_names
 from netsim.scenario.schema.load import WorkloadSpec
@@ -97,8 +97,9 @@ def _resolve_source_or_target_name(
         return None
     service = scenario.services[match[1]]
     if service.mode == "replicated" and int(match[2]) > service.replicas:
-        expected = f"a task from {match[1]}.1 to {match[1]}.{service.replicas}"
-        collector.report_mismatch(path, "UNKNOWN_TASK", expected, name)
+        replicas = format_count(service.replicas, "replica")
+        text = f'"{name}" does not exist; "{match[1]}" has only {replicas}'
+        collector.report(path, "UNKNOWN_TASK", text)
         return None
     return match[1]
 

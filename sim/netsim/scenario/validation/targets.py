@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 
+from netsim.core.formatting import format_count
 from netsim.scenario.problems import PathTuple, suggest_valid_names
 from netsim.scenario.validation.collector import ProblemCollector
 
@@ -93,6 +94,7 @@ def _check_service_or_task(collector: ProblemCollector, path: PathTuple, target:
     scaled = ((operation.scale or {}).get(name, 0) for operation in scenario.operations)
     max_replicas = max([service.replicas, *scaled])
     if not service.is_global and int(match[2]) > max_replicas:
-        expected = f"a task from {name}.1 to {name}.{max_replicas}"
-        collector.report_mismatch(path, "UNKNOWN_TASK", expected, target)
+        replicas = format_count(max_replicas, "replica")
+        text = f'"{target}" does not exist; "{name}" has at most {replicas}'
+        collector.report(path, "UNKNOWN_TASK", text)
     return name

@@ -63,7 +63,7 @@ def _check_run_budget(collector: ProblemCollector) -> None:
                 help = 'add precision: 5%, or use "runs" for a fixed number of runs'
                 collector.report((key,), "MISSING", text, help, of_key=True)
     elif scenario.max_runs is not None and scenario.max_runs < scenario.runs:
-        text = f'"max_runs" is less than the {scenario.runs} runs that are always made'
+        text = f'"max_runs" must be at least "runs" ({scenario.runs})'
         collector.report(("max_runs",), "OUT_OF_RANGE", text, 'raise "max_runs" or lower "runs"')
 
 
