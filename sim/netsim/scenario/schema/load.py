@@ -132,8 +132,8 @@ class ArrivalsForm(InputForm):
         default=None, description="Arrivals with lognormal interarrival times."
     )
 
-    short_schema = string_schema(PER_SECOND_PATTERN)
-    expected = "a rate such as 1000/s or {poisson: [[0s, 1000/s], [60s, 4000/s]]}"
+    short_form_json_schema = string_schema(PER_SECOND_PATTERN)
+    expected_description = "a rate such as 1000/s or {poisson: [[0s, 1000/s], [60s, 4000/s]]}"
 
     @classmethod
     def expand_short_form(cls, value: Any) -> Any:
@@ -142,7 +142,7 @@ class ArrivalsForm(InputForm):
             return {"poisson": value}
         if not isinstance(value, dict):
             help = f"add a unit, as in {value}/s" if type(value) is int else None
-            raise make_schema_error("WRONG_TYPE", expected=cls.expected, help=help)
+            raise make_schema_error("WRONG_TYPE", expected=cls.expected_description, help=help)
         require_single_key(value, cls.model_fields)
         return value
 
@@ -153,7 +153,7 @@ class ArrivalsForm(InputForm):
         for kind, points in (("poisson", self.poisson), ("constant", self.constant)):
             if points is not None:
                 return ArrivalRate(kind, points)
-        raise make_schema_error("WRONG_TYPE", expected=self.expected)
+        raise make_schema_error("WRONG_TYPE", expected=self.expected_description)
 
 
 class WorkloadSpec(SchemaModel):
@@ -162,7 +162,7 @@ class WorkloadSpec(SchemaModel):
     Exactly one of `rate`, `users` and `bulk` must be given.
     """
 
-    expected = "a workload such as {from: outside, to: web:8080, rate: 100/s}"
+    expected_description = "a workload such as {from: outside, to: web:8080, rate: 100/s}"
 
     from_: NonEmptyText = Field(
         alias="from",

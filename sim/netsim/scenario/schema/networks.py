@@ -71,7 +71,7 @@ class NetworkSpec(SchemaModel):
         "`com.docker.network.driver.mtu`.",
     )
 
-    expected = "a network such as {driver: overlay}"
+    expected_description = "a network such as {driver: overlay}"
 
 
 def _get_port_syntax_hint(text: str) -> str | None:
@@ -99,20 +99,20 @@ class PublishedPortSpec(SchemaModel):
         default="tcp", description="Transport protocol."
     )
 
-    short_schema = {"type": ["string", "integer"], "pattern": r"^(\d+:)?\d+(/\w+)?$"}
-    expected = "a port such as 8080:80 or {published: 8080, target: 80}"
+    short_form_json_schema = {"type": ["string", "integer"], "pattern": r"^(\d+:)?\d+(/\w+)?$"}
+    expected_description = "a port such as 8080:80 or {published: 8080, target: 80}"
 
     @classmethod
     def expand_short_form(cls, value: Any) -> Any:
         """Expand `[PUBLISHED:]TARGET[/PROTOCOL]` to a mapping."""
         if value is None:
-            raise make_schema_error("WRONG_TYPE", expected=cls.expected)
+            raise make_schema_error("WRONG_TYPE", expected=cls.expected_description)
         if type(value) not in (str, int):
             return value
         match = _SHORT_PORT_SYNTAX_PATTERN.fullmatch(str(value))
         if match is None:
             help = _get_port_syntax_hint(str(value))
-            raise make_schema_error("BAD_VALUE", expected=cls.expected, help=help)
+            raise make_schema_error("BAD_VALUE", expected=cls.expected_description, help=help)
         ports = {key: int(match[key]) for key in ("published", "target") if match[key]}
         if not all(1 <= port <= 65535 for port in ports.values()):
             raise make_schema_error("OUT_OF_RANGE", expected="port numbers from 1 to 65535")

@@ -32,4 +32,4 @@ class QueueSpec(SchemaModel):
         "publisher, `block` makes the publisher wait, and `drop` discards the oldest message.",
     )
 
-    expected = "a queue such as {at: rabbitmq, size: 10000, overflow: reject}"
+    expected_description = "a queue such as {at: rabbitmq, size: 10000, overflow: reject}"

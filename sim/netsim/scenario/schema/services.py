@@ -139,8 +139,8 @@ class MemoryUse(SchemaModel):
         default=0, description="Additional memory for each request in progress."
     )
 
-    short_schema = {"type": "string"}
-    expected = "an amount of memory such as 200MiB or {base: 200MiB, per_request: 2MiB}"
+    short_form_json_schema = {"type": "string"}
+    expected_description = "an amount of memory such as 200MiB or {base: 200MiB, per_request: 2MiB}"
 
     @classmethod
     def expand_short_form(cls, value: Any) -> Any:
@@ -280,7 +280,7 @@ class Image(SchemaModel):
         "longer on a busy node. Default: the process never exits.",
     )
 
-    short_schema = {"type": "string"}
+    short_form_json_schema = {"type": "string"}
 
     @classmethod
     def expand_short_form(cls, value: Any) -> Any:
@@ -299,13 +299,15 @@ class ScaleTarget(SchemaModel):
         description="Target utilization of a task's workers, measured from completed requests.",
     )
 
-    expected = "one metric with its target, such as {requests: 50/s} or {workers: 70%}"
+    expected_description = "one metric with its target, such as {requests: 50/s} or {workers: 70%}"
 
     @classmethod
     def expand_short_form(cls, value: Any) -> Any:
         """Reject a mapping that does not have exactly one key."""
         if isinstance(value, dict) and len(value) != 1:
-            raise make_schema_error("BAD_VALUE", expected=cls.expected, found=f"{len(value)} keys")
+            raise make_schema_error(
+                "BAD_VALUE", expected=cls.expected_description, found=f"{len(value)} keys"
+            )
         return value
 
     @property
@@ -336,7 +338,7 @@ class Autoscale(SchemaModel):
         default=60 * PS_PER_S, description="Minimum time between two scaling actions."
     )
 
-    expected = "an autoscaling rule such as {target: {requests: 50/s}, min: 2, max: 10}"
+    expected_description = "an autoscaling rule such as {target: {requests: 50/s}, min: 2, max: 10}"
 
 
 class ServiceSpec(SchemaModel):
@@ -430,7 +432,7 @@ class ServiceSpec(SchemaModel):
         "select one, as in `to: web:8080/search`.",
     )
 
-    expected = "a service such as {replicas: 2, networks: [shop]}"
+    expected_description = "a service such as {replicas: 2, networks: [shop]}"
 
     @property
     def is_global(self) -> bool:

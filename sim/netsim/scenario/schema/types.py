@@ -348,9 +348,9 @@ class SchemaModel(BaseModel):
     model_config = ConfigDict(extra="forbid", frozen=True, defer_build=True)
 
     #: The JSON Schema of the short notation that `expand_short_form` accepts, if there is one.
-    short_schema: ClassVar[JsonSchema | None] = None
+    short_form_json_schema: ClassVar[JsonSchema | None] = None
     #: How errors describe a valid value. If empty, they list the model's first keys.
-    expected: ClassVar[str] = ""
+    expected_description: ClassVar[str] = ""
 
     @classmethod
     def defaults(cls) -> Self:
@@ -379,7 +379,7 @@ class SchemaModel(BaseModel):
         if isinstance(value, (dict, cls)):
             return value
         keys = format_list(list(cls.get_fields_by_key())[:3])
-        expected = cls.expected or f"a mapping with keys such as {keys}"
+        expected = cls.expected_description or f"a mapping with keys such as {keys}"
         raise make_schema_error("WRONG_TYPE", expected=expected)
 
     @classmethod
@@ -387,7 +387,11 @@ class SchemaModel(BaseModel):
         cls, schema: CoreSchema, handler: GetJsonSchemaHandler
     ) -> JsonSchema:
         full = handler(schema)
-        return full if cls.short_schema is None else any_of_schemas(cls.short_schema, full)
+        return (
+            full
+            if cls.short_form_json_schema is None
+            else any_of_schemas(cls.short_form_json_schema, full)
+        )
 
 
 class InputForm(SchemaModel):
@@ -432,5 +436,5 @@ class ParsedFromInputForm:
     def __get_pydantic_json_schema__(
         self, schema: CoreSchema, handler: GetJsonSchemaHandler
     ) -> JsonSchema:
-        full, short = handler(self.form.__pydantic_core_schema__), self.form.short_schema
+        full, short = handler(self.form.__pydantic_core_schema__), self.form.short_form_json_schema
         return full if short is None or "anyOf" in full else any_of_schemas(short, full)

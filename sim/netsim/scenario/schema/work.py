@@ -90,8 +90,10 @@ class DistributionForm(InputForm):
     lognormal: Lognormal | None = Field(default=None, description="Lognormal distribution.")
     uniform: Uniform | None = Field(default=None, description="Uniform distribution.")
 
-    short_schema = string_schema(DURATION_PATTERN)
-    expected = "a duration or a distribution, such as 2ms or {lognormal: {mean: 2ms, cv: 1}}"
+    short_form_json_schema = string_schema(DURATION_PATTERN)
+    expected_description = (
+        "a duration or a distribution, such as 2ms or {lognormal: {mean: 2ms, cv: 1}}"
+    )
 
     @classmethod
     def expand_short_form(cls, value: Any) -> Any:
@@ -102,7 +104,9 @@ class DistributionForm(InputForm):
         try:
             parse_duration(value)
         except UnitError as error:
-            expected = cls.expected if error.code in ("UNIT", "WRONG_TYPE") else error.expected
+            expected = (
+                cls.expected_description if error.code in ("UNIT", "WRONG_TYPE") else error.expected
+            )
             raise make_schema_error(error.code, expected=expected, help=error.help) from None
         return {"constant": value}
 
@@ -119,7 +123,7 @@ class DistributionForm(InputForm):
                 raise make_schema_error("BAD_VALUE", text, help=help, at=("uniform", "low"))
             return Distribution("uniform", (low + high) // 2, 0.0, low, high)
         if self.constant is None:
-            raise make_schema_error("WRONG_TYPE", expected=self.expected)
+            raise make_schema_error("WRONG_TYPE", expected=self.expected_description)
         return Distribution("constant", self.constant)
 
 
@@ -149,8 +153,8 @@ class PoolForm(InputForm):
         description="TCP congestion control at both ends (`net.ipv4.tcp_congestion_control`).",
     )
 
-    short_schema = {"enum": ["new"]}
-    expected = '"new" or a connection pool such as {pool: 200}'
+    short_form_json_schema = {"enum": ["new"]}
+    expected_description = '"new" or a connection pool such as {pool: 200}'
 
     @classmethod
     def expand_short_form(cls, value: Any) -> Any:
@@ -159,7 +163,7 @@ class PoolForm(InputForm):
             return {"requests": 1}
         if not isinstance(value, dict) or set(value) == {"new"}:
             code = "BAD_VALUE" if isinstance(value, (str, dict)) else "WRONG_TYPE"
-            raise make_schema_error(code, expected=cls.expected)
+            raise make_schema_error(code, expected=cls.expected_description)
         return value
 
     def resolve(self) -> "ConnectionPolicy":
@@ -224,7 +228,7 @@ class RetrySpec(SchemaModel):
         "known backend.",
     )
 
-    short_schema = integer_range(0, 100).json_schema
+    short_form_json_schema = integer_range(0, 100).json_schema
 
     @classmethod
     def expand_short_form(cls, value: Any) -> Any:
@@ -244,7 +248,7 @@ class PassiveCheck(SchemaModel):
         description="Time for which the backend stays ejected. One request then probes it.",
     )
 
-    expected = "a passive health check such as {max_fails: 1, fail_timeout: 10s}"
+    expected_description = "a passive health check such as {max_fails: 1, fail_timeout: 10s}"
 
 
 class DnsSpec(SchemaModel):
@@ -423,7 +427,7 @@ class RouteSpec(SchemaModel):
         default=None, description="Calls that this route makes. Default: those of the service."
     )
 
-    expected = "a route such as {share: 20%, work: {cpu: 20ms}, calls: [{to: db}]}"
+    expected_description = "a route such as {share: 20%, work: {cpu: 20ms}, calls: [{to: db}]}"
 
 
 #: The default number of workers per task, which is more than are ever busy at once.

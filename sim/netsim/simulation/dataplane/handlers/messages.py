@@ -274,9 +274,9 @@ def handle_reset(run: RunState, conn_id: int) -> None:
 def try_deliver_segment(
     run: RunState, transfer_id: int, size_bytes: int, transmission_id: int, sent_at_ps: int
 ) -> bool:
-    """Deliver a TCP segment, and return True unless the server has gone in the meantime.
+    """Deliver a TCP segment. Return False if the server has exited or is unreachable.
 
-    A segment for a server that has exited causes an RST. One for an unreachable server is lost.
+    A server that has exited replies with an RST. A segment for an unreachable server is lost.
     """
     transfer = run.transfers[transfer_id]
     conn_id = transfer.connection_id

@@ -24,10 +24,7 @@ def pause_transfer(run: RunState, transfer_id: int, until_ps: int) -> None:
 
 
 def resume_when_skb_reaches_nic(run: RunState, transfer_id: int, time_ps: int) -> None:
-    """Let a transfer that TCP small queues (TSQ) has blocked resume at `time_ps`.
-
-    This does nothing unless the transfer was waiting for one of its skbs to reach the NIC.
-    """
+    """Resume a transfer at `time_ps` if TSQ had blocked it until an skb reached the NIC."""
     transfer = run.transfers[transfer_id]
     if transfer.is_waiting_for_nic:
         transfer.is_waiting_for_nic = 0

@@ -113,7 +113,11 @@ class RouteTemplateBuilder:
         }
 
     def _list_link_names(self, node: SwarmNode) -> tuple[tuple[str, ...], ...]:
-        """Return the names that each of a node's links can have, in the order of `LINK_FIELDS`."""
+        """Return the resource names of a node's links, in the order of `LINK_FIELDS`.
+
+        Each link has up to two possible names, because a bond numbers its cables: a NIC is either
+        `node/eth0.tx` or, as the first cable of a bond, `node/eth0.tx1`.
+        """
         model = self.builder.topology.model
         ports = (
             (rack_of(model, node), DIRECTION_UPLINK),
